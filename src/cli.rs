@@ -268,12 +268,12 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
         key::recovery::finish_replacements(&mut context);
     }
     if merges {
-        context.offer_restart(std::env::current_exe().ok());
+        context.set_restart_offer(std::env::current_exe().ok());
     }
     if let Err(error) = cli.command.run(&mut context) {
         return output::report(&error);
     }
-    context.offer_restart(None);
+    context.set_restart_offer(None);
     if is_everyday && !context.quiet {
         key::recovery::remind(&mut context);
     }
@@ -284,7 +284,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
         members::finish_admissions(&mut context, true);
     }
     if checks_links {
-        context.keep_links_safe(!has_yes);
+        context.refresh_weak_link_seals(!has_yes);
     }
     ExitCode::SUCCESS
 }
@@ -301,7 +301,7 @@ fn parse(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
 
     if default_club::is_needed(&matches) {
         let global = Global { quiet: true, ..Global::from_arg_matches(&matches)? };
-        command = match Context::new(&global, "djdns", LogBuffer::default()).club(None) {
+        command = match Context::new(&global, "djdns", LogBuffer::default()).resolve_club(None) {
             Ok(club) => default_club::apply(strict(), club.leak()),
             Err(_) => strict(),
         };

@@ -133,9 +133,9 @@ pub(crate) mod vote_flow;
 #[doc(inline)]
 pub use error::{ClientError, ErrorKind, Result};
 pub use options::Options;
-pub(crate) use question::{OutputMode, Question};
+pub(crate) use question::{OutputMode, QuestionKind};
 pub use session::Client;
-pub(crate) use ui::Progress;
+pub(crate) use ui::ProgressReporter;
 pub use ui::{NoteKind, Passphrase, Silent, Ui};
 
 #[doc(inline)]

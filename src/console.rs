@@ -54,7 +54,7 @@ mod why;
 pub(crate) use autostart::NoticeState;
 pub(crate) use form::RefusedForm;
 pub(crate) use joining::PendingJoin;
-pub(crate) use markup::{bare, link, short, typed_line};
+pub(crate) use markup::{bare, link, abbreviate_id, typed_line};
 pub(crate) use this_machine::Machine;
 
 pub(crate) use crate::text::people::People;
@@ -67,7 +67,7 @@ use zeroize::{Zeroize, Zeroizing};
 use self::{frame::Frame, hooks::ViewHooks};
 use crate::{
     api::report::PageSummary,
-    client::{Client, ClientError, ErrorKind, Result, signing::drafted},
+    client::{Client, ClientError, ErrorKind, Result, signing::fetch_draft_unchecked},
     demo,
     hooks::Features,
     id::Id,
@@ -386,7 +386,7 @@ impl<'s> Console<'s> {
     pub(crate) fn seats(&mut self, page: &str) -> Vec<OwnKey> {
         let keys = self.keys.unwrap_or_default().iter().take(KEYS_ASKED).cloned();
         keys.filter(|own| {
-            drafted(self.client, page, &own.public, Vec::new(), 0)
+            fetch_draft_unchecked(self.client, page, &own.public, Vec::new(), 0)
                 .is_ok_and(|draft| draft.takes_part)
         })
         .collect()

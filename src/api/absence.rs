@@ -12,10 +12,10 @@ pub struct LockWarning {
     /// The members whose votes or seats are out of reach, the longest absence first, and the lenders of seats last.
     pub absent: Vec<(PublicKey, Duration)>,
     pub risk: LockRisk,
-    pub step: LockStep,
+    pub step: LockRemedy,
     /// Whether an absent member has lent her vote, but not her seat.
     pub has_unlent_seats: bool,
-    /// How many lenders would have to switch on a machine before a successor with them could seal. [`LockStep::Renew`] then leaves them out.
+    /// How many lenders would have to switch on a machine before a successor with them could seal. [`LockRemedy::Renew`] then leaves them out.
     pub lenders_needed: usize,
     /// Whether the absent members may only be on holiday, so that the advice is to reach them. It replaces `step`, which a client of
     /// version 0.5 has to be able to read.
@@ -63,7 +63,7 @@ pub enum LockRisk {
 
 /// What the members can do about a [`LockWarning`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum LockStep {
+pub enum LockRemedy {
     /// Propose to remove these members.
     Remove(Vec<PublicKey>),
     /// The removals are proposed, and need votes or a seal.

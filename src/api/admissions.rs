@@ -12,9 +12,9 @@ use crate::{
 
 /// The open operations that admit participants or end the founding of a page.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Admissions {
+pub struct OpenAdmissions {
     /// While the page is being founded, only the additions that the founder has approved.
-    pub(crate) additions: Vec<Addition>,
+    pub(crate) additions: Vec<OpenAddition>,
     /// The operation that lowers the founder's power to 1.
     pub(crate) handover: Option<Id>,
     /// The participants that have voted on the handover.
@@ -23,7 +23,7 @@ pub struct Admissions {
 
 /// An open operation that adds a participant with power 1.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Addition {
+pub(crate) struct OpenAddition {
     pub operation: Id,
     pub key: RawKey,
     /// The participants that have approved it.
@@ -32,7 +32,7 @@ pub(crate) struct Addition {
 
 /// A page whose next addition has its votes, and waits for the nodes of earlier newcomers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HeldAdmissions {
+pub(crate) struct DelayedAdmissions {
     pub page: Name,
     pub selector: String,
     /// The first newcomers without a node, and the number of the rest.
@@ -41,6 +41,6 @@ pub(crate) struct HeldAdmissions {
 }
 
 /// The founder's key and the number of expected friends, while a page is being founded.
-pub(crate) fn founder(page: &PageReport) -> Option<(&str, u32)> {
+pub(crate) fn find_founder(page: &PageReport) -> Option<(&str, u32)> {
     founding::find_founder(page.roster.iter().map(|seat| (seat.key.as_str(), seat.power)))
 }

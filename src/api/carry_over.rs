@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::grants::{GrantPage, Right};
+use super::grants::{GrantPage, GrantedRight};
 use crate::{governance::presence::Presence, id::Id, key::PublicKey, page::name::Name};
 
 /// A setting or stored item of this machine that belongs to one page.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Binding {
+pub enum PageBoundItem {
     /// A shared service, with its gateways (W4).
     Share { name: Name },
     /// An agent, with its permissions (A8).
@@ -30,30 +30,30 @@ pub enum Binding {
 
 /// A page and the page that takes its place on this machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Replacement {
+pub struct PageReplacement {
     pub old: GrantPage,
     pub new: GrantPage,
 }
 
 /// The result of carrying this machine's settings over to another page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CarriedOver {
-    pub pages: Replacement,
+pub struct CarryOverReport {
+    pub pages: PageReplacement,
     /// What has moved in this call. It uses the old page's names.
-    pub moved: Vec<Binding>,
+    pub moved: Vec<PageBoundItem>,
     /// What still belongs to the old page.
-    pub left: Vec<Binding>,
+    pub left: Vec<PageBoundItem>,
 }
 
 /// The settings of this machine that still belong to a replaced page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct NotCarriedOver {
-    pub pages: Replacement,
-    pub left: Vec<Binding>,
+pub(crate) struct CarryOverLeftovers {
+    pub pages: PageReplacement,
+    pub left: Vec<PageBoundItem>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum CarryRequest {
+pub enum CarryOverRequest {
     /// Moves what this machine has.
     Carry { old: String, new: String },
     /// Does the same only if participants of the old page have founded the new page.
@@ -65,15 +65,15 @@ pub enum CarryRequest {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum CarryAnswer {
-    Carried(Option<Box<CarriedOver>>),
-    Neighbors(Neighbors),
-    EarlierPresence(Option<Box<EarlierPresence>>),
+pub enum CarryOverAnswer {
+    Carried(Option<Box<CarryOverReport>>),
+    Neighbors(PredecessorAndSuccessor),
+    EarlierPresence(Option<Box<PredecessorPresence>>),
 }
 
 /// The pages from which and to which this machine's settings have moved.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Neighbors {
+pub struct PredecessorAndSuccessor {
     /// `None` also if that page is no longer stored.
     pub predecessor: Option<Id>,
     /// The newest successor, while it is in use.
@@ -82,76 +82,76 @@ pub struct Neighbors {
 
 /// What a member's first presence on a successor takes from the old page (G6).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct EarlierPresence {
+pub struct PredecessorPresence {
     /// A presence with only her name and her machines.
     pub settings: Presence,
     /// Her sealing node, unless that is this machine, a delegate's machine, or the machine of a member who was left out.
-    pub sealer: Option<Sealer>,
+    pub sealer: Option<SealingMachine>,
 }
 
 /// Another machine that seals the old page for a member.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct Sealer {
+pub struct SealingMachine {
     pub key: PublicKey,
     pub is_connected: bool,
     /// Whether it keeps the successor in sync with this node.
     pub has_page: bool,
 }
 
-impl Replacement {
+impl PageReplacement {
     pub(crate) fn is_renaming(&self) -> bool {
         self.old.name != self.new.name
     }
 
     /// The name that a name of the old page has in the new page.
-    pub(crate) fn rename(&self, name: &Name) -> Option<Name> {
+    pub(crate) fn map_to_new_name(&self, name: &Name) -> Option<Name> {
         crate::page::renaming::rename_name(name, &self.old.name, &self.new.name)
     }
 }
 
-impl Binding {
+impl PageBoundItem {
     /// The setting of this machine that gives a right, if the setting belongs to a page.
     ///
     /// A new kind of right has to be decided here. If its setting does not move, `status` names it.
-    pub(crate) fn of_right(right: &Right) -> Option<Binding> {
+    pub(crate) fn for_right(right: &GrantedRight) -> Option<PageBoundItem> {
         match right {
-            Right::Gateway { service: name, .. } | Right::PublicService { name } => {
-                Some(Binding::Share { name: name.clone() })
+            GrantedRight::Gateway { service: name, .. } | GrantedRight::PublicService { name } => {
+                Some(PageBoundItem::Share { name: name.clone() })
             }
-            Right::AgentTasks { agent } => Some(Binding::Agent { name: agent.clone() }),
-            Right::Pass { .. } => Some(Binding::GatewaySetting),
+            GrantedRight::AgentTasks { agent } => Some(PageBoundItem::Agent { name: agent.clone() }),
+            GrantedRight::Pass { .. } => Some(PageBoundItem::GatewaySetting),
             // These are in the successor's genesis, or in the member's first presence.
-            Right::Vote { .. }
-            | Right::Machine { .. }
-            | Right::ClaimedName { .. }
-            | Right::OwnedName { .. }
-            | Right::Service { .. }
-            | Right::Agent { .. } => None,
+            GrantedRight::Vote { .. }
+            | GrantedRight::Machine { .. }
+            | GrantedRight::ClaimedName { .. }
+            | GrantedRight::OwnedName { .. }
+            | GrantedRight::Service { .. }
+            | GrantedRight::Agent { .. } => None,
             // A loan is signed for one page, and ends with it.
-            Right::BorrowedSeats { .. } => None,
+            GrantedRight::BorrowedSeats { .. } => None,
             // These belong to the page of a claimed name, or to no page.
-            Right::Secret { .. } | Right::PlayerPassword => None,
+            GrantedRight::Secret { .. } | GrantedRight::PlayerPassword => None,
         }
     }
 
     /// Whether other people rely on it, or get access by it, so that it must not stay with a replaced page.
     pub(crate) fn concerns_others(&self) -> bool {
-        self.is_movable() && !matches!(self, Binding::Sites | Binding::FollowSettings)
-            || matches!(self, Binding::GatewaySetting | Binding::TransferSetting)
+        self.is_movable() && !matches!(self, PageBoundItem::Sites | PageBoundItem::FollowSettings)
+            || matches!(self, PageBoundItem::GatewaySetting | PageBoundItem::TransferSetting)
     }
 
     /// Whether the daemon can move it by itself.
     pub(crate) fn is_movable(&self) -> bool {
         match self {
-            Binding::Share { .. }
-            | Binding::Agent { .. }
-            | Binding::Sites
-            | Binding::MusicCopies
-            | Binding::FollowSettings => true,
-            Binding::ClaimedName { .. }
-            | Binding::GatewaySetting
-            | Binding::TransferSetting
-            | Binding::Requests { .. } => false,
+            PageBoundItem::Share { .. }
+            | PageBoundItem::Agent { .. }
+            | PageBoundItem::Sites
+            | PageBoundItem::MusicCopies
+            | PageBoundItem::FollowSettings => true,
+            PageBoundItem::ClaimedName { .. }
+            | PageBoundItem::GatewaySetting
+            | PageBoundItem::TransferSetting
+            | PageBoundItem::Requests { .. } => false,
         }
     }
 }

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use super::subject::Subject;
-use super::{links::CheckedLink, review::Votes, totals::Totals};
+pub(crate) use super::subject::OperationSubject;
+use super::{links::CheckedLink, review::VoteSummary, totals::ChangeCounts};
 use crate::{
     features::{
         music::api::review::MusicChange,
@@ -33,27 +33,27 @@ use crate::{
 
 /// A statement or a petition, with everything that a voter has to know about it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Change {
+pub struct ChangeDetails {
     pub id: Id,
     pub author: RawKey,
     pub page: PageContext,
-    pub tense: Tense,
-    pub content: Content,
+    pub tense: ChangeTense,
+    pub content: ChangeContent,
     /// The names of proposed sites, with the addresses of their previews.
     pub previews: Vec<(Owner, String)>,
     /// `None` for a petition, and if the votes on an ended proposal were not looked up.
-    pub votes: Option<Votes>,
+    pub votes: Option<VoteSummary>,
     /// The records of an operation, of a petition, or of the first operations of a batch.
-    pub diffs: Vec<Diff>,
+    pub diffs: Vec<ChangeDiff>,
     /// In a timeline, the number of further changes in the same seal that are not listed.
     pub more_in_seal: usize,
     #[serde(default)]
-    pub requests: Requests,
+    pub requests: CitedRequests,
     /// The first new links of open operations. Links that cannot work come first.
     #[serde(default)]
     pub links: Vec<CheckedLink>,
     #[serde(default)]
-    pub remarks: Vec<Remark>,
+    pub remarks: Vec<VoterWarning>,
     /// The served records that an open change leaves without a target.
     #[serde(default)]
     pub dead_targets: Vec<crate::page::relations::Reference>,
@@ -62,12 +62,12 @@ pub struct Change {
     pub(crate) undoes: Vec<UndoneWork>,
     /// Set if its author no longer wants it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) withdrawal: Option<Withdrawal>,
+    pub(crate) withdrawal: Option<WithdrawalKind>,
 }
 
 /// How an author has given up her proposal. Other members can still pass it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Withdrawal {
+pub(crate) enum WithdrawalKind {
     /// She has withdrawn her vote, or rejects the proposal.
     TakenBack,
     /// She has made a later change in its place.
@@ -104,7 +104,7 @@ impl UndoneWork {
 
 /// What a voter should know about an open change besides its records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Remark {
+pub enum VoterWarning {
     /// This name or target was probably meant as a whole name.
     MissingDot(Owner),
     /// This nameserver of that delegation loses its last address.
@@ -117,9 +117,9 @@ pub enum Remark {
 
 /// The requests that an operation, a batch or a ballot carries out (G13).
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Requests {
+pub struct CitedRequests {
     /// Requests that are not from the owner come first.
-    pub listed: Vec<Requested>,
+    pub listed: Vec<RequestOrigin>,
     pub more: usize,
     /// The voters whose machines approved without a person.
     pub by_rule: Vec<RawKey>,
@@ -140,7 +140,7 @@ pub(crate) struct RequestObjection {
 
 /// Who asked for a change, and why.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Requested {
+pub struct RequestOrigin {
     pub requester: RawKey,
     pub names: Vec<Owner>,
     pub words: String,
@@ -150,7 +150,7 @@ pub struct Requested {
     pub claimed_by: Option<RawKey>,
     /// Who the requester is, if the request is a zone file that needs votes.
     #[serde(default)]
-    pub zone_sender: Option<super::zone_sender::ZoneSender>,
+    pub zone_sender: Option<super::zone_sender::ZoneSenderStatus>,
 }
 
 /// The page that a change belongs to.
@@ -163,7 +163,7 @@ pub struct PageContext {
 
 /// How far a change is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Tense {
+pub enum ChangeTense {
     /// It is proposed or requested.
     Wants,
     /// It ended without taking effect, or the sentence is about the time of the proposal.
@@ -172,20 +172,20 @@ pub enum Tense {
     Done,
 }
 
-/// The substance of a [`Change`].
+/// The substance of a [`ChangeDetails`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Content {
+pub enum ChangeContent {
     /// An operation, a batch, or a petition for records.
-    Operations(Box<Operations>),
+    Operations(Box<OperationsSummary>),
     /// The size of an ended batch that is too large to read.
     Counted(usize),
     /// A request to join, with the thresholds after the admission. `None` if the author takes part already.
     /// `taken_name` is the requested name, if a member has it too.
-    Join { thresholds: Option<Thresholds>, taken_name: Option<String> },
+    Join { thresholds: Option<ThresholdChanges>, taken_name: Option<String> },
     /// A request to take the place of a lost key.
     Rejoin { lost: RawKey },
     /// A ballot. `target` is the proposal of a ballot with only one vote, and `choice` is `None` if the votes differ.
-    Ballot { votes: usize, choice: Option<Choice>, target: Option<Box<Change>>, reason: String },
+    Ballot { votes: usize, choice: Option<Choice>, target: Option<Box<ChangeDetails>>, reason: String },
     /// A presence, and the author's previous presence.
     Presence { before: Option<Box<Presence>>, after: Box<Presence> },
     /// A presence whose predecessor is older than the part of the log that was read.
@@ -194,10 +194,10 @@ pub enum Content {
 
 /// One or many operations. Each operation is listed, counted, or part of the music.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Operations {
+pub struct OperationsSummary {
     pub count: usize,
     /// The operations that matter most.
-    pub listed: Vec<Effect>,
+    pub listed: Vec<OperationEffect>,
     /// The numbers of the other operations, in the order of their kinds.
     pub unlisted: Vec<(EffectKind, usize)>,
     pub music: MusicChange,
@@ -223,33 +223,33 @@ pub enum EffectKind {
 
 /// The effect of one operation.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Effect {
+pub enum OperationEffect {
     Entry(EntryEffect),
     Link(SetLink),
     Roster(Box<RosterEffect>),
 }
 
-impl Subject {
+impl OperationSubject {
     /// `before` has the records that a change of an entry replaces.
-    pub fn of(change: &operation::Change, before: Option<&RecordSets>) -> Subject {
+    pub fn of(change: &operation::Change, before: Option<&RecordSets>) -> OperationSubject {
         match change {
-            operation::Change::SetEntry(set) => Subject::of_sets(&set.owner, before, &set.sets),
+            operation::Change::SetEntry(set) => OperationSubject::from_record_sets(&set.owner, before, &set.sets),
             operation::Change::SetLink(link) => {
-                Subject::Link { owner: link.owner.clone(), page: link.page.first().copied() }
+                OperationSubject::Link { owner: link.owner.clone(), page: link.page.first().copied() }
             }
-            operation::Change::SetRoster(set) => Subject::Roster(Box::new(set.change.clone())),
+            operation::Change::SetRoster(set) => OperationSubject::Roster(Box::new(set.change.clone())),
         }
     }
 
-    pub fn of_entry(change: &EntryChange) -> Subject {
-        Subject::of_sets(&change.owner, change.before.as_ref(), change.after.as_slice())
+    pub fn of_entry(change: &EntryChange) -> OperationSubject {
+        OperationSubject::from_record_sets(&change.owner, change.before.as_ref(), change.after.as_slice())
     }
 
-    fn of_sets(owner: &Owner, before: Option<&RecordSets>, sets: &[RecordSet]) -> Subject {
+    fn from_record_sets(owner: &Owner, before: Option<&RecordSets>, sets: &[RecordSet]) -> OperationSubject {
         let new =
             sets.iter().filter(|new| before.is_some_and(|old| old.get(new.rtype) != Some(*new)));
         let old = before.into_iter().flat_map(|old| old.iter()).map(|old| old.rtype);
-        Subject::Entry {
+        OperationSubject::Entry {
             owner: owner.clone(),
             is_deletion: sets.is_empty(),
             set: new.map(|new| new.rtype).collect(),
@@ -260,8 +260,8 @@ impl Subject {
     /// `None` for a change of participants or parameters.
     pub fn owner(&self) -> Option<&Owner> {
         match self {
-            Subject::Entry { owner, .. } | Subject::Link { owner, .. } => Some(owner),
-            Subject::Roster(_) => None,
+            OperationSubject::Entry { owner, .. } | OperationSubject::Link { owner, .. } => Some(owner),
+            OperationSubject::Roster(_) => None,
         }
     }
 }
@@ -331,22 +331,22 @@ pub struct RosterEffect {
     pub old_power: Option<u32>,
     pub old_parameters: Option<Parameters>,
     /// `None` after the operation has ended.
-    pub outlook: Option<RosterOutlook>,
+    pub outlook: Option<RosterForecast>,
 }
 
 /// The consequences of an open change of participants or rules.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct RosterOutlook {
+pub struct RosterForecast {
     /// The number of open operations that have to take effect first.
     pub earlier: usize,
     /// The founder who still decides alone after this admission.
     pub founder: Option<RawKey>,
     /// The participant who gets a new power, and its share in basis points. `None` if all powers are equal.
     pub share: Option<(RawKey, u16)>,
-    pub thresholds: Thresholds,
+    pub thresholds: ThresholdChanges,
     /// What a member who is to be removed would still hold.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) lasting: Vec<super::grants::Grant>,
+    pub(crate) lasting: Vec<super::grants::AccessGrant>,
     /// Whether `lasting` leaves out a page that is too large to search.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_skipped_page: bool,
@@ -355,7 +355,7 @@ pub struct RosterOutlook {
     pub(crate) is_held_back: bool,
     /// What would remain after the removal of a delegate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) departure: Option<Box<super::seats::Departure>>,
+    pub(crate) departure: Option<Box<super::seats::DepartureForecast>>,
     /// For a batch, the seconds from one of its changes to the next. Otherwise 0.
     #[serde(default)]
     pub(crate) seal_interval: u32,
@@ -373,11 +373,11 @@ pub(crate) struct NotVanished {
 }
 
 /// The threshold of each track before and after a change. `None` if it cannot be reached, or does not matter yet.
-pub(crate) type Thresholds = [Option<(Threshold, Threshold)>; 2];
+pub(crate) type ThresholdChanges = [Option<(VoteThreshold, VoteThreshold)>; 2];
 
 /// The votes that a new proposal needs if the strongest participants vote, and if the weakest vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Threshold {
+pub struct VoteThreshold {
     pub least: usize,
     pub most: usize,
     pub participants: usize,
@@ -385,7 +385,7 @@ pub struct Threshold {
 
 /// The records and files that one operation or petition changes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Diff {
+pub struct ChangeDiff {
     pub id: Id,
     pub entry: EntryChange,
     /// Whether the records that stay are listed too.
@@ -403,14 +403,14 @@ pub enum SiteChange {
         files: u32,
         bytes: u64,
         changes: FileChanges,
-        hosts: SiteHosts,
+        hosts: SiteExternalHosts,
         preview: Option<String>,
     },
 }
 
 /// The other hosts that this node has found in the files of a proposed site (W2).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SiteHosts {
+pub enum SiteExternalHosts {
     /// The vote is over, or the list of files is unknown too.
     NotSearched,
     /// Some files have not arrived yet.
@@ -422,7 +422,7 @@ pub enum SiteHosts {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum FileChanges {
     /// The first files, with their paths and sizes. If the old version cannot be read, every file counts as added.
-    Known { totals: Totals, first: Vec<(ChangeKind, String, u64)>, is_old_unreadable: bool },
+    Known { totals: ChangeCounts, first: Vec<(ChangeKind, String, u64)>, is_old_unreadable: bool },
     /// Only a running daemon compares sites.
     NoDaemon,
     /// The response has too many sites to compare them all.
@@ -433,7 +433,7 @@ pub enum FileChanges {
 
 /// A line of a diff. It is displayed after `+`, `-`, `~` or a space.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Line {
+pub struct DiffLine {
     /// `None` for an unchanged record and for a remark.
     pub kind: Option<ChangeKind>,
     pub text: String,

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// What a copied data directory waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum CopyStage {
+pub(crate) enum CopiedHomeStage {
     /// No person has said whether the old machine is gone.
     Unanswered,
     /// The old machine stays in use. This node takes a new key at its next start.
@@ -15,7 +15,7 @@ pub(crate) enum CopyStage {
 
 /// A request about a copied data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum CopyRequest {
+pub enum CopiedHomeRequest {
     /// The old machine never runs djdns again, so this node keeps its key.
     OldMachineGone,
     /// The old machine stays in use, so this node needs a key of its own.
@@ -24,6 +24,6 @@ pub enum CopyRequest {
     Listed,
 }
 
-/// The stage after a [`CopyRequest`], or `None` if nothing is left to do.
+/// The stage after a [`CopiedHomeRequest`], or `None` if nothing is left to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CopyAnswer(pub(crate) Option<CopyStage>);
+pub struct CopiedHomeAnswer(pub(crate) Option<CopiedHomeStage>);

@@ -3,11 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::report::{PageReport, history::Event};
-use crate::{api::freshness::Freshness, page::name::Owner};
+use crate::{api::freshness::PageFreshness, page::name::Owner};
 
 /// Which part of a page to show.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ExcerptOf {
+pub struct ExcerptQuery {
     /// The page's name or id.
     pub page: String,
     /// Only names that contain this text, or whose records do.
@@ -18,35 +18,35 @@ pub struct ExcerptOf {
     pub names: usize,
     pub participants: usize,
     #[serde(default)]
-    pub subject: Subject,
+    pub subject: ExcerptSubject,
 }
 
-impl ExcerptOf {
+impl ExcerptQuery {
     /// Requests a subject without names and participants.
-    pub fn only(page: &str, subject: Subject) -> ExcerptOf {
+    pub fn only(page: &str, subject: ExcerptSubject) -> ExcerptQuery {
         let page = page.to_owned();
         let find = String::new();
-        ExcerptOf { page, find, after: None, names: 0, participants: 0, subject }
+        ExcerptQuery { page, find, after: None, names: 0, participants: 0, subject }
     }
 }
 
 /// The subject of an excerpt.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub enum Subject {
+pub enum ExcerptSubject {
     /// The page's report, names and signers.
     #[default]
     Overview,
-    /// [`Excerpt::history`].
-    History(HistoryOf),
-    /// [`Excerpt::people`].
+    /// [`PageExcerpt::history`].
+    History(HistoryQuery),
+    /// [`PageExcerpt::people`].
     People,
 }
 
 /// Which events of a page to show.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct HistoryOf {
+pub struct HistoryQuery {
     /// Where the previous part ended. `None` begins with the newest event.
-    pub from: Option<Position>,
+    pub from: Option<HistoryCursor>,
     /// The largest number of events.
     pub count: usize,
     /// Whether operations come with the records that they remove and add.
@@ -55,7 +55,7 @@ pub struct HistoryOf {
 
 /// A position in the history of a page. New events do not move it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct Position {
+pub struct HistoryCursor {
     /// The log that the position is in.
     pub log: u64,
     /// An offset in the log, and the number of events before it that were sent already.
@@ -68,17 +68,17 @@ pub struct Position {
 pub struct HistoryPart {
     pub events: Vec<Event>,
     /// Where the next part begins. `None` after the oldest event.
-    pub next: Option<Position>,
+    pub next: Option<HistoryCursor>,
 }
 
 /// A part of a page.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Excerpt {
+pub struct PageExcerpt {
     /// The page with its most powerful participants. Only in the overview.
     pub page: Option<PageReport>,
     /// The data of the page's freshness.
     #[serde(skip)]
-    pub freshness: Option<Freshness>,
+    pub freshness: Option<PageFreshness>,
     /// Names in canonical order, as they are served.
     pub names: Vec<NameRow>,
     /// Number of further names after the last one.

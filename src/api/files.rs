@@ -9,14 +9,14 @@ use crate::store::{Store, files};
 pub(crate) const SERVICE_DATA_DIR: &str = "/var/lib/djdns";
 
 /// The file in which `djdns system enable` records its changes. It exists until `djdns system disable`.
-pub(crate) const SYSTEM_RECORD: &str = "/var/lib/djdns-system/system.json";
+pub(crate) const SYSTEM_CHANGES_FILE: &str = "/var/lib/djdns-system/system.json";
 
 /// The record of the service that `djdns system enable` installs on Linux.
-pub(crate) const SERVICE_RECORD: &str = "/var/lib/djdns-system/service.json";
+pub(crate) const SERVICE_CHANGES_FILE: &str = "/var/lib/djdns-system/service.json";
 
 /// Whether `djdns system enable` is in effect on Linux. While its service is stopped, only the service has a record.
-pub(crate) fn is_nameserver() -> bool {
-    [SYSTEM_RECORD, SERVICE_RECORD].iter().any(|record| std::path::Path::new(record).exists())
+pub(crate) fn is_system_nameserver() -> bool {
+    [SYSTEM_CHANGES_FILE, SERVICE_CHANGES_FILE].iter().any(|record| std::path::Path::new(record).exists())
 }
 
 /// A request about the stored files. The response is a [`FilesReport`].
@@ -48,7 +48,7 @@ pub struct FilesReport {
 /// The set-up of a backup's machine, beside the files in the backup.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct OldMachine {
+pub(crate) struct OldMachineSetup {
     /// The key of its node.
     pub node: Option<String>,
     /// The nodes that this machine had replaced in an unfinished restore, newest first. Pages may still name them.
@@ -65,15 +65,15 @@ pub(crate) struct OldMachine {
 /// The most nodes of earlier restores that a backup names (choice: more machines than one person loses in a row).
 const EARLIER_NODES_MAX: usize = 16;
 
-impl OldMachine {
+impl OldMachineSetup {
     /// The machine from whose backup a data directory was restored, while steps of that restore are left.
-    pub(crate) fn stored(store: &Store) -> Option<OldMachine> {
+    pub(crate) fn load(store: &Store) -> Option<OldMachineSetup> {
         serde_json::from_slice(&store.load(files::OLD_MACHINE)).ok()
     }
 
     /// The nodes that a new backup of this data directory has to name as earlier nodes.
     pub(crate) fn replaced_nodes(store: &Store) -> Vec<String> {
-        let Some(old) = OldMachine::stored(store) else { return Vec::new() };
+        let Some(old) = OldMachineSetup::load(store) else { return Vec::new() };
         old.node.into_iter().chain(old.earlier_nodes).take(EARLIER_NODES_MAX).collect()
     }
 }

@@ -6,7 +6,7 @@ use super::{problem::StaleReason, report::peers::PostponedSeal};
 
 /// Whether a page counts as current, and why (T6).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Freshness {
+pub struct PageFreshness {
     pub reason: FreshnessReason,
     pub postponed: Option<PostponedSeal>,
 }
@@ -21,7 +21,7 @@ pub enum FreshnessReason {
     Confirmed,
 }
 
-impl Freshness {
+impl PageFreshness {
     pub fn is_fresh(&self) -> bool {
         !matches!(self.reason, FreshnessReason::Stale(_))
     }

@@ -1,6 +1,6 @@
 //! The list of what each person and machine holds. It is derived from the pages and this machine's settings, and never stored.
 //!
-//! Removal, key replacement, restore and renewal all work from this list. `tests/suites/club/test_grants.py` needs a row for each [`Right`].
+//! Removal, key replacement, restore and renewal all work from this list. `tests/suites/club/test_grants.py` needs a row for each [`GrantedRight`].
 
 use serde::{Deserialize, Serialize};
 
@@ -10,13 +10,13 @@ use crate::{id::Id, key::PublicKey, page::name::Name};
 pub(crate) const GRANTS_MAX: usize = 1000;
 
 /// The largest page, in entries and members, that `status` and reviews search (choice: milliseconds for each report).
-pub(crate) const ROUTINE_SEARCH_MAX: usize = 20_000;
+pub(crate) const SEARCHED_PAGE_SIZE_MAX: usize = 20_000;
 /// The days for which `status` names what a removed member holds. The members may want to leave it to her.
-pub(crate) const LEFT_GRANTS_DAYS: u64 = 30;
+pub(crate) const LEFTOVER_GRANTS_DAYS: u64 = 30;
 
 /// Selects grants. Without keys and nodes, it selects the grants of every holder.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct GrantsOf {
+pub struct GrantFilter {
     /// Only the grants at or below this page's name, and those without a page.
     pub page: Option<Id>,
     /// The grants that these keys hold, or that may belong to their people.
@@ -27,9 +27,9 @@ pub struct GrantsOf {
 
 /// The grants that one machine knows of.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Grants {
-    /// In the order of [`Right`].
-    pub listed: Vec<Grant>,
+pub struct GrantList {
+    /// In the order of [`GrantedRight`].
+    pub listed: Vec<AccessGrant>,
     /// The number of further grants beyond [`GRANTS_MAX`].
     pub unlisted: usize,
     /// Whether a page was too large for a [routine search](ROUTINE_SEARCH_MAX).
@@ -38,11 +38,11 @@ pub struct Grants {
 
 /// One right, and who has it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Grant {
-    pub right: Right,
+pub struct AccessGrant {
+    pub right: GrantedRight,
     /// The page that records the right, or for which this machine has granted it.
     pub page: Option<GrantPage>,
-    pub holder: Holder,
+    pub holder: GrantHolder,
     /// The members and removed members to whom it may belong.
     pub people: Vec<PublicKey>,
     /// Whether it belongs to the one person in `people` for certain. A member can list any machine, so a listing is no proof.
@@ -57,7 +57,7 @@ pub struct GrantPage {
 
 /// Who can use a right.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Holder {
+pub enum GrantHolder {
     Key(PublicKey),
     Node(PublicKey),
     /// Strangers, or any client that has the secret.
@@ -68,7 +68,7 @@ pub enum Holder {
 
 /// What is granted.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Right {
+pub enum GrantedRight {
     /// A seat on the page (G1).
     Vote { power: u32 },
     /// A machine that a member lists. It opens the members' services, and may seal (G6).
@@ -99,7 +99,7 @@ pub enum Right {
 
 /// How a right ends, or moves to another holder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum RevocationMethod {
     /// With the member's seat, by a Track 2 change of the roster.
     WithSeat,
     /// By a presence that the member or the lender signs, or with the seat.
@@ -114,15 +114,15 @@ pub(crate) enum Ending {
 
 /// What a removed member still holds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LeftGrants {
+pub struct RemovedMemberGrants {
     pub page: Name,
     pub member: PublicKey,
-    pub grants: Vec<Grant>,
+    pub grants: Vec<AccessGrant>,
 }
 
 /// A request about the members of a page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum MemberRequest {
+pub enum MemberGrantsRequest {
     /// What a present or former member holds in the page and below it, and the other members' listings of her machines.
     Holdings { page: String, member: PublicKey },
     /// What the members who were removed lately still hold.
@@ -130,24 +130,24 @@ pub enum MemberRequest {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum MemberAnswer {
-    Holdings(Holdings),
-    Left(Vec<LeftGrants>),
+pub enum MemberGrantsAnswer {
+    Holdings(MemberGrants),
+    Left(Vec<RemovedMemberGrants>),
 }
 
 /// What one person holds in a page and below it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Holdings {
+pub struct MemberGrants {
     pub page: GrantPage,
     pub member: PublicKey,
     pub takes_part: bool,
-    pub grants: Grants,
+    pub grants: GrantList,
 }
 
 /// A grant that has not followed a change of person or machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum GrantProblem {
-    Left(LeftGrants),
+    Left(RemovedMemberGrants),
     /// A service refuses a gateway, because it is no longer the machine of a member.
     GatewayClosed {
         service: Name,
@@ -155,7 +155,7 @@ pub(crate) enum GrantProblem {
         member: PublicKey,
     },
     /// These grants came with a backup, and may have been ended since.
-    Reopened(Vec<Grant>),
+    Reopened(Vec<AccessGrant>),
     /// After a restore, a member still lists the old machine.
     OldMachineListed {
         page: Name,
@@ -170,80 +170,80 @@ pub(crate) enum GrantProblem {
     AgentsCopied(Vec<Name>),
 }
 
-impl Holdings {
+impl MemberGrants {
     /// The grants that a removal from the page does not end.
-    pub(crate) fn lasting(&self) -> Vec<Grant> {
-        let lasts = |grant: &&Grant| match grant.right {
-            Right::Vote { .. } => grant.page.as_ref() != Some(&self.page),
-            Right::Machine { .. } => {
+    pub(crate) fn grants_surviving_removal(&self) -> Vec<AccessGrant> {
+        let lasts = |grant: &&AccessGrant| match grant.right {
+            GrantedRight::Vote { .. } => grant.page.as_ref() != Some(&self.page),
+            GrantedRight::Machine { .. } => {
                 grant.page.as_ref() == Some(&self.page) && !grant.people.contains(&self.member)
             }
-            Right::Pass { .. } => false,
+            GrantedRight::Pass { .. } => false,
             // This machine's own openings are not the member's, even if she lists it.
-            _ => grant.holder != Holder::Anyone,
+            _ => grant.holder != GrantHolder::Anyone,
         };
         self.grants.listed.iter().filter(lasts).cloned().collect()
     }
 
     /// The lasting grants that the remaining members can end.
-    pub(crate) fn endable(&self) -> Vec<Grant> {
-        let mut grants = self.lasting();
-        grants.retain(|grant| grant.right.ending() != Ending::ByPresence);
+    pub(crate) fn revocable_grants(&self) -> Vec<AccessGrant> {
+        let mut grants = self.grants_surviving_removal();
+        grants.retain(|grant| grant.right.revocation_method() != RevocationMethod::ByPresence);
         grants
     }
 }
 
-impl Grant {
+impl AccessGrant {
     /// The word by which users select it: its name, its agent, or else its page.
-    pub(crate) fn subject(&self) -> String {
+    pub(crate) fn selector(&self) -> String {
         match &self.right {
-            Right::ClaimedName { name, .. }
-            | Right::OwnedName { name }
-            | Right::Service { name }
-            | Right::Agent { name }
-            | Right::Gateway { service: name, .. }
-            | Right::PublicService { name }
-            | Right::Secret { name, .. }
-            | Right::Pass { domain: name } => name.to_host(),
-            Right::AgentTasks { agent } => agent.clone(),
-            Right::Machine { name: Some(name), .. } => name.clone(),
-            Right::Vote { .. }
-            | Right::Machine { .. }
-            | Right::PlayerPassword
-            | Right::BorrowedSeats { .. } => {
+            GrantedRight::ClaimedName { name, .. }
+            | GrantedRight::OwnedName { name }
+            | GrantedRight::Service { name }
+            | GrantedRight::Agent { name }
+            | GrantedRight::Gateway { service: name, .. }
+            | GrantedRight::PublicService { name }
+            | GrantedRight::Secret { name, .. }
+            | GrantedRight::Pass { domain: name } => name.to_host(),
+            GrantedRight::AgentTasks { agent } => agent.clone(),
+            GrantedRight::Machine { name: Some(name), .. } => name.clone(),
+            GrantedRight::Vote { .. }
+            | GrantedRight::Machine { .. }
+            | GrantedRight::PlayerPassword
+            | GrantedRight::BorrowedSeats { .. } => {
                 self.page.as_ref().map(|page| page.name.to_host()).unwrap_or_default()
             }
         }
     }
 }
 
-impl Right {
-    pub(crate) fn ending(&self) -> Ending {
+impl GrantedRight {
+    pub(crate) fn revocation_method(&self) -> RevocationMethod {
         match self {
-            Right::Vote { .. } | Right::Pass { .. } => Ending::WithSeat,
-            Right::Machine { .. } | Right::BorrowedSeats { .. } => Ending::ByPresence,
-            Right::ClaimedName { .. } => Ending::ByLinkVote,
-            Right::OwnedName { .. } | Right::Service { .. } | Right::Agent { .. } => {
-                Ending::ByRecordVote
+            GrantedRight::Vote { .. } | GrantedRight::Pass { .. } => RevocationMethod::WithSeat,
+            GrantedRight::Machine { .. } | GrantedRight::BorrowedSeats { .. } => RevocationMethod::ByPresence,
+            GrantedRight::ClaimedName { .. } => RevocationMethod::ByLinkVote,
+            GrantedRight::OwnedName { .. } | GrantedRight::Service { .. } | GrantedRight::Agent { .. } => {
+                RevocationMethod::ByRecordVote
             }
-            Right::Gateway { .. }
-            | Right::PublicService { .. }
-            | Right::AgentTasks { .. }
-            | Right::Secret { .. }
-            | Right::PlayerPassword => Ending::OnThisMachine,
+            GrantedRight::Gateway { .. }
+            | GrantedRight::PublicService { .. }
+            | GrantedRight::AgentTasks { .. }
+            | GrantedRight::Secret { .. }
+            | GrantedRight::PlayerPassword => RevocationMethod::OnThisMachine,
         }
     }
 }
 
-impl GrantsOf {
+impl GrantFilter {
     /// Whether a grant has one of the selected holders.
-    pub(crate) fn selects(&self, grant: &Grant) -> bool {
+    pub(crate) fn matches(&self, grant: &AccessGrant) -> bool {
         let is_holder = match &grant.holder {
             // The sender of a task is named by a key of any kind.
-            Holder::Key(key) | Holder::Node(key) => {
+            GrantHolder::Key(key) | GrantHolder::Node(key) => {
                 self.keys.contains(key) || self.nodes.contains(key)
             }
-            Holder::Anyone | Holder::Unknown => false,
+            GrantHolder::Anyone | GrantHolder::Unknown => false,
         };
 
         is_holder
@@ -263,29 +263,29 @@ mod tests {
         let name = Name::parse("nas.club").unwrap();
         let club = GrantPage { name: Name::parse("club").unwrap(), id: Id::ZERO };
         let subpage = GrantPage { name: name.clone(), id: Id::hash(&[b"nas"]) };
-        let grant = |right, page: &GrantPage, holder, person| Grant {
+        let grant = |right, page: &GrantPage, holder, person| AccessGrant {
             right,
             page: Some(page.clone()),
             holder,
             people: vec![person],
             is_sure: true,
         };
-        let machine = Right::Machine { name: None, is_sealing: true };
+        let machine = GrantedRight::Machine { name: None, is_sealing: true };
 
         let ending = [
-            grant(Right::Vote { power: 1 }, &club, Holder::Key(eve), eve),
-            grant(machine.clone(), &club, Holder::Node(node), eve),
-            grant(Right::PublicService { name: name.clone() }, &club, Holder::Anyone, eve),
+            grant(GrantedRight::Vote { power: 1 }, &club, GrantHolder::Key(eve), eve),
+            grant(machine.clone(), &club, GrantHolder::Node(node), eve),
+            grant(GrantedRight::PublicService { name: name.clone() }, &club, GrantHolder::Anyone, eve),
         ];
         let lasting = [
-            grant(Right::Vote { power: 1 }, &subpage, Holder::Key(eve), eve),
-            grant(Right::Service { name }, &club, Holder::Node(node), eve),
-            grant(machine, &club, Holder::Node(node), ben),
+            grant(GrantedRight::Vote { power: 1 }, &subpage, GrantHolder::Key(eve), eve),
+            grant(GrantedRight::Service { name }, &club, GrantHolder::Node(node), eve),
+            grant(machine, &club, GrantHolder::Node(node), ben),
         ];
-        let grants = Grants { listed: [ending, lasting.clone()].concat(), ..Grants::default() };
-        let holdings = Holdings { page: club, member: eve, takes_part: true, grants };
+        let grants = GrantList { listed: [ending, lasting.clone()].concat(), ..GrantList::default() };
+        let holdings = MemberGrants { page: club, member: eve, takes_part: true, grants };
 
-        assert_eq!(holdings.lasting(), lasting);
-        assert_eq!(holdings.endable(), lasting[..2]);
+        assert_eq!(holdings.grants_surviving_removal(), lasting);
+        assert_eq!(holdings.revocable_grants(), lasting[..2]);
     }
 }

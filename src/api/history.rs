@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{Line, Subject},
-    excerpt::Position,
+    change::{DiffLine, OperationSubject},
+    excerpt::HistoryCursor,
     report::history::RowKind,
 };
 use crate::{
@@ -17,15 +17,15 @@ use crate::{
 
 /// Rows of a page, newest first.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Rows {
-    pub rows: Vec<Row>,
+pub struct HistoryRows {
+    pub rows: Vec<HistoryRow>,
     /// Where the next part begins. `None` after the oldest row.
-    pub next: Option<Position>,
+    pub next: Option<HistoryCursor>,
 }
 
 /// A record in the log of a page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Row {
+pub struct HistoryRow {
     /// When this node stored it. `None` in the log of an older version.
     pub time: Option<Timestamp>,
     /// Why it was stored: `founded`, `submitted`, `sealed`, … Only for the audit log.
@@ -35,16 +35,16 @@ pub struct Row {
     pub id: Id,
     /// The key that signed it. `None` for a seal.
     pub author: Option<PublicKey>,
-    pub contents: Contents,
+    pub contents: HistoryRowContents,
     /// Set for seals and forks.
-    pub seal: Option<Box<Sealed>>,
+    pub seal: Option<Box<SealEffect>>,
     /// The records that an operation removes and adds, if they were requested.
-    pub diff: Vec<Line>,
+    pub diff: Vec<DiffLine>,
 }
 
 /// The contents of a row, as far as one line shows them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Contents {
+pub enum HistoryRowContents {
     Founding {
         name: Name,
         participants: usize,
@@ -59,7 +59,7 @@ pub enum Contents {
     },
     /// `records` has the first records that the operation sets, with their types and data as in a zone file.
     Operation {
-        subject: Subject,
+        subject: OperationSubject,
         records: String,
     },
     Ballot {
@@ -72,7 +72,7 @@ pub enum Contents {
     Presence(Box<Presence>),
     /// A presence in the list of a seal, which has no column for its author.
     SealedPresence(Box<Presence>),
-    /// [`Row::seal`] has the rest.
+    /// [`HistoryRow::seal`] has the rest.
     Seal {
         operations: usize,
         presences: usize,
@@ -83,28 +83,28 @@ pub enum Contents {
 
 /// The effect of a seal on its page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Sealed {
+pub struct SealEffect {
     pub height: u64,
     pub time: Timestamp,
-    pub signed: Signed,
+    pub signed: SealSignatures,
     /// The operations and presences that it applied.
-    pub applied: Vec<(Id, Contents)>,
+    pub applied: Vec<(Id, HistoryRowContents)>,
     /// For a fork: the seal of the same height that is served here (T4).
-    pub contradicts: Option<(Id, Signed)>,
+    pub contradicts: Option<(Id, SealSignatures)>,
     /// The nodes that voted for two seals at this height, since this node started.
     pub voted_twice: Vec<PublicKey>,
 }
 
 /// The signatures under a seal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Signed {
+pub struct SealSignatures {
     /// The participants that the signing nodes stand for.
     pub signers: Vec<PublicKey>,
     /// The nodes that signed.
     pub nodes: Vec<PublicKey>,
 }
 
-impl Row {
+impl HistoryRow {
     /// The ids that have a sentence: of an operation or a batch, or of the first `most` statements that a seal applied.
     pub fn described(&self, most: usize) -> impl Iterator<Item = Id> {
         let own = matches!(self.kind, RowKind::Operation | RowKind::Batch).then_some(self.id);

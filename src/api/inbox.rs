@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::Subject,
+    change::OperationSubject,
     petition::Petition,
     proposal::{self, Batch, Proposal},
-    quorum::Obstacle,
+    quorum::QuorumObstacle,
     report::{Removed, peers::OfferedPage},
 };
 use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
@@ -22,7 +22,7 @@ pub struct Inbox {
     /// The pages that wait for [`Client::host`](crate::client::Client::host) by this key.
     pub unhosted: Vec<String>,
     /// Why changes do not become final, on the pages for which the key has named no node.
-    pub(crate) obstacles: Vec<Obstacle>,
+    pub(crate) obstacles: Vec<QuorumObstacle>,
     pub(crate) removed: Vec<Removed>,
     /// Pages of peers that the key takes part in and this node lacks. The client adds them.
     pub(crate) offered: Vec<OfferedPage>,
@@ -45,19 +45,19 @@ pub struct PageInbox {
     /// The waiting petitions.
     pub petitions: Vec<Petition>,
     pub(crate) name: Name,
-    /// Only for JSON. People read the setbacks of [`super::people::OwnProposal`].
-    pub(crate) superseded: Vec<Superseded>,
+    /// Only for JSON. People read the setbacks of [`super::people::ProposalWithSetback`].
+    pub(crate) superseded: Vec<SupersededProposal>,
 }
 
 /// A proposal that another proposal has replaced, or will replace.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Superseded {
+pub(crate) struct SupersededProposal {
     pub id: Id,
-    pub subject: Subject,
+    pub subject: OperationSubject,
     /// The other proposal, with its author and subject if they are known.
     pub by: Id,
     pub by_author: Option<PublicKey>,
-    pub by_subject: Option<Subject>,
+    pub by_subject: Option<OperationSubject>,
     /// The height and time of the seal that replaced it. `None` if that is still to come.
     pub sealed: Option<(u64, Timestamp)>,
 }
@@ -80,7 +80,7 @@ impl Inbox {
 impl PageInbox {
     /// The ids of its batches, proposals and petitions.
     pub(crate) fn ids(&self) -> impl Iterator<Item = Id> {
-        proposal::ids(&self.batches, &self.proposals)
+        proposal::vote_target_ids(&self.batches, &self.proposals)
             .chain(self.petitions.iter().map(|petition| petition.id))
     }
 }

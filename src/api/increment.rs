@@ -8,28 +8,28 @@ use crate::{
 
 /// The result of reading or writing an incremental bundle.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct VisitReport {
+pub struct IncrementReport {
     pub page: Id,
     pub name: Name,
     /// Whether the name means this page on this machine.
     pub is_named: bool,
     pub height: u64,
     /// What the file has brought. `None` if a file was written.
-    pub received: Option<Received>,
+    pub received: Option<IncrementAdditions>,
     /// What has become final on this machine. `None` without a new seal.
     pub sealed: Option<SealedChanges>,
     /// This machine's newest vote on the next seal, if it has just cast that vote.
-    pub signed: Option<OwnVote>,
+    pub signed: Option<OwnSealVote>,
     /// `None` if there is nothing to seal.
     pub next_seal: Option<PendingSeal>,
     /// Why this machine signs nothing, although it has a seat.
-    pub silence: Option<Silence>,
+    pub silence: Option<NotSigningReason>,
     pub route: BundleRoute,
 }
 
 /// What was new in a file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Received {
+pub struct IncrementAdditions {
     /// The height of the file's writer.
     pub height: u64,
     pub seals: usize,
@@ -51,7 +51,7 @@ pub struct SealedChanges {
 
 /// What a machine has voted for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OwnVote {
+pub enum OwnSealVote {
     Seal,
     NextRound,
 }
@@ -69,7 +69,7 @@ pub struct PendingSeal {
 
 /// Why a machine does not sign.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Silence {
+pub enum NotSigningReason {
     /// Its data directory was restored or copied.
     Restored,
     /// Its system cannot show whether the data directory is a copy.

@@ -6,20 +6,20 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    copied_home::{CopyAnswer, CopyRequest},
+    copied_home::{CopiedHomeAnswer, CopiedHomeRequest},
     draft::{Draft, PageSelector},
     failure::Failure,
-    grants::{Grants, GrantsOf, MemberAnswer, MemberRequest},
+    grants::{GrantList, GrantFilter, MemberGrantsAnswer, MemberGrantsRequest},
     links::request::{LinksAnswer, LinksRequest},
-    report::connections::Connections,
+    report::connections::ConnectionsReport,
     review::ReviewRequest,
     successors::{SuccessorAnswer, SuccessorRequest},
-    tree::{Hierarchy, RootNames, TreeRequest},
+    tree::{PageHierarchy, UnservedRootNames, TreeRequest},
     trust::TrustRequest,
     vote::{VoteAnswer, VoteRequest},
 };
 use crate::{
-    api::transfer::{TransferAnswer, TransferRequest},
+    api::transfer::{PageTransferAnswer, PageTransferRequest},
     features::agents::api::internal::{InternalAgentAnswer, InternalAgentRequest},
     features::music::api::copies::{CopiesAnswer, CopiesRequest},
     id::Id,
@@ -37,19 +37,19 @@ pub enum InternalRequest {
     /// The batch of additions that a newcomer approves (G4).
     BatchToApprove(PageSelector, crate::key::PublicKey),
     /// Moves this machine's settings to a page's successor.
-    CarryOver(super::carry_over::CarryRequest),
+    CarryOver(super::carry_over::CarryOverRequest),
     /// Whose node each peer is, whether it is relayed, and whether this node can be reached.
     Connections,
     /// Removes or limits the music on this machine.
     Copies(CopiesRequest),
     /// Answers whether the machine that the data directory was copied from is gone.
-    Copy(CopyRequest),
+    Copy(CopiedHomeRequest),
     /// A draft without names and slots for each page and author.
     Drafts(Vec<(PageSelector, RawKey)>),
     /// What people and machines hold.
-    Grants(GrantsOf),
+    Grants(GrantFilter),
     /// What the members of a page hold.
-    MemberGrants(MemberRequest),
+    MemberGrants(MemberGrantsRequest),
     /// A request about the links between pages.
     Links(LinksRequest),
     /// The recent admissions and removals of these keys.
@@ -75,7 +75,7 @@ pub enum InternalRequest {
     /// Parts of a page's timeline.
     Timeline(super::timeline::TimelineRequest),
     /// How pages leave this machine.
-    Transfer(TransferRequest),
+    Transfer(PageTransferRequest),
     /// Known seals, and holes in a history.
     Trust(TrustRequest),
     /// Lists the hierarchy of pages, or follows a tree (N14).
@@ -90,7 +90,7 @@ pub enum InternalRequest {
     /// A step of a vote.
     Vote(VoteRequest),
     /// Where lent votes go, and which absences endanger a page.
-    VoteFlow(super::vote_flow::FlowRequest),
+    VoteFlow(super::vote_flow::VoteFlowRequest),
     /// A signed withdrawal for each part of a request (G13).
     Withdraw(Vec<Rdata>),
     /// The handovers in a page that their owners' keys have withdrawn (G15).
@@ -101,7 +101,7 @@ pub enum InternalRequest {
 
 impl InternalRequest {
     /// The version that introduced this request. An older daemon cannot decode it, so each new request needs an arm here.
-    pub(crate) fn since(&self) -> &'static str {
+    pub(crate) fn introduced_in_version(&self) -> &'static str {
         match self {
             InternalRequest::OutvotedObjections(_)
             | InternalRequest::UndoProposal { .. }
@@ -119,15 +119,15 @@ impl InternalRequest {
             | InternalRequest::Objections(_)
             | InternalRequest::Trust(TrustRequest::DueLinks | TrustRequest::NoteAsked(..))
             | InternalRequest::Transfer(
-                TransferRequest::UnprovedSubpages { .. }
-                | TransferRequest::FollowsLink(_)
-                | TransferRequest::NoteInTree(_),
+                PageTransferRequest::UnprovedSubpages { .. }
+                | PageTransferRequest::FollowsLink(_)
+                | PageTransferRequest::NoteInTree(_),
             )
             | InternalRequest::Timeline(super::timeline::TimelineRequest::Events(..))
             | InternalRequest::Vote(VoteRequest::CountOpen(_)) => "0.8.0",
             InternalRequest::Trust(_)
             | InternalRequest::Transfer(
-                TransferRequest::ExportIncrement(..) | TransferRequest::ImportIncrement(_),
+                PageTransferRequest::ExportIncrement(..) | PageTransferRequest::ImportIncrement(_),
             )
             | InternalRequest::Plan(super::plan::PlanRequest::References(..))
             | InternalRequest::Vote(VoteRequest::CountAwaited(_))
@@ -136,7 +136,7 @@ impl InternalRequest {
             | InternalRequest::Copies(_)
             | InternalRequest::Timeline(_)
             | InternalRequest::Plan(super::plan::PlanRequest::EqualGrants(_))
-            | InternalRequest::Transfer(TransferRequest::HostAddresses) => "0.7.0",
+            | InternalRequest::Transfer(PageTransferRequest::HostAddresses) => "0.7.0",
             InternalRequest::Agents(_)
             | InternalRequest::Plan(_)
             | InternalRequest::Space(_)
@@ -158,14 +158,14 @@ pub enum InternalAnswer {
     },
     Agents(InternalAgentAnswer),
     BatchToApprove(Option<Id>),
-    CarryOver(super::carry_over::CarryAnswer),
+    CarryOver(super::carry_over::CarryOverAnswer),
     /// `None` without a daemon, or if peers are off.
-    Connections(Option<Connections>),
+    Connections(Option<ConnectionsReport>),
     Copies(CopiesAnswer),
-    Copy(CopyAnswer),
+    Copy(CopiedHomeAnswer),
     Drafts(Vec<Result<Draft, Failure>>),
-    Grants(Grants),
-    MemberGrants(MemberAnswer),
+    Grants(GrantList),
+    MemberGrants(MemberGrantsAnswer),
     Links(LinksAnswer),
     Plan(super::plan::PlanAnswer),
     /// `None` if portal mode is off.
@@ -174,11 +174,11 @@ pub enum InternalAnswer {
     Successors(SuccessorAnswer),
     Space(super::space::SpaceReport),
     Timeline(super::timeline::TimelineAnswer),
-    Transfer(TransferAnswer),
-    Tree(Hierarchy),
+    Transfer(PageTransferAnswer),
+    Tree(PageHierarchy),
     Trust(super::trust::TrustAnswer),
-    RootNames(RootNames),
+    RootNames(UnservedRootNames),
     Vote(VoteAnswer),
-    VoteFlow(super::vote_flow::FlowAnswer),
+    VoteFlow(super::vote_flow::VoteFlowAnswer),
     Validates(bool),
 }

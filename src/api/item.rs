@@ -4,7 +4,7 @@ use std::{cmp::Reverse, time::Duration};
 
 use super::{
     petition::Petition,
-    proposal::{Batch, Proposal, ProposalState, Rival},
+    proposal::{Batch, Proposal, ProposalState, RivalProposal},
     report::Power,
 };
 use crate::{
@@ -16,115 +16,115 @@ use crate::{
 };
 
 #[derive(Clone, Copy)]
-pub(crate) enum Item<'r> {
+pub(crate) enum VotableItem<'r> {
     Batch(&'r Batch),
     Operation(&'r Proposal),
     Petition(&'r Petition),
 }
 
-impl<'r> Item<'r> {
+impl<'r> VotableItem<'r> {
     /// The rows of a list, in the order in which people read them.
-    pub(crate) fn all(
+    pub(crate) fn list_all(
         batches: &'r [Batch],
         operations: &'r [Proposal],
         petitions: &'r [Petition],
-    ) -> Vec<Item<'r>> {
+    ) -> Vec<VotableItem<'r>> {
         let mut items = Vec::new();
-        items.extend(batches.iter().map(Item::Batch));
-        items.extend(operations.iter().map(Item::Operation));
-        items.extend(petitions.iter().map(Item::Petition));
+        items.extend(batches.iter().map(VotableItem::Batch));
+        items.extend(operations.iter().map(VotableItem::Operation));
+        items.extend(petitions.iter().map(VotableItem::Petition));
         items
     }
 
     /// All proposals if they are few. Otherwise one screen: the most approved proposals first, and each author in turn.
-    pub(crate) fn short_list(batches: &'r [Batch], operations: &'r [Proposal]) -> Vec<Item<'r>> {
-        let mut items = Item::all(batches, operations, &[]);
+    pub(crate) fn list_for_one_screen(batches: &'r [Batch], operations: &'r [Proposal]) -> Vec<VotableItem<'r>> {
+        let mut items = VotableItem::list_all(batches, operations, &[]);
         if items.len() <= SHORT_LIST_ROWS {
             return items;
         }
 
-        items.order_by_key(|item| Reverse(item.approving()));
+        items.order_by_key(|item| Reverse(item.approving_power()));
         let chosen = in_turns(items.iter().map(|item| item.author()), SHORT_LIST_ROWS);
         chosen.into_iter().map(|position| items[position]).collect()
     }
 
     fn author(self) -> PublicKey {
         match self {
-            Item::Batch(batch) => batch.author,
-            Item::Operation(operation) => operation.author,
-            Item::Petition(petition) => petition.author,
+            VotableItem::Batch(batch) => batch.author,
+            VotableItem::Operation(operation) => operation.author,
+            VotableItem::Petition(petition) => petition.author,
         }
     }
 
-    fn approving(self) -> Power {
+    fn approving_power(self) -> Power {
         match self {
-            Item::Batch(batch) => batch.approving[0],
-            Item::Operation(operation) => operation.approving,
-            Item::Petition(_) => Power(0),
+            VotableItem::Batch(batch) => batch.approving[0],
+            VotableItem::Operation(operation) => operation.approving,
+            VotableItem::Petition(_) => Power(0),
         }
     }
 
     pub(crate) fn id(self) -> Id {
         match self {
-            Item::Batch(batch) => batch.id,
-            Item::Operation(operation) => operation.id,
-            Item::Petition(petition) => petition.id,
+            VotableItem::Batch(batch) => batch.id,
+            VotableItem::Operation(operation) => operation.id,
+            VotableItem::Petition(petition) => petition.id,
         }
     }
 
     /// The id that people vote with. For one change of a batch, it is the id of the batch.
-    pub(crate) fn voted_id(self) -> Id {
+    pub(crate) fn vote_target_id(self) -> Id {
         match self {
-            Item::Operation(operation) => operation.deciding_batch().unwrap_or(operation.id),
-            Item::Batch(_) | Item::Petition(_) => self.id(),
+            VotableItem::Operation(operation) => operation.deciding_batch().unwrap_or(operation.id),
+            VotableItem::Batch(_) | VotableItem::Petition(_) => self.id(),
         }
     }
 
     /// `None` once it has ended.
     pub(crate) fn expires_in(self) -> Option<Duration> {
         match self {
-            Item::Batch(batch) => batch.expires_in,
-            Item::Operation(operation) => operation.expires_in,
-            Item::Petition(petition) => Some(petition.expires_in),
+            VotableItem::Batch(batch) => batch.expires_in,
+            VotableItem::Operation(operation) => operation.expires_in,
+            VotableItem::Petition(petition) => Some(petition.expires_in),
         }
     }
 
     /// Some of the proposals that cannot become final together with it.
-    pub(crate) fn rivals(self) -> &'r [Rival] {
+    pub(crate) fn rivals(self) -> &'r [RivalProposal] {
         match self {
-            Item::Batch(batch) => &batch.rivals,
-            Item::Operation(operation) => &operation.rivals,
-            Item::Petition(_) => &[],
+            VotableItem::Batch(batch) => &batch.rivals,
+            VotableItem::Operation(operation) => &operation.rivals,
+            VotableItem::Petition(_) => &[],
         }
     }
 
     /// Whether it is no longer offered, because an approval would apply only a part of a batch.
     pub(crate) fn is_stranded(self) -> bool {
         match self {
-            Item::Batch(batch) => batch.is_stranded,
-            Item::Operation(operation) => operation.is_stranded,
-            Item::Petition(_) => false,
+            VotableItem::Batch(batch) => batch.is_stranded,
+            VotableItem::Operation(operation) => operation.is_stranded,
+            VotableItem::Petition(_) => false,
         }
     }
 
     pub(crate) fn awaits_votes(self) -> bool {
         let is_open = match self {
-            Item::Batch(batch) => batch.states.iter().any(|(state, _)| *state == ProposalState::Open),
-            Item::Operation(operation) => operation.state == ProposalState::Open,
-            Item::Petition(_) => false,
+            VotableItem::Batch(batch) => batch.states.iter().any(|(state, _)| *state == ProposalState::Open),
+            VotableItem::Operation(operation) => operation.state == ProposalState::Open,
+            VotableItem::Petition(_) => false,
         };
         is_open && !self.is_stranded()
     }
 
     /// The names whose records it changes if it gets its votes.
-    pub(crate) fn awaited_names(self) -> Vec<&'r Owner> {
+    pub(crate) fn affected_names(self) -> Vec<&'r Owner> {
         match self {
             _ if !self.awaits_votes() => Vec::new(),
-            Item::Batch(batch) => batch.names.iter().collect(),
-            Item::Operation(operation) if operation.changes_records() => {
+            VotableItem::Batch(batch) => batch.names.iter().collect(),
+            VotableItem::Operation(operation) if operation.changes_records() => {
                 operation.subject.owner().into_iter().collect()
             }
-            Item::Operation(_) | Item::Petition(_) => Vec::new(),
+            VotableItem::Operation(_) | VotableItem::Petition(_) => Vec::new(),
         }
     }
 }

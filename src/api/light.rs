@@ -7,7 +7,7 @@ use crate::{id::Id, key::RawKey, page::name::Name};
 
 /// A request about light copies. Pages are named as in other requests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum LightRequest {
+pub enum LightCopyRequest {
     /// All light copies, or only the copy of this page.
     Report { page: Option<String> },
     /// Chooses a light copy for a page that is about to be trusted. A whole page stays whole.
@@ -20,10 +20,10 @@ pub enum LightRequest {
     OwnKeys { keys: Vec<RawKey> },
 }
 
-/// The response to a [`LightRequest`].
+/// The response to a [`LightCopyRequest`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum LightAnswer {
-    Copies(Vec<LightReport>),
+pub enum LightCopyAnswer {
+    Copies(Vec<LightCopyReport>),
     KeysStored,
     Chosen {
         /// The earlier choice. True: a light copy.
@@ -35,16 +35,16 @@ pub enum LightAnswer {
 
 /// A light copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct LightReport {
+pub struct LightCopyReport {
     /// Its `entries` are the stored entries. Participants and proposals are unknown, and 0.
     pub summary: PageSummary,
-    pub light: LightFacts,
+    pub light: LightCopyDetails,
     pub following: Following,
 }
 
 /// The facts that only a light copy reports.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct LightFacts {
+pub struct LightCopyDetails {
     pub seal: String,
     /// Seconds since 1970 (UTC).
     pub sealed: u64,

@@ -15,7 +15,7 @@ use crate::{
 
 /// The trusted page directly above a name. The demonstration does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Parent {
+pub enum ParentPage {
     None,
     /// A page on the way to the name has not arrived.
     Unavailable,
@@ -60,12 +60,12 @@ pub struct CheckedLink {
     pub replaces: Option<Box<super::reader_news::ReplacedPage>>,
     /// For voters: what a link to the same page does with the known seal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub seal: Option<SealChange>,
+    pub seal: Option<KnownSealChange>,
 }
 
 /// A change of the known seal in a link (T9).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SealChange {
+pub enum KnownSealChange {
     /// The new seal is proved from the previous seal.
     Proved,
     /// The link had no seal, and the stored copy of the page has the new seal.
@@ -74,9 +74,9 @@ pub enum SealChange {
     Removed,
 }
 
-impl SealChange {
+impl KnownSealChange {
     pub fn is_risky(self) -> bool {
-        matches!(self, SealChange::Unproved | SealChange::Removed)
+        matches!(self, KnownSealChange::Unproved | KnownSealChange::Removed)
     }
 }
 

@@ -14,20 +14,20 @@ use crate::{
 
 /// The response to a query.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Lookup {
+pub struct LookupResult {
     pub name: Name,
     pub rtype: RecordType,
     pub code: ResponseCode,
     pub records: Vec<AnswerRecord>,
     pub status: AnswerStatus,
     /// `None` if a page answers, or djdns itself.
-    pub forwarded: Option<Forwarded>,
+    pub forwarded: Option<ForwardTrace>,
     pub is_fresh: bool,
     /// The pages from the anchor down to the name.
-    pub pages: Vec<Step>,
+    pub pages: Vec<LookupPathPage>,
     /// The name servers of a delegation.
     pub referral: Vec<String>,
-    pub notes: Vec<Note>,
+    pub notes: Vec<AnswerNote>,
 }
 
 /// A DNS response code.
@@ -78,14 +78,14 @@ pub enum AnswerStatus {
 
 /// How a name outside the pages was answered.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Forwarded {
-    pub origin: Origin,
+pub struct ForwardTrace {
+    pub origin: AnswerOrigin,
     /// The upstream resolver that answered, and the age of its answer in seconds.
     pub by: Option<(String, u32)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Origin {
+pub enum AnswerOrigin {
     /// The configuration or the hosts file.
     Override,
     Cache,
@@ -98,7 +98,7 @@ pub enum Origin {
 
 /// A remark about an answer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Note {
+pub enum AnswerNote {
     /// The text of an extended DNS error in the response (RFC 8914).
     Extended(String),
     NoPage,
@@ -114,7 +114,7 @@ pub enum Note {
 
 /// A page on the path from the anchor to a name.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Step {
+pub struct LookupPathPage {
     pub name: Name,
     pub page: Id,
     pub is_light: bool,
@@ -125,14 +125,14 @@ pub struct Step {
     pub stale: Option<StaleReason>,
     /// The lowest height at which two of its seals contradict each other (T4).
     pub forked: Option<u64>,
-    pub proof: Proof,
+    pub proof: LinkProofResult,
     /// The operation that set the linking or answering entry, if that entry is not final.
     pub operation: Option<Id>,
 }
 
 /// The result of verifying the link from the page above (T2, P9).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Proof {
+pub enum LinkProofResult {
     /// The page is trusted, and needs no link.
     Anchor,
     /// The link is in a verified bucket of the light copy above.
@@ -158,30 +158,30 @@ pub enum Proof {
     },
 }
 
-impl Proof {
+impl LinkProofResult {
     pub fn is_valid(&self) -> bool {
-        !matches!(self, Proof::NoParent { .. } | Proof::OtherPage { .. } | Proof::Refused { .. })
+        !matches!(self, LinkProofResult::NoParent { .. } | LinkProofResult::OtherPage { .. } | LinkProofResult::Refused { .. })
     }
 }
 
 /// Why a name is answered as it is.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Explained {
+pub struct NameExplanation {
     pub name: Name,
     /// The page that answers for the name, and its entry that does.
-    pub page: Option<Step>,
+    pub page: Option<LookupPathPage>,
     pub owner: Option<Owner>,
     pub status: AnswerStatus,
     /// `None` if upstream resolvers are asked.
     pub code: Option<ResponseCode>,
-    pub reasons: Vec<Reason>,
+    pub reasons: Vec<AnswerReason>,
     /// Operations on the entry, and operations that change who may decide about the page.
     pub operations: Vec<Proposal>,
 }
 
 /// One step of an explanation.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Reason {
+pub enum AnswerReason {
     /// A stored page would answer the name if a link led to it.
     Unlinked {
         page: Name,
@@ -196,7 +196,7 @@ pub enum Reason {
         page: Name,
         has_records: bool,
     },
-    /// As [`Note::FarWildcard`].
+    /// As [`AnswerNote::FarWildcard`].
     FarWildcard,
     /// The text of an extended DNS error in the response (RFC 8914).
     Extended(String),
@@ -240,7 +240,7 @@ pub enum Reason {
     Problem(Problem),
     /// The result of validating the address of a name outside the pages.
     Dnssec {
-        verdict: Verdict,
+        verdict: DnssecVerdict,
         /// The verified zones from the trust anchor down, each with the tags of its keys. A zone without keys is proved to be unsigned.
         zones: Vec<(Name, Vec<u16>)>,
     },
@@ -259,7 +259,7 @@ pub enum Reason {
 
 /// The result of DNSSEC validation.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Verdict {
+pub enum DnssecVerdict {
     Secure,
     /// The answer is given without AD.
     Insecure,
@@ -276,11 +276,11 @@ pub enum Verdict {
     Unanswered,
 }
 
-impl Explained {
+impl NameExplanation {
     /// The operation that set the name's records, if they are final.
     pub fn set_by(&self) -> Option<Id> {
         self.reasons.iter().find_map(|reason| match reason {
-            Reason::Final { set_by, .. } if self.status == AnswerStatus::Final => *set_by,
+            AnswerReason::Final { set_by, .. } if self.status == AnswerStatus::Final => *set_by,
             _ => None,
         })
     }

@@ -10,9 +10,9 @@ use crate::{
 };
 
 /// The name of a machine that was chosen for sealing before machines had names.
-pub(crate) const FIRST_MACHINE: &str = "first";
+pub(crate) const LEGACY_MACHINE_NAME: &str = "first";
 /// The name of a sealing machine that was chosen by its key, and that may belong to another person.
-const SEALING_MACHINE: &str = "always-on";
+const SEALING_MACHINE_NAME: &str = "always-on";
 
 /// The machines of one member in one club.
 #[derive(Clone, Debug)]
@@ -46,14 +46,14 @@ pub struct MemberMachine {
 
 impl MemberMachines {
     /// The machines in a member's draft.
-    pub(crate) fn of(draft: &Draft, member: PublicKey) -> MemberMachines {
+    pub(crate) fn from_draft(draft: &Draft, member: PublicKey) -> MemberMachines {
         let mut machines = Vec::new();
         if let Some(presence) = &draft.presence {
             let list = MachineList::from_presence(presence);
             let listed = list.machines.iter().map(|ListedMachine { node, name, added, .. }| {
                 (node, name.as_str(), Some(Timestamp(added / 1000)))
             });
-            let name = if presence.has_stamps() { SEALING_MACHINE } else { FIRST_MACHINE };
+            let name = if presence.has_stamps() { SEALING_MACHINE_NAME } else { LEGACY_MACHINE_NAME };
             let unlisted = presence
                 .node
                 .iter()

@@ -19,7 +19,7 @@ pub enum Scope {
 
 /// A request about claimed names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum NameRequest {
+pub enum ClaimedNameRequest {
     /// Founds a page with a new name key, or finishes an earlier claim. `parent` is the id of the page that is to link it.
     /// Without a parent, the page is trusted for its name.
     Claim { name: Name, parent: Option<String> },

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::people::{OwnProposal, Setback};
+use super::people::{ProposalWithSetback, ProposalSetback};
 use crate::{
     id::Id,
     key::PublicKey,
@@ -35,17 +35,17 @@ pub enum NewsKind {
     /// A person who is not a member asks for a name.
     Request,
     /// The reader's request to a page has an answer. `name` is the request's first name, and `more` counts the others.
-    Answered { name: Owner, more: usize, answer: RequestAnswer },
+    Answered { name: Owner, more: usize, answer: RequestOutcome },
     /// A loan to or by the reader, or absences that endanger the club. The client makes this from a standing.
-    Flow(Box<super::vote_flow::FlowEvent>),
+    Flow(Box<super::vote_flow::VoteFlowEvent>),
     /// The reader's proposal will soon expire.
     Expiring,
     /// The reader's proposal has failed, or needs more than before.
-    Setback(Box<OwnProposal>),
+    Setback(Box<ProposalWithSetback>),
     /// The reader's proposal was accepted, or in the news for all members, any proposal was decided. `is_partial`: only some
     /// changes of a batch.
     Decided {
-        result: Verdict,
+        result: ProposalVerdict,
         is_partial: bool,
         /// The reader is a member, and another member's proposal was decided.
         #[serde(default)]
@@ -57,12 +57,12 @@ pub enum NewsKind {
     /// Different keys are proposed in place of this member's key.
     ContestedKey { member: PublicKey },
     /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
-    MachineNeeded { own: Option<OwnMachine>, offline: Vec<PublicKey> },
+    MachineNeeded { own: Option<OwnSealingMachine>, offline: Vec<PublicKey> },
     /// Another page has decided about the reader's page or name. Only [`crate::control::calls::links::news`] returns this, because a
     /// client of version 0.4 cannot read it.
     Name { name: Name, event: NameEvent },
     /// A page that the reader only follows has a successor. The client makes this item.
-    ReaderNews(Box<super::reader_news::ReaderNews>),
+    ReaderNews(Box<super::reader_news::SuccessorNews>),
     /// The reader has become a member, or is none any more. Only [`crate::control::calls::membership_news`] returns this.
     Membership(MembershipEvent),
     /// A seal has counted an approval that the reader had taken back. Only [`crate::control::calls::overridden_votes`] returns this.
@@ -114,7 +114,7 @@ pub enum NameEvent {
 
 /// The answer to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RequestAnswer {
+pub enum RequestOutcome {
     /// A participant has proposed it, and the vote is open.
     Proposed,
     Granted,
@@ -127,7 +127,7 @@ pub enum RequestAnswer {
 
 /// How a proposal was decided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Verdict {
+pub enum ProposalVerdict {
     Accepted,
     Rejected,
     /// A conflicting proposal was accepted.
@@ -139,7 +139,7 @@ pub enum Verdict {
 
 /// The machine that seals for the reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OwnMachine {
+pub enum OwnSealingMachine {
     This,
     /// Another machine, which is not online.
     Offline,
@@ -155,23 +155,23 @@ impl NewsKind {
             NewsKind::Join { .. } => "join",
             NewsKind::Request => "request",
             NewsKind::Flow(event) => event.topic(),
-            NewsKind::Answered { answer: RequestAnswer::Proposed, .. } => "proposed",
-            NewsKind::Answered { answer: RequestAnswer::Granted, .. } => "granted",
+            NewsKind::Answered { answer: RequestOutcome::Proposed, .. } => "proposed",
+            NewsKind::Answered { answer: RequestOutcome::Granted, .. } => "granted",
             NewsKind::Answered { .. } => "refused",
             NewsKind::Expiring => "expiring",
             NewsKind::Overridden => "overridden",
             NewsKind::Objection { .. } | NewsKind::Objections { .. } => "objection",
             NewsKind::Setback(own)
-                if own.setback.awaits_votes() || own.setback == Setback::Blocked =>
+                if own.setback.awaits_votes() || own.setback == ProposalSetback::Blocked =>
             {
                 "delayed"
             }
             NewsKind::ContestedKey { .. } => "alarm",
             NewsKind::Decided { is_of_others: true, .. } => "decided",
-            NewsKind::Decided { result: Verdict::Accepted, .. } => "accepted",
+            NewsKind::Decided { result: ProposalVerdict::Accepted, .. } => "accepted",
             NewsKind::Setback(_) | NewsKind::Decided { .. } => "failed",
             NewsKind::MachineNeeded { .. } => "machine",
-            NewsKind::ReaderNews(news) if news.is_offer() => "moved",
+            NewsKind::ReaderNews(news) if news.is_successor_offered() => "moved",
             NewsKind::ReaderNews(_) => "split",
             NewsKind::Membership(
                 MembershipEvent::Admitted { .. } | MembershipEvent::KeyAccepted { .. },

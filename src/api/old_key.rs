@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::grants::Grant;
+use super::grants::AccessGrant;
 use crate::page::name::Name;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum OldKeyProblem {
     /// The old key or a stolen machine still has this grant. `is_begun`: its end was proposed or requested.
-    Remains { grant: Box<Grant>, is_begun: bool },
+    Remains { grant: Box<AccessGrant>, is_begun: bool },
     /// The user has not said whether a machine or a name was stolen. `selector` is what the user types for it.
     Undecided { selector: String, is_listed: bool, names: Vec<Name> },
     /// A machine that the user has kept is not listed for the new key yet.

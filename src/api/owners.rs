@@ -22,13 +22,13 @@ pub enum OwnersRequest {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum OwnersAnswer {
     Registry(Box<OwnerRegistry>),
-    Undecided(Box<OwnersRequests>),
+    Undecided(Box<UndecidedOwnerPetitions>),
     Companions(Vec<OwnerRecordChange>),
 }
 
 /// The undecided requests to a page whose authors are recorded as owners.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct OwnersRequests {
+pub struct UndecidedOwnerPetitions {
     /// The signed petitions, each with the edit that the node finds for it.
     pub petitions: Vec<(Rdata, Edit)>,
     /// Covers the names of these petitions.

@@ -4,14 +4,14 @@
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use super::freshness::{Freshness, FreshnessReason};
+pub(crate) use super::freshness::{PageFreshness, FreshnessReason};
 use super::{
-    excerpt::Excerpt,
-    light::LightReport,
+    excerpt::PageExcerpt,
+    light::LightCopyReport,
     problem::{FetchProgress, PeerProblem, Problem},
     report::{
         Carried, FieldReport, PageReport, PageSummary, Verified, history::Decided,
-        peers::JoinState, replacement::Comparison,
+        peers::JoinState, replacement::ReplacementComparison,
     },
 };
 use crate::{id::Id, page::name::Name, store::Notice, sync::light_copy::Staleness};
@@ -21,11 +21,11 @@ use crate::{id::Id, page::name::Name, store::Notice, sync::light_copy::Staleness
 pub enum PageAnswer {
     Details(Box<PageDetails>),
     /// With the details of the page for an overview.
-    Excerpt(Box<Excerpt>, Option<Box<PageDetails>>),
+    Excerpt(Box<PageExcerpt>, Option<Box<PageDetails>>),
     Committed(Box<PageRow>),
-    Carried(Box<Carried>, Condition),
-    Chosen(Box<ChosenPage>),
-    Attestations(Box<FieldReport>, Freshness),
+    Carried(Box<Carried>, PageCondition),
+    Chosen(Box<ForkChoiceResult>),
+    Attestations(Box<FieldReport>, PageFreshness),
     /// `cut` is the torn end that was removed from the log when it was opened.
     Verified {
         report: Box<Verified>,
@@ -33,12 +33,12 @@ pub enum PageAnswer {
         fork: Option<Box<Problem>>,
     },
     Joining(JoinProgress),
-    Compared(Box<Comparison>, Option<JoinProgress>),
-    LightCopies(Vec<(LightReport, Option<Staleness>)>),
+    Compared(Box<ReplacementComparison>, Option<JoinProgress>),
+    LightCopies(Vec<(LightCopyReport, Option<Staleness>)>),
     /// `before` is the earlier choice, which is true for a light copy.
     CopyChosen {
         before: Option<bool>,
-        copy: Option<CopyState>,
+        copy: Option<PageCopyState>,
     },
 }
 
@@ -46,20 +46,20 @@ pub enum PageAnswer {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PageRow {
     pub summary: PageSummary,
-    pub condition: Condition,
+    pub condition: PageCondition,
 }
 
 /// A page with its participants.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PageDetails {
     pub report: PageReport,
-    pub condition: Condition,
-    pub freshness: Freshness,
+    pub condition: PageCondition,
+    pub freshness: PageFreshness,
 }
 
 /// A page after the user has chosen a seal of its fork (T4).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ChosenPage {
+pub struct ForkChoiceResult {
     pub page: PageRow,
     pub at: Decided,
     /// The number of stored seals that were dropped.
@@ -68,7 +68,7 @@ pub struct ChosenPage {
 
 /// The defects of this machine's copy of a page.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Condition {
+pub struct PageCondition {
     pub damage: Option<PageDamage>,
     /// The id and height of the seal that the user chose at a fork, until it arrives (T4).
     pub awaited_seal: Option<(Id, u64)>,
@@ -112,7 +112,7 @@ pub enum JoinProgress {
 
 /// The copy that a node has after a choice between a light copy and the whole page (N12).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum CopyState {
+pub enum PageCopyState {
     Light,
     LightOnceFetched,
     /// A light copy has replaced the whole page.

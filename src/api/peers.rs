@@ -16,7 +16,7 @@ pub struct PeerList {
     /// The key of this node, and the short form of its beacon (D1).
     pub node: PublicKey,
     pub beacon: Option<String>,
-    pub network: NetworkState,
+    pub network: NetworkStatus,
     pub peers: Vec<Peer>,
     /// The number of known peers that are not connected.
     pub known: usize,
@@ -28,7 +28,7 @@ pub struct PeerList {
 /// The part of a node's status about peers.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PeerSummary {
-    pub network: NetworkState,
+    pub network: NetworkStatus,
     pub connected: usize,
     /// Pages that a connected peer follows, and how many of these pages are in sync with all such peers.
     pub pages: usize,
@@ -37,21 +37,21 @@ pub struct PeerSummary {
 
 /// How other nodes find and reach this node.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct NetworkState {
+pub struct NetworkStatus {
     #[serde(with = "super::status::addresses")]
     pub listening: Vec<SocketAddr>,
     /// Whether nodes on this network find each other.
     pub is_on_lan: bool,
     /// `None` if nothing was requested from the router, or nothing is needed.
-    pub router: Option<Router>,
+    pub router: Option<RouterPorts>,
     /// `None` if the DHT is off.
-    pub dht: Option<Dht>,
+    pub dht: Option<DhtStatus>,
     pub reachability: Reachability,
 }
 
 /// The ports that the router has opened (D7).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Router {
+pub struct RouterPorts {
     pub ipv4: PortMapping,
     /// The address for which its IPv6 firewall is open.
     pub pinhole: Option<SocketAddr>,
@@ -65,7 +65,7 @@ pub enum PortMapping {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Dht {
+pub struct DhtStatus {
     pub state: DhtState,
     /// The UDP port at which this node answers queries.
     pub serves_at: Option<u16>,
@@ -116,8 +116,8 @@ pub enum RouterKind {
     SymmetricRouter,
 }
 
-impl NetworkState {
+impl NetworkStatus {
     pub fn is_in_dht(&self) -> bool {
-        matches!(self.dht, Some(Dht { state: DhtState::Joined { .. }, .. }))
+        matches!(self.dht, Some(DhtStatus { state: DhtState::Joined { .. }, .. }))
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::change::{Change, EntryChange};
+use super::change::{ChangeDetails, EntryChange};
 use crate::{
     governance::{
         operation::{RosterChange, SetLink},
@@ -29,7 +29,7 @@ pub enum PeopleRequest {
 /// The response to a [`PeopleRequest`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum PeopleAnswer {
-    Setbacks(Vec<OwnProposal>),
+    Setbacks(Vec<ProposalWithSetback>),
     RosterParent(Id),
     Changes(Vec<ProposedChange>),
     NewcomerName(Option<String>),
@@ -37,24 +37,24 @@ pub enum PeopleAnswer {
 
 /// An operation or a batch with a setback, as its author has to know it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct OwnProposal {
+pub struct ProposalWithSetback {
     /// The id of the page.
     pub page: Id,
     /// The proposal, with its id, its author and its votes.
-    pub change: Change,
-    /// The nearest setback that a client of 0.6 can decode. See [`OwnProposal::reason`].
-    pub setback: Setback,
+    pub change: ChangeDetails,
+    /// The nearest setback that a client of 0.6 can decode. See [`ProposalWithSetback::exact_setback`].
+    pub setback: ProposalSetback,
     /// The other proposal that has caused the setback, if it is stored here.
-    pub cause: Option<Change>,
+    pub cause: Option<ChangeDetails>,
     #[serde(default)]
-    pub parts: BatchParts,
+    pub parts: BatchOutcomeCounts,
 }
 
 /// What has become of the operations of a batch. Empty for an operation outside batches.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct BatchParts {
+pub struct BatchOutcomeCounts {
     /// The exact setback of the batch.
-    pub setback: Option<Setback>,
+    pub setback: Option<ProposalSetback>,
     /// The first operations that have a setback.
     pub set_back: Vec<Id>,
     /// The number of its changes of names, and how many of them are in effect.
@@ -64,10 +64,10 @@ pub struct BatchParts {
     pub settled: Vec<Owner>,
 }
 
-/// Why a proposal has failed, or is further from its goal than its author expects. "The cause" is [`OwnProposal::cause`].
+/// Why a proposal has failed, or is further from its goal than its author expects. "The cause" is [`ProposalWithSetback::cause`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Setback {
+pub enum ProposalSetback {
     /// The cause has changed the participants or rules, and more votes are missing than before.
     NeedsMoreVotes,
     /// A participant has taken a vote back, and votes are missing.
@@ -110,7 +110,7 @@ impl ProposedChange {
     /// The changes that a retry makes again. Each change comes with whether its author still wants it.
     ///
     /// The new name of a rename always stays, or the retry would only delete the name's records.
-    pub(crate) fn for_retry(parts: Vec<(ProposedChange, bool)>) -> Vec<ProposedChange> {
+    pub(crate) fn select_for_retry(parts: Vec<(ProposedChange, bool)>) -> Vec<ProposedChange> {
         let mut removed = Vec::new();
         for (change, is_wanted) in &parts {
             if let ProposedChange::Entry(entry) = change
@@ -134,41 +134,41 @@ impl ProposedChange {
     }
 }
 
-impl OwnProposal {
+impl ProposalWithSetback {
     /// The exact setback.
-    pub(crate) fn reason(&self) -> Setback {
+    pub(crate) fn exact_setback(&self) -> ProposalSetback {
         self.parts.setback.unwrap_or(self.setback)
     }
 
     /// Whether these digits begin its id, or the id of one of its operations that have the setback.
-    pub(crate) fn has_prefix(&self, prefix: &str) -> bool {
+    pub(crate) fn has_id_prefix(&self, prefix: &str) -> bool {
         self.parts.set_back.iter().chain([&self.change.id]).any(|id| id.has_hex_prefix(prefix))
     }
 
     /// Whether it helps to propose the change again. Rejections stand while the rejected proposal is open.
     pub(crate) fn is_retry_useful(&self) -> bool {
-        let is_open = self.change.tense == super::change::Tense::Wants;
-        self.can_retry() && !(is_open && self.setback == Setback::Rejected)
+        let is_open = self.change.tense == super::change::ChangeTense::Wants;
+        self.can_retry() && !(is_open && self.setback == ProposalSetback::Rejected)
     }
 
     /// Whether the change can be proposed again.
     pub fn can_retry(&self) -> bool {
-        !self.setback.awaits_votes() && self.setback != Setback::AuthorLeft
+        !self.setback.awaits_votes() && self.setback != ProposalSetback::AuthorLeft
     }
 }
 
-impl Setback {
+impl ProposalSetback {
     /// The nearest setback that version 0.6 knows.
-    pub(crate) fn released(self) -> Setback {
+    pub(crate) fn to_version_0_6(self) -> ProposalSetback {
         match self {
-            Setback::Incomplete => Setback::Impossible,
-            Setback::PartlyInEffect => Setback::NeedsMoreVotes,
+            ProposalSetback::Incomplete => ProposalSetback::Impossible,
+            ProposalSetback::PartlyInEffect => ProposalSetback::NeedsMoreVotes,
             other => other,
         }
     }
 
     /// Whether the proposal needs nothing but votes.
     pub fn awaits_votes(self) -> bool {
-        matches!(self, Setback::NeedsMoreVotes | Setback::VoteWithdrawn | Setback::PartlyInEffect)
+        matches!(self, ProposalSetback::NeedsMoreVotes | ProposalSetback::VoteWithdrawn | ProposalSetback::PartlyInEffect)
     }
 }

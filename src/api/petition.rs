@@ -9,7 +9,7 @@ use std::{net::IpAddr, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{Line, Subject},
+    change::{DiffLine, OperationSubject},
     proposal::ProposalState,
 };
 use crate::{
@@ -57,11 +57,11 @@ pub struct Petition {
     pub expires_in: Duration,
     pub(crate) page: Name,
     pub(crate) owner: Owner,
-    pub(crate) purpose: Purpose,
-    pub(crate) lines: Vec<Line>,
+    pub(crate) purpose: PetitionPurpose,
+    pub(crate) lines: Vec<DiffLine>,
     /// The subpage that it asks to link.
     pub(crate) link: Option<Id>,
-    pub(crate) origin: Origin,
+    pub(crate) origin: PetitionOrigin,
     /// When it was made, by its author's clock. The other times are this node's.
     pub(crate) created: Timestamp,
     pub(crate) received: Timestamp,
@@ -78,16 +78,16 @@ pub struct Petition {
     pub(crate) standing: Option<AuthorRelation>,
     /// Some of the other waiting requests for its names, the requests of other keys first.
     #[serde(default)]
-    pub(crate) related: Vec<mark::Related>,
+    pub(crate) related: Vec<mark::RelatedRequest>,
     /// The links that it asks for. Only in lists, while it waits.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checked_links: Vec<super::links::CheckedLink>,
     /// Only in lists, while a request for a linked name waits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) link_standing: Option<mark::LinkStanding>,
+    pub(crate) link_standing: Option<mark::LinkRequestStatus>,
     /// Who has sent it, if it is a zone file. Only in a host's lists, while it waits.
     #[serde(default)]
-    pub(crate) zone_sender: Option<super::zone_sender::ZoneSender>,
+    pub(crate) zone_sender: Option<super::zone_sender::ZoneSenderStatus>,
     /// A defeated proposal that has one of its changes. Only in a host's lists, while it waits.
     #[serde(default)]
     pub(crate) rejected_in: Option<Id>,
@@ -162,8 +162,8 @@ pub enum PetitionState {
 
 /// The purpose of a petition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Purpose {
-    Records(Subject),
+pub(crate) enum PetitionPurpose {
+    Records(OperationSubject),
     /// To become a participant under this name.
     Join(String),
     /// To take the place of a member's lost key.
@@ -172,7 +172,7 @@ pub(crate) enum Purpose {
 
 /// How a petition came to this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Origin {
+pub(crate) enum PetitionOrigin {
     /// It was made here, and waits here.
     Local,
     /// It was made here, and only other nodes host its page.
@@ -194,7 +194,7 @@ pub(crate) struct HostResponse {
 
 impl PetitionState {
     /// The state in JSON and in tables.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             PetitionState::OnItsWay => "on its way",
             PetitionState::NotTaken => "not taken",
@@ -209,7 +209,7 @@ impl PetitionState {
 
 impl Petition {
     pub(crate) fn replaces_key(&self) -> bool {
-        self.purpose == Purpose::ReplaceKey
+        self.purpose == PetitionPurpose::ReplaceKey
     }
 
     pub(crate) fn is_withdrawn(&self) -> bool {
@@ -230,10 +230,10 @@ impl Petition {
     }
 
     /// The state in JSON.
-    pub(crate) fn state_word(&self) -> &'static str {
+    pub(crate) fn state_label(&self) -> &'static str {
         match self.state {
             PetitionState::Refused if self.is_withdrawn() => "withdrawn",
-            state => state.word(),
+            state => state.as_str(),
         }
     }
 
@@ -242,7 +242,7 @@ impl Petition {
         match (self.state, self.proposal_state) {
             _ if self.refused_by.is_some() => false,
             (PetitionState::TakenUp, None) => {
-                self.proposal.is_some() && self.origin == Origin::Sent
+                self.proposal.is_some() && self.origin == PetitionOrigin::Sent
             }
             (PetitionState::TakenUp, Some(state)) => {
                 let open = Some(ProposalState::Open);
@@ -309,7 +309,7 @@ impl Petition {
             reason: if is_refused { "that is ours".to_owned() } else { String::new() },
             expires_in: Duration::from_secs(14 * 86_400),
             page,
-            purpose: Purpose::Records(Subject::Entry {
+            purpose: PetitionPurpose::Records(OperationSubject::Entry {
                 owner: owner.clone(),
                 is_deletion: false,
                 set,
@@ -324,12 +324,12 @@ impl Petition {
             zone_sender: None,
             rejected_in: None,
             owner,
-            lines: vec![Line {
+            lines: vec![DiffLine {
                 kind: Some(crate::page::change::ChangeKind::Added),
                 text: "friend 3600 A 192.0.2.7".to_owned(),
             }],
             link: None,
-            origin: Origin::Local,
+            origin: PetitionOrigin::Local,
             created: Timestamp(0),
             received: Timestamp(0),
             expires_at: Timestamp(14 * 86_400),

@@ -45,20 +45,20 @@ pub enum PlanRequest {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum PlanAnswer {
-    Place(Place),
+    Place(PageToChange),
     Names(Vec<Owner>),
     Entries(Vec<EntryDraft>),
     Ids(Vec<Id>),
-    NextSeal(NextSeal),
+    NextSeal(NextSealEffects),
     References(Vec<Reference>),
-    Rest(Vec<KeptPart>),
-    EqualGrants(Vec<EqualGrant>),
+    Rest(Vec<RetainedOperation>),
+    EqualGrants(Vec<DuplicateProposal>),
     AddedTypes(Vec<RecordType>),
 }
 
 /// Another participant's proposal for a request that a voter has proposed too, with the same changes (G13).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EqualGrant {
+pub struct DuplicateProposal {
     pub page: Id,
     pub voter: PublicKey,
     pub request: Id,
@@ -72,7 +72,7 @@ pub struct EqualGrant {
 
 /// An operation of a batch that its author keeps while she corrects another operation of that batch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct KeptPart {
+pub struct RetainedOperation {
     pub id: Id,
     /// The name and its ratified version, if the operation removes that name.
     pub removal: Option<(Owner, Id)>,
@@ -85,7 +85,7 @@ pub struct KeptPart {
 
 /// A page that is to be changed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Place {
+pub struct PageToChange {
     pub id: Id,
     pub name: Name,
     /// The page as commands name it.
@@ -143,7 +143,7 @@ impl EntryDraft {
 
 /// What the next seal would do for an author, and how she gets it (S6).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct NextSeal {
+pub struct NextSealEffects {
     /// Whether the newest seal is old, and the next seal would have today's date.
     pub renews_base: bool,
     pub frees_slots: bool,

@@ -30,7 +30,7 @@ pub use self::{
 };
 use super::{
     public_names::PublicNamesProblem,
-    quorum::{Obstacle, SealProgress},
+    quorum::{QuorumObstacle, SealProgress},
     upstream::LeftOut,
 };
 use crate::{
@@ -143,7 +143,7 @@ pub enum ProblemKind {
     /// A change waits for the signatures of its seal.
     SealPending(SealProgress),
     /// Too few nodes can sign the seals of a page.
-    SealBlocked(Box<Obstacle>),
+    SealBlocked(Box<QuorumObstacle>),
     /// This node does not sign a seal that it could sign.
     SealHeldBack { page: Name, reason: HeldBack },
     /// Participants are away for so long that the page is at risk. `is_stuck` means that too few are left.
@@ -353,19 +353,19 @@ impl Problem {
         Problem { severity: kind.severity(), kind, remedy: None }
     }
 
-    pub(crate) fn with(self, remedy: impl Into<Option<Remedy>>) -> Problem {
+    pub(crate) fn with_remedy(self, remedy: impl Into<Option<Remedy>>) -> Problem {
         Problem { remedy: remedy.into(), ..self }
     }
 
-    pub(crate) fn internal(&self) -> Option<&InternalProblem> {
+    pub(crate) fn as_internal(&self) -> Option<&InternalProblem> {
         match &self.kind {
             ProblemKind::Other(OtherProblem(problem)) => Some(problem),
             _ => None,
         }
     }
 
-    pub(crate) fn of_public_names(&self) -> Option<&PublicNamesProblem> {
-        match self.internal()? {
+    pub(crate) fn as_public_names(&self) -> Option<&PublicNamesProblem> {
+        match self.as_internal()? {
             InternalProblem::PublicNames(problem) => Some(problem),
             _ => None,
         }
@@ -380,12 +380,12 @@ impl Problem {
                 ProblemArea::Sealing
             }
             Other(OtherProblem(InternalProblem::Stop(ref stop))) => match **stop {
-                stop::PageStop::NotCatchingUp { .. } | stop::PageStop::ChangesClaimed { .. } => {
+                stop::PageStall::NotCatchingUp { .. } | stop::PageStall::ChangesClaimed { .. } => {
                     ProblemArea::Freshness
                 }
-                stop::PageStop::SealOverdue { .. }
-                | stop::PageStop::TooManyBallots { .. }
-                | stop::PageStop::AwaitsWitnesses { .. } => ProblemArea::Sealing,
+                stop::PageStall::SealOverdue { .. }
+                | stop::PageStall::TooManyBallots { .. }
+                | stop::PageStall::AwaitsWitnesses { .. } => ProblemArea::Sealing,
             },
             PageStale { .. } | LightCopyStale { .. } | LightCopyWithoutPeer { .. } => {
                 ProblemArea::Freshness

@@ -7,8 +7,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{Change, Line, Subject},
-    quorum::{Obstacle, QuorumWarning, Shortfall},
+    change::{ChangeDetails, DiffLine, OperationSubject},
+    quorum::{QuorumObstacle, QuorumWarning, QuorumShortfall},
     report::{Away, Power},
 };
 use crate::{
@@ -63,11 +63,11 @@ pub struct Proposal {
     /// A warning for the participants, before the change takes effect.
     #[serde(skip)]
     pub warning: Option<String>,
-    pub(crate) subject: Subject,
+    pub(crate) subject: OperationSubject,
     /// The changed records and files. The records themselves could be too large for a list of proposals.
-    pub(crate) lines: Vec<Line>,
-    pub(crate) cause: Cause,
-    pub(crate) rivals: Vec<Rival>,
+    pub(crate) lines: Vec<DiffLine>,
+    pub(crate) cause: ProposalStateCause,
+    pub(crate) rivals: Vec<RivalProposal>,
     pub(crate) abstaining: Power,
     pub(crate) total: Power,
     /// The number of keys that approve, and the required number.
@@ -81,7 +81,7 @@ pub struct Proposal {
     pub(crate) awaited_away: Vec<Away>,
     /// When the next seal is due, if the proposal waits for it and the page can be sealed.
     pub(crate) seal_due: Option<Timestamp>,
-    pub(crate) delay: Option<Delay>,
+    pub(crate) delay: Option<FinalityDelay>,
     pub(crate) quorum_warning: Option<QuorumWarning>,
     /// The batch by which people vote on it together with other names.
     #[serde(default)]
@@ -131,7 +131,7 @@ pub struct Batch {
     pub(crate) first: Vec<Proposal>,
     /// Some of the proposals that change one of its names.
     #[serde(default)]
-    pub(crate) rivals: Vec<Rival>,
+    pub(crate) rivals: Vec<RivalProposal>,
     /// Whether it is no longer offered, because one of its changes has failed.
     #[serde(default)]
     pub(crate) is_stranded: bool,
@@ -191,16 +191,16 @@ pub enum ProposalState {
 
 /// Why a proposal has its state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Cause {
+pub enum ProposalStateCause {
     NeedsVotes(VotesNeeded),
     Withdrawn,
     /// `undone_by` is served in its place. With a shortfall, too few nodes can sign.
     Ratified {
         undone_by: Option<Id>,
-        shortfall: Option<Shortfall>,
+        shortfall: Option<QuorumShortfall>,
     },
     Passed {
-        shortfall: Option<Shortfall>,
+        shortfall: Option<QuorumShortfall>,
     },
     /// In a tie, the smaller id wins.
     Outvoted {
@@ -231,10 +231,10 @@ pub enum VotesNeeded {
 
 /// Why an accepted proposal is not final yet.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Delay {
+pub(crate) enum FinalityDelay {
     /// Too few newcomers have named a node for a handover (G14), or for another addition (G4).
     Unhosted,
-    Obstacle(Box<Obstacle>),
+    Obstacle(Box<QuorumObstacle>),
     /// The seal is due in this many seconds, by the page's clock (S6).
     NotDue(u64),
     /// This node recovers its earlier votes before it signs.
@@ -246,16 +246,16 @@ pub(crate) enum Delay {
 
 /// A proposal that cannot become final together with another proposal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Rival {
+pub(crate) struct RivalProposal {
     pub id: Id,
     pub author: PublicKey,
-    pub subject: Subject,
+    pub subject: OperationSubject,
     /// The batch that it is a part of.
     #[serde(default)]
     pub batch: Option<Id>,
 }
 
-impl Rival {
+impl RivalProposal {
     /// The id under which lists show it.
     pub(crate) fn listed_id(&self) -> Id {
         self.batch.unwrap_or(self.id)
@@ -264,15 +264,15 @@ impl Rival {
 
 /// The proposals of one page that a user has voted on. `changes` has the newest vote first.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Voted {
+pub struct VotedProposals {
     pub page_id: Id,
-    pub changes: Vec<Change>,
+    pub changes: Vec<ChangeDetails>,
     pub list: ProposalList,
 }
 
 impl ProposalState {
     /// The state in JSON.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             ProposalState::Open => "open",
             ProposalState::Withdrawn => "withdrawn",
@@ -328,8 +328,8 @@ impl Proposal {
     }
 
     /// The height of the seal at which it ended.
-    pub(crate) fn ended_at(&self) -> Option<u64> {
-        let Cause::Ended(outcome) = self.cause else { return None };
+    pub(crate) fn end_height(&self) -> Option<u64> {
+        let ProposalStateCause::Ended(outcome) = self.cause else { return None };
         Some(outcome.height())
     }
 
@@ -346,7 +346,7 @@ impl Batch {
 }
 
 /// The proposals of a list, and the first proposals of its batches.
-pub(crate) fn all_mut<'a>(
+pub(crate) fn all_proposals_mut<'a>(
     batches: &'a mut [Batch],
     proposals: &'a mut [Proposal],
 ) -> impl Iterator<Item = &'a mut Proposal> {
@@ -361,6 +361,6 @@ pub(crate) fn any_awaits_seal(batches: &[Batch], proposals: &[Proposal]) -> bool
 }
 
 /// The ids to vote on: first of the batches, and then of the proposals.
-pub(crate) fn ids<'a>(batches: &'a [Batch], proposals: &'a [Proposal]) -> impl Iterator<Item = Id> + 'a {
+pub(crate) fn vote_target_ids<'a>(batches: &'a [Batch], proposals: &'a [Proposal]) -> impl Iterator<Item = Id> + 'a {
     batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id))
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::shares::Shares;
+use super::shares::PowerShares;
 use crate::{
     key::{PublicKey, RawKey},
     page::name::Name,
@@ -10,12 +10,12 @@ use crate::{
 };
 
 /// Participants that are listed by name (choice: a line or two).
-const NAMED_MAX: usize = 5;
+const LISTED_PARTICIPANTS_MAX: usize = 5;
 
 /// The power that a seal needs, and the power that is available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Shortfall {
-    pub shares: Shares,
+pub struct QuorumShortfall {
+    pub shares: PowerShares,
     pub quorum: u64,
     /// The power of the participants who have named a node.
     pub named: u64,
@@ -25,19 +25,19 @@ pub struct Shortfall {
 
 /// The participants who keep the changes of a page from becoming final.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Obstacle {
+pub struct QuorumObstacle {
     pub page: Name,
     pub is_demonstration: bool,
-    pub shortfall: Shortfall,
+    pub shortfall: QuorumShortfall,
     /// Participants who chose this node, but whose lost node still votes for them.
-    pub moved: Participants,
+    pub moved: ParticipantSample,
     /// Participants whose node is lost.
-    pub lost: Participants,
+    pub lost: ParticipantSample,
     /// Participants who were heard lately, but whose seat is on a lost node.
     #[serde(default)]
-    pub stranded: Participants,
+    pub stranded: ParticipantSample,
     /// Participants who have named no node, and how many of them the change admits.
-    pub unnamed: Participants,
+    pub unnamed: ParticipantSample,
     pub newcomers: usize,
     /// Whether a seal is possible without a lost node, so that its participant can be removed.
     pub can_remove_lost: bool,
@@ -45,15 +45,15 @@ pub struct Obstacle {
 
 /// The number of some participants, and the first keys, each with the seconds since its node was last seen.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Participants {
+pub struct ParticipantSample {
     pub count: usize,
     pub first: Vec<(RawKey, Option<u64>)>,
 }
 
-impl Participants {
+impl ParticipantSample {
     pub fn add(&mut self, key: RawKey, unseen_for: Option<u64>) {
         self.count += 1;
-        self.first.extend((self.count <= NAMED_MAX).then_some((key, unseen_for)));
+        self.first.extend((self.count <= LISTED_PARTICIPANTS_MAX).then_some((key, unseen_for)));
     }
 }
 
@@ -61,7 +61,7 @@ impl Participants {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum QuorumWarning {
     /// Too few nodes could sign.
-    Obstacle(Box<Obstacle>),
+    Obstacle(Box<QuorumObstacle>),
     /// The node of every participant would have to sign.
     AllNeeded { page: Name, participants: usize },
 }
@@ -84,10 +84,10 @@ pub enum NextSigner {
     AnyOther,
     OwnTurn,
     /// It is the turn of a machine that is online.
-    Turn(Alternatives),
+    Turn(AlternativeSigners),
     /// One of these machines has to come online.
     Offline {
-        owners: Alternatives,
+        owners: AlternativeSigners,
         until: Option<Timestamp>,
     },
     /// It is the turn of a participant who has named no machine.
@@ -95,7 +95,7 @@ pub enum NextSigner {
         until: Option<Timestamp>,
     },
     /// These machines are online, and have not signed.
-    Online(Alternatives),
+    Online(AlternativeSigners),
     /// The machines disagree, and vote again.
     NextRound,
     OwnSignature,
@@ -103,7 +103,7 @@ pub enum NextSigner {
 
 /// The first participants of whom any can help, and the number of the rest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Alternatives {
+pub struct AlternativeSigners {
     pub first: Vec<PublicKey>,
     pub more: usize,
 }

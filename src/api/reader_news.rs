@@ -2,36 +2,36 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::shares::Shares;
+use super::shares::PowerShares;
 pub(crate) use crate::governance::successors::readers::{NotOfferedReason, MemberActivity, SuccessorSupport};
 use crate::{governance::successors::comparison::SuccessorComparison, id::Id, page::name::Name};
 
 /// A page and its endorsed successors, in brief.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReaderNews {
+pub struct SuccessorNews {
     pub page: Id,
     pub name: Name,
     /// The page's name, or the first digits of its id where the name leads to another page.
     pub selector: String,
-    pub shares: Shares,
+    pub shares: PowerShares,
     pub hearing: MemberActivity,
     /// The most power first.
-    pub successors: Vec<Candidate>,
+    pub successors: Vec<SuccessorCandidate>,
 }
 
 /// One endorsed page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Candidate {
+pub struct SuccessorCandidate {
     pub page: Id,
     /// The endorsers' power on the old page.
     pub power: u64,
     /// Its name and its differences from the old page. `None` until it has arrived.
-    pub compared: Option<(Name, Differences)>,
+    pub compared: Option<(Name, DifferenceCounts)>,
 }
 
 /// The numbers of a [`SuccessorComparison`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Differences {
+pub struct DifferenceCounts {
     /// The names with other records. `None` for a light copy, which cannot compare them.
     pub records: Option<usize>,
     pub added: usize,
@@ -46,7 +46,7 @@ pub struct Differences {
 pub struct ReplacedPage {
     pub page: Id,
     /// `None` if this machine has not got the page.
-    pub endorsements: Option<ReaderNews>,
+    pub endorsements: Option<SuccessorNews>,
 }
 
 /// The user has switched to a successor, and its parent still links the old page.
@@ -57,20 +57,20 @@ pub(crate) struct OutdatedLink {
     pub is_asked: bool,
 }
 
-impl ReaderNews {
-    pub(crate) fn support(&self, candidate: &Candidate) -> SuccessorSupport {
+impl SuccessorNews {
+    pub(crate) fn support_for(&self, candidate: &SuccessorCandidate) -> SuccessorSupport {
         self.hearing.classify_support(candidate.page, candidate.power)
     }
 
     /// Whether the strongest successor can be followed in one step.
-    pub(crate) fn is_offer(&self) -> bool {
-        self.successors.first().is_some_and(|strongest| self.support(strongest).is_offered())
+    pub(crate) fn is_successor_offered(&self) -> bool {
+        self.successors.first().is_some_and(|strongest| self.support_for(strongest).is_offered())
     }
 }
 
-impl From<&SuccessorComparison> for Differences {
-    fn from(comparison: &SuccessorComparison) -> Differences {
-        Differences {
+impl From<&SuccessorComparison> for DifferenceCounts {
+    fn from(comparison: &SuccessorComparison) -> DifferenceCounts {
+        DifferenceCounts {
             records: Some(comparison.records.count),
             added: comparison.added.count,
             changed_power: comparison.changed_power.count,
@@ -80,7 +80,7 @@ impl From<&SuccessorComparison> for Differences {
     }
 }
 
-impl Differences {
+impl DifferenceCounts {
     /// Whether the successor differs in more than its name and the members that it leaves out.
     pub(crate) fn has_changes(&self) -> bool {
         self.records.unwrap_or(0) + self.added + self.changed_power + self.parameters > 0

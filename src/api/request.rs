@@ -7,20 +7,20 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    admissions::Admissions,
-    excerpt::{Excerpt, ExcerptOf},
+    admissions::OpenAdmissions,
+    excerpt::{PageExcerpt, ExcerptQuery},
     internal::{InternalAnswer, InternalRequest},
     report::{
-        connections::Connections,
+        connections::ConnectionsReport,
         effect::{Effect, OpenAlready},
         history::{AuditRow, Event},
         peers::{Connected, Joining, OfferedPage, Peers},
-        replacement::Comparison,
+        replacement::ReplacementComparison,
         running::{LogPart, Stats},
         *,
     },
     review::{ReviewAnswer, VotedPage},
-    sentence::Review,
+    sentence::ChangeReview,
 };
 pub use super::{
     draft::{Draft, PageSelector},
@@ -28,7 +28,7 @@ pub use super::{
 };
 use crate::{
     api::{
-        lookup::{Explained, Lookup},
+        lookup::{NameExplanation, LookupResult},
         page::{PageAnswer, PageRow},
         peers::PeerList,
         status::NodeStatus,
@@ -56,7 +56,7 @@ use crate::{
 };
 
 /// The response to a request for reviews, as data.
-pub(crate) type Changes = ReviewAnswer<crate::api::change::Change, crate::api::proposal::Voted>;
+pub(crate) type ChangeReviewAnswer = ReviewAnswer<crate::api::change::ChangeDetails, crate::api::proposal::VotedProposals>;
 
 /// A request. Long ones report progress (see [`crate::control::Reply::Progress`]).
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -76,7 +76,7 @@ pub enum Request {
     /// One page and its participants.
     Page { page: PageSelector },
     /// A part of one page: of its participants and names, or of its history.
-    Excerpt(ExcerptOf),
+    Excerpt(ExcerptQuery),
     /// The events of a page, newest first.
     History { page: PageSelector },
     /// A part of the events of a page, oldest first: those after the first `after`, with the records that each
@@ -186,7 +186,7 @@ pub enum Request {
     /// The address of the web gateway. Fails if it has nothing to show for `name`.
     Gateway { name: Option<Name> },
     /// A request about claimed names. The response is [`Answer::Claims`].
-    Name(super::names::NameRequest),
+    Name(super::names::ClaimedNameRequest),
     /// A request about the gateway's ports 80 and 443 (W3).
     Https(HttpsRequest),
     /// A request about shared services.
@@ -196,7 +196,7 @@ pub enum Request {
     /// Proposals as sentences, with their votes.
     Review(super::review::released::ReleasedReviewRequest),
     /// The people of pages with their machines, and the progress of seals.
-    Machines(machines::MachinesOf),
+    Machines(machines::MachinesQuery),
     /// The sites and services of the stored pages.
     WebNames,
     /// The settings and the state of the public gateway (W6).
@@ -206,7 +206,7 @@ pub enum Request {
     /// The counts of each hour of the last day.
     Day,
     /// Reports light copies, or chooses between a light and a whole copy (N12).
-    Light(super::light::LightRequest),
+    Light(super::light::LightCopyRequest),
     /// A request about the stored files.
     Files(super::files::FilesRequest),
     /// Confirms that no other node has later changes of a page (S5). The response is [`Answer::Confirmed`].
@@ -251,7 +251,7 @@ pub enum Answer {
     Connected(Connected),
     Pages(Vec<PageSummary>),
     Page(PageReport),
-    Excerpt(Box<Excerpt>),
+    Excerpt(Box<PageExcerpt>),
     History(Vec<Event>),
     /// `more` means that another part follows.
     HistoryDiff {
@@ -329,7 +329,7 @@ pub enum Answer {
     Content(ContentAnswer),
     Agent(AgentAnswer),
     /// `None` if the page would replace no other page.
-    Compared(Option<Comparison>),
+    Compared(Option<ReplacementComparison>),
     EnteredDht {
         /// A notice that the user has to see once.
         notice: Option<String>,
@@ -344,38 +344,38 @@ pub enum Answer {
         /// False if the DHT is off or out of reach.
         is_searching: bool,
     },
-    Connections(Connections),
+    Connections(ConnectionsReport),
     CacheFlushed {
         /// The number of answers that the cache had.
         removed: u64,
     },
-    Admissions(Admissions),
+    Admissions(OpenAdmissions),
     Secret(SecretAnswer),
     Gateway(GatewayReport),
     Claims(Vec<super::names::ClaimReport>),
     Https(HttpsReport),
     Services(Vec<ShareReport>),
     Site(SiteAnswer),
-    Review(ReviewAnswer<Review, VotedPage<Review>>),
-    Machines(machines::Machines),
+    Review(ReviewAnswer<ChangeReview, VotedPage<ChangeReview>>),
+    Machines(machines::MachinesReport),
     WebNames(Vec<WebLink>),
     PublicGateway(Option<Box<PublicReport>>),
     GatewayScope(Option<crate::features::gateway::pass::Scope>),
     Day(Vec<day::HourReport>),
-    Light(super::light::LightAnswer),
+    Light(super::light::LightCopyAnswer),
     Files(super::files::FilesReport),
     /// Whether the node had been waiting.
     Confirmed(bool),
     /// Whether the page keeps its whole history.
     KeepsHistory(bool),
-    Trace(Option<crate::api::trace::Web>),
+    Trace(Option<crate::api::trace::WebTarget>),
     Undo(Option<Box<crate::api::undo::Undo>>),
     Problems(Box<NodeStatus>),
     PeerList(Box<PeerList>),
-    Lookup(Box<Lookup>),
-    Reasons(Box<Explained>),
+    Lookup(Box<LookupResult>),
+    Reasons(Box<NameExplanation>),
     /// The response to a request for reviews, as data.
-    Changes(Changes),
+    Changes(ChangeReviewAnswer),
     ChangeCount(u64),
     News(Vec<crate::api::news::ClubNews>),
     People(crate::api::people::PeopleAnswer),
@@ -383,8 +383,8 @@ pub enum Answer {
     Owners(crate::api::owners::OwnersAnswer),
     PageRows(Vec<PageRow>),
     PageData(Box<PageAnswer>),
-    HistoryRows(crate::api::history::Rows),
-    EffectData(Box<crate::api::effect::Effect>),
+    HistoryRows(crate::api::history::HistoryRows),
+    EffectData(Box<crate::api::effect::AppliedChanges>),
     NotSubmitted(Box<crate::api::error::submit::SubmitError>),
     Internal(InternalAnswer),
 }

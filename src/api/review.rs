@@ -48,12 +48,12 @@ pub enum ReviewAnswer<R, V> {
 
 /// The votes on a proposal. For a batch, the votes on its operation that is furthest from being accepted.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Votes {
-    pub agreed: Group,
-    pub against: Group,
+pub struct VoteSummary {
+    pub agreed: VoterGroup,
+    pub against: VoterGroup,
     /// Participants who have not voted, while votes are needed.
-    pub missing: Group,
-    pub needed: Option<Needed>,
+    pub missing: VoterGroup,
+    pub needed: Option<MissingApprovals>,
     /// The approval as a percentage of what is needed, by power or by people, whichever is less.
     pub percent: u8,
     /// Whether it has enough votes, and no conflicting proposal has more.
@@ -62,7 +62,7 @@ pub struct Votes {
     pub own: Vec<(String, Choice)>,
     /// Whether other operations of the batch have other votes.
     pub is_uneven: bool,
-    /// Beside [`Needed::About`], the strongest delegates each of whose votes would be enough.
+    /// Beside [`MissingApprovals::About`], the strongest delegates each of whose votes would be enough.
     #[serde(default)]
     pub(crate) deciders: Vec<String>,
     /// Whether a viewer carries lent votes, and her vote would be enough.
@@ -86,14 +86,14 @@ pub struct Votes {
 pub(crate) struct LentVote {
     pub lender: String,
     /// Each share with the members whose ballots cast it.
-    pub agreed: (u16, Group),
-    pub against: (u16, Group),
+    pub agreed: (u16, VoterGroup),
+    pub against: (u16, VoterGroup),
     pub uncast: u16,
 }
 
 /// Some people by name, and the number of the rest.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Group {
+pub struct VoterGroup {
     pub named: Vec<Voter>,
     pub more: usize,
 }
@@ -111,7 +111,7 @@ pub struct Voter {
 
 /// The further approvals that a proposal needs (G8).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Needed {
+pub enum MissingApprovals {
     /// Any `most` votes are enough, and `least` votes if they are the right participants' votes, such as `enough`.
     Between { least: usize, most: usize, enough: Vec<String> },
     /// An estimate of `Between`, because votes are lent and too many participants are missing to try each combination.
@@ -120,7 +120,7 @@ pub enum Needed {
     Blocked,
 }
 
-/// [`Voted`](crate::api::proposal::Voted) as version 0.3 sends it.
+/// [`Voted`](crate::api::proposal::VotedProposals) as version 0.3 sends it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct VotedPage<R> {
     pub page: String,
@@ -162,7 +162,7 @@ pub(crate) struct ReplacedKey {
     pub newest: String,
 }
 
-impl Group {
+impl VoterGroup {
     pub fn len(&self) -> usize {
         self.named.len() + self.more
     }

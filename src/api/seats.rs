@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{draft::PageSelector, report::Participant};
 use crate::{
-    api::subject::Subject,
+    api::subject::OperationSubject,
     governance::lent_seats::SingleNodeRisk,
     id::Id,
     key::{PublicKey, RawKey},
@@ -25,7 +25,7 @@ pub enum SeatRequest {
         members: Vec<PublicKey>,
         lends_to: Option<Vec<(PublicKey, u16)>>,
         #[serde(default)]
-        loss: Loss,
+        loss: DepartureKind,
     },
     /// The members who have vanished. With an author, all whose removal she has not approved yet, and otherwise only the first.
     Vanished {
@@ -39,9 +39,9 @@ pub enum SeatRequest {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SeatAnswer {
-    Preview(Box<SeatPreview>),
+    Preview(Box<SeatLoanPreview>),
     Overview(Box<SeatOverview>),
-    Departure(Option<Box<Departure>>),
+    Departure(Option<Box<DepartureForecast>>),
     Vanished(Vec<PublicKey>),
     /// Whether the node was waiting.
     ForkRiskAccepted(bool),
@@ -65,18 +65,18 @@ pub struct NodePower {
 
 /// What the loan of a seat would do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SeatPreview {
+pub struct SeatLoanPreview {
     pub page: Name,
     pub delegate: PublicKey,
     /// The node that gets the seat, with its power after the loan.
-    pub target: Result<NodePower, SeatObstacle>,
+    pub target: Result<NodePower, SeatLoanObstacle>,
     /// Whether the loan adds power to a node that can then stall the page.
     pub needs_consent: bool,
 }
 
 /// Why a seat cannot be lent to a delegate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SeatObstacle {
+pub enum SeatLoanObstacle {
     NotMember,
     /// The delegate's seat names no node.
     NoNode,
@@ -103,7 +103,7 @@ pub struct SeatOverview {
     /// This node, if it signs for any seat.
     pub here: Option<NodePower>,
     /// The user's lent seats.
-    pub own: Vec<OwnLoan>,
+    pub own: Vec<OwnSeatLoan>,
     /// The user's keys whose seat cannot come to this machine, because the seal for that needs a lost node.
     #[serde(default)]
     pub stuck: Vec<PublicKey>,
@@ -114,7 +114,7 @@ pub struct SeatOverview {
 
 impl SeatOverview {
     /// When a participant's own machine was last seen. The node that signs for her may be another, or new to this node.
-    pub(crate) fn last_heard(&self, participant: &Participant) -> Option<Timestamp> {
+    pub(crate) fn last_seen(&self, participant: &Participant) -> Option<Timestamp> {
         let key = PublicKey::parse(&participant.key).ok()?.raw();
         let index = self.heard.binary_search_by_key(&key, |(member, _)| *member).ok()?;
         Some(self.heard[index].1)
@@ -132,17 +132,17 @@ impl SeatOverview {
 
 /// A lent seat of the user.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct OwnLoan {
+pub struct OwnSeatLoan {
     pub lender: PublicKey,
     pub delegate: PublicKey,
     /// Whether the move is sealed (S2).
     pub is_final: bool,
-    pub trouble: Option<LoanTrouble>,
+    pub trouble: Option<SeatLoanProblem>,
 }
 
 /// Why a lender has to move her seat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum LoanTrouble {
+pub enum SeatLoanProblem {
     /// The loan of the vote has reached its end.
     Ended,
     DelegateLeft,
@@ -156,7 +156,7 @@ pub enum LoanTrouble {
 
 /// What would remain if delegates left or lent in turn, and their machines went off.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Departure {
+pub struct DepartureForecast {
     pub page: Name,
     pub members: Vec<PublicKey>,
     pub is_leaving: bool,
@@ -175,10 +175,10 @@ pub struct Departure {
     pub vanished: Vec<PublicKey>,
     pub vanished_count: usize,
     #[serde(default)]
-    pub loss: Loss,
+    pub loss: DepartureKind,
     /// The first open proposals that a new loan would give enough votes.
     #[serde(default)]
-    pub passing: Vec<(Id, Subject)>,
+    pub passing: Vec<(Id, OperationSubject)>,
     /// Whether a new loan leads back to its lender.
     #[serde(default)]
     pub closes_circle: bool,
@@ -186,7 +186,7 @@ pub struct Departure {
 
 /// What a page loses by an action.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Loss {
+pub enum DepartureKind {
     /// The members leave or lend, and their machines go off.
     #[default]
     Members,
@@ -196,7 +196,7 @@ pub enum Loss {
     Machine,
 }
 
-impl Departure {
+impl DepartureForecast {
     /// Whether the members could no longer be changed.
     pub(crate) fn locks_page(&self) -> bool {
         self.votes_bp.min(self.movable_seats_bp) < self.needed_bp
@@ -211,7 +211,7 @@ pub(crate) enum SeatProblem {
     /// Lent seats name a node that is no member's machine any more.
     Orphaned { page: Name, node: NodePower },
     /// A lent seat of the user.
-    Own { page: Name, delegate: PublicKey, trouble: LoanTrouble },
+    Own { page: Name, delegate: PublicKey, trouble: SeatLoanProblem },
     /// The loan that the user chose when joining could not be made.
     NotLent { page: Name, delegate: String },
     /// The user's seat is on a machine that she has called lost. Only the client finds this problem.

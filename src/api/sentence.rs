@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{Diff, Tense},
-    review::Votes,
+    change::{ChangeDiff, ChangeTense},
+    review::VoteSummary,
 };
 use crate::{features::music::api::review::ProposedAlbum, id::Id};
 
 /// A piece of a sentence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Word {
+pub enum SentencePart {
     /// The program's own words, with their spaces.
     Plain(String),
     /// A domain name or an address.
@@ -25,51 +25,51 @@ pub enum Word {
 
 /// Words in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Text(pub Vec<Word>);
+pub struct RichText(pub Vec<SentencePart>);
 
 /// One thing that a change does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Clause {
     /// The name that is to do something. Empty if the author does it.
-    pub(crate) subject: Text,
+    pub(crate) subject: RichText,
     pub(crate) verb: String,
-    pub(crate) rest: Text,
+    pub(crate) rest: RichText,
 }
 
 /// A consequence that the sentence does not state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Note {
-    pub text: Text,
+pub struct DescriptionNote {
+    pub text: RichText,
     /// Whether the change gives control away, or cannot be checked.
     pub is_warning: bool,
 }
 
 /// Everything that a change does.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Description {
+pub struct ChangeDescription {
     /// Summarizes the clauses if they are too many for one sentence.
     pub summary: Option<Clause>,
     pub clauses: Vec<Clause>,
-    pub notes: Vec<Note>,
+    pub notes: Vec<DescriptionNote>,
 }
 
 /// An operation, a batch or a petition, as a voter reads it. Version 0.3 sends it in place of a [`Change`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Review {
+pub struct ChangeReview {
     pub id: Id,
     pub author: String,
-    pub tense: Tense,
-    pub description: Description,
+    pub tense: ChangeTense,
+    pub description: ChangeDescription,
     /// The albums that it adds or changes.
     pub albums: Vec<ProposedAlbum>,
     /// The names of proposed sites, with the addresses of their previews.
     pub previews: Vec<(String, String)>,
     /// `None` for a petition, and if the votes on an ended proposal were not looked up.
-    pub votes: Option<Votes>,
+    pub votes: Option<VoteSummary>,
     /// Whether its author no longer wants it.
     #[serde(default)]
     pub(crate) is_taken_back: bool,
     /// Empty if the daemon sent sentences. The lines of its report are then all that can be shown.
     #[serde(skip)]
-    pub diffs: Vec<Diff>,
+    pub diffs: Vec<ChangeDiff>,
 }

@@ -4,27 +4,27 @@ use serde::{Deserialize, Serialize};
 
 /// The power of all participants of a page. They are counted if each has the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Shares {
+pub struct PowerShares {
     total: u64,
     /// The power that each of them has.
     equal: Option<u64>,
 }
 
-impl Shares {
+impl PowerShares {
     /// Adds up the power of each participant.
-    pub fn of(powers: impl IntoIterator<Item = u32>) -> Shares {
+    pub fn of(powers: impl IntoIterator<Item = u32>) -> PowerShares {
         let mut powers = powers.into_iter().map(u64::from);
-        let Some(first) = powers.next() else { return Shares { total: 0, equal: None } };
-        let all = Shares { total: first, equal: Some(first) };
-        powers.fold(all, |all, power| Shares {
+        let Some(first) = powers.next() else { return PowerShares { total: 0, equal: None } };
+        let all = PowerShares { total: first, equal: Some(first) };
+        powers.fold(all, |all, power| PowerShares {
             total: all.total + power,
             equal: all.equal.filter(|equal| *equal == power),
         })
     }
 
     /// Participants whose own power is not known.
-    pub(crate) fn unequal(total: u64) -> Shares {
-        Shares { total, equal: None }
+    pub(crate) fn from_total_power(total: u64) -> PowerShares {
+        PowerShares { total, equal: None }
     }
 
     /// The participants who reach this power together, as the subject of a sentence.
@@ -35,8 +35,8 @@ impl Shares {
         }
     }
 
-    /// [`Shares::reaching`] in everyday words, with a percentage in place of unequal power.
-    pub(crate) fn members(&self, power: u64) -> String {
+    /// [`PowerShares::reaching`] in everyday words, with a percentage in place of unequal power.
+    pub(crate) fn describe_as_members(&self, power: u64) -> String {
         match self.equal {
             Some(one) => format!("{} of {} members", power.div_ceil(one), self.total / one),
             None => {
@@ -46,7 +46,7 @@ impl Shares {
         }
     }
 
-    /// The number that compares with that of [`Shares::reaching`].
+    /// The number that compares with that of [`PowerShares::reaching`].
     pub fn number(&self, power: u64) -> u64 {
         power / self.equal.unwrap_or(1)
     }
@@ -59,7 +59,7 @@ mod tests {
     #[test]
     fn participants_with_equal_power_are_counted() {
         let check = |powers: &[u32], power, reaching: &str, number| {
-            let shares = Shares::of(powers.iter().copied());
+            let shares = PowerShares::of(powers.iter().copied());
             assert_eq!((&*shares.reaching(power), shares.number(power)), (reaching, number));
         };
         check(&[1; 5], 4, "4 of 5 participants", 4);

@@ -9,7 +9,7 @@ use crate::page::name::Name;
 pub struct SpaceReport {
     /// Measured on request, or if the disk is small.
     pub(crate) disk: Option<DiskUse>,
-    pub(crate) copies: Vec<CopyNote>,
+    pub(crate) copies: Vec<ReplicationWarning>,
 }
 
 /// Bytes on the disk of the data directory.
@@ -26,13 +26,13 @@ pub(crate) struct DiskUse {
 }
 
 impl DiskUse {
-    pub(crate) fn is_low(&self) -> bool {
+    pub(crate) fn is_free_space_low(&self) -> bool {
         self.free < 2 * self.reserve
     }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum CopyNote {
+pub(crate) enum ReplicationWarning {
     /// Tracks that exactly one running machine is known to keep.
     SingleCopies { page: Name, tracks: usize },
     /// This machine has no space for its share.

@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::Subject,
+    change::OperationSubject,
     peers::PeerSummary,
     problem::{Problem, ProblemKind},
-    proposal::Cause,
+    proposal::ProposalStateCause,
     report::{
         Away, Counted,
         running::{EncryptedDoors, Rule, UpstreamReport},
@@ -18,7 +18,7 @@ use super::{
 use crate::{dns::transfer::secondary::SecondaryState, id::Id, key::PublicKey, page::name::Name};
 
 /// Proposals of a page that are listed as waiting (choice: a few lines, so that one page does not hide other pages).
-pub(crate) const WAITING_MAX: usize = 5;
+pub(crate) const WAITING_PROPOSALS_MAX: usize = 5;
 
 /// The state of a node, and its problems. All is well if there are none.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -34,7 +34,7 @@ pub struct NodeStatus {
     /// The secondaries that get NOTIFY. `None` if zone transfers are off.
     pub secondaries: Option<Vec<SecondaryState>>,
     /// `None` without a daemon.
-    pub upstreams: Option<Upstreams>,
+    pub upstreams: Option<UpstreamStatus>,
     /// `None` without a daemon, or if peers are off.
     pub peers: Option<PeerSummary>,
     /// Whether a page is trusted, and all trusted pages are available.
@@ -46,9 +46,9 @@ pub struct NodeStatus {
     pub anchors: Vec<(Name, Id)>,
     /// Whether the root page is the public demonstration.
     pub is_demonstration: bool,
-    /// The operations that wait for votes: the first [`WAITING_MAX`] of each page, and one of each of its first proposals.
+    /// The operations that wait for votes: the first [`WAITING_PROPOSALS_MAX`] of each page, and one of each of its first proposals.
     pub waiting: Vec<WaitingProposal>,
-    /// The number of each page's waiting operations beyond the first [`WAITING_MAX`].
+    /// The number of each page's waiting operations beyond the first [`WAITING_PROPOSALS_MAX`].
     pub waiting_more: Vec<Counted>,
     /// The number of waiting petitions of each page.
     pub petitions: Vec<Counted>,
@@ -64,8 +64,8 @@ pub struct WaitingProposal {
     /// The batch that people vote on in its place.
     #[serde(default)]
     pub batch: Option<Id>,
-    pub subject: Subject,
-    pub cause: Cause,
+    pub subject: OperationSubject,
+    pub cause: ProposalStateCause,
     /// The first participants without a vote, the number of the rest, and the absent participants among the first.
     pub awaited: Vec<PublicKey>,
     pub awaited_more: usize,
@@ -74,7 +74,7 @@ pub struct WaitingProposal {
 
 /// The resolvers for names outside the pages.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Upstreams {
+pub struct UpstreamStatus {
     /// The file or option that names them.
     pub from: String,
     pub all: Vec<UpstreamReport>,

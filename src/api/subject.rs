@@ -10,7 +10,7 @@ use crate::{
 
 /// The subject of an operation, without the data of records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Subject {
+pub enum OperationSubject {
     /// The types that it sets and removes are empty if the previous records are not known.
     Entry {
         owner: Owner,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{draft::PageSelector, error::successor::SuccessorError, shares::Shares};
+use super::{draft::PageSelector, error::successor::SuccessorError, shares::PowerShares};
 pub(crate) use crate::governance::successors::comparison::{
     SuccessorComparison, GenesisDifferences, RecordDifference, TruncatedList,
 };
@@ -15,7 +15,7 @@ pub struct Succession {
     pub name: Name,
     /// The page's name, or the first digits of its id where the name leads to another page.
     pub selector: String,
-    pub shares: Shares,
+    pub shares: PowerShares,
     pub total_power: u64,
     /// The power that changes a name, and the power that changes the participants.
     pub track1_power: u64,
@@ -57,7 +57,7 @@ pub struct StoredSuccessor {
     pub name: Name,
     pub height: u64,
     pub members: usize,
-    pub shares: Shares,
+    pub shares: PowerShares,
     /// The power that a seal of the successor needs.
     pub quorum: u64,
     /// The power of its members whose seats name a node there.
@@ -79,7 +79,7 @@ pub struct StoredSuccessor {
 
 /// How much of each successor is requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Detail {
+pub enum SuccessorDetailLevel {
     /// Without a comparison, which reads both pages.
     Summary,
     /// With the first differences.
@@ -98,9 +98,9 @@ pub enum SuccessorEvent {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SuccessorRequest {
     /// The successors of one page. For a page without successors that this machine has switched to, the old page is meant.
-    Show { page: PageSelector, keys: Vec<PublicKey>, detail: Detail },
+    Show { page: PageSelector, keys: Vec<PublicKey>, detail: SuccessorDetailLevel },
     /// The pages that the user chose and that have successors.
-    List { keys: Vec<PublicKey>, detail: Detail },
+    List { keys: Vec<PublicKey>, detail: SuccessorDetailLevel },
     /// The pages that everyday lists leave out: replaced pages, and successors that the user has not chosen.
     Unlisted,
     /// The trusted pages with a successor that a reader is told of. Pages in which one of the keys takes part are left out.
@@ -133,7 +133,7 @@ pub enum SuccessorRequest {
 pub enum SuccessorAnswer {
     Successions(Vec<Succession>),
     Unlisted(Vec<Id>),
-    ReaderNews(Vec<super::reader_news::ReaderNews>),
+    ReaderNews(Vec<super::reader_news::SuccessorNews>),
     AbleMembers(Vec<PublicKey>),
     LastHeard(Vec<Option<Timestamp>>),
     Equal(Option<Id>),
@@ -153,18 +153,18 @@ impl Succession {
     }
 
     /// The successor that the user has switched to.
-    pub(crate) fn chosen(&self) -> Option<&Successor> {
+    pub(crate) fn chosen_successor(&self) -> Option<&Successor> {
         self.successor(self.switched_to?)
     }
 
     /// The successor whose id begins with these digits. Without digits, the chosen or the only successor.
-    pub(crate) fn select(&self, digits: Option<&str>) -> Result<&Successor, Box<SuccessorError>> {
-        if let Some(chosen) = self.chosen().filter(|_| digits.is_none()) {
+    pub(crate) fn select_successor(&self, digits: Option<&str>) -> Result<&Successor, Box<SuccessorError>> {
+        if let Some(chosen) = self.chosen_successor().filter(|_| digits.is_none()) {
             return Ok(chosen);
         }
 
         let is_meant = |successor: &&Successor| {
-            digits.map_or(self.first_equal(successor) == successor.page, |digits| successor.page.has_hex_prefix(digits))
+            digits.map_or(self.canonical_successor_id(successor) == successor.page, |digits| successor.page.has_hex_prefix(digits))
         };
         let found: Vec<&Successor> = self.successors.first.iter().filter(is_meant).collect();
         let error = match (&found[..], digits) {
@@ -182,7 +182,7 @@ impl Succession {
     }
 
     /// Whether a compared successor differs from this page only in the members that it leaves out.
-    pub(crate) fn only_leaves_out(&self, successor: &Successor) -> bool {
+    pub(crate) fn only_drops_members(&self, successor: &Successor) -> bool {
         let namesake = successor.stored.as_ref().filter(|stored| stored.name == self.name);
         namesake.and_then(|stored| stored.comparison.as_ref()).is_some_and(|comparison| !comparison.has_changes())
     }
@@ -199,7 +199,7 @@ impl Succession {
 
     /// Whether the club has gone on without the user. A minority's page is a split, which she follows only with her explicit consent.
     pub(crate) fn can_rejoin(&self, successor: &Successor) -> bool {
-        let has_support = successor.power > self.total_power / 2 || !self.needs_replace(successor);
+        let has_support = successor.power > self.total_power / 2 || !self.needs_replace_option(successor);
         self.is_member() && successor.leaves_user_out() && has_support
     }
 
@@ -209,7 +209,7 @@ impl Succession {
     }
 
     /// Whether the user is no member of both pages, and the successor lacks the support for a reader's one step (G17).
-    pub(crate) fn needs_replace(&self, successor: &Successor) -> bool {
+    pub(crate) fn needs_replace_option(&self, successor: &Successor) -> bool {
         let remains = |key: &PublicKey| {
             successor.stored.as_ref().is_none_or(|stored| stored.own_keys.contains(key))
         };
@@ -221,7 +221,7 @@ impl Succession {
     }
 
     /// The page that stands for a successor and all its equals. All machines list the successors in one order.
-    fn first_equal(&self, successor: &Successor) -> Id {
+    fn canonical_successor_id(&self, successor: &Successor) -> Id {
         // After its first seal, a page can differ from its founding.
         let founding = |candidate: &Successor| candidate.stored.as_ref()?.founding;
         let is_unsealed = successor.stored.as_ref().is_some_and(|stored| stored.height == 0);
@@ -233,19 +233,19 @@ impl Succession {
 
     /// The successors that wait for a member's decision. After a switch, only a rival with more power does, or an equal page that
     /// comes first.
-    pub(crate) fn undecided(&self) -> impl Iterator<Item = &Successor> {
+    pub(crate) fn undecided_successors(&self) -> impl Iterator<Item = &Successor> {
         let chosen_power =
             self.switched_to.map(|page| self.successor(page).map_or(0, |chosen| chosen.power));
 
         let preferred = self
-            .chosen()
-            .map(|chosen| self.first_equal(chosen))
+            .chosen_successor()
+            .map(|chosen| self.canonical_successor_id(chosen))
             .filter(|page| Some(*page) != self.switched_to);
 
         self.successors.first.iter().filter(move |successor| {
             self.is_member()
                 && !successor.is_declined
-                && self.first_equal(successor) == successor.page
+                && self.canonical_successor_id(successor) == successor.page
                 && (preferred == Some(successor.page)
                     || chosen_power.is_none_or(|power| successor.power > power))
         })

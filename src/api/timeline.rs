@@ -4,10 +4,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{Change, UndoneWork},
+    change::{ChangeDetails, UndoneWork},
     proposal::ProposalState,
-    review::{FinalChange, Group, ReplacedKey},
-    sentence::Review,
+    review::{FinalChange, VoterGroup, ReplacedKey},
+    sentence::ChangeReview,
 };
 use crate::{
     id::Id,
@@ -30,7 +30,7 @@ pub enum TimelineRequest {
     /// The proposals that these events of a page's history are about. The events come newest first.
     Events(String, Vec<Id>),
     /// The final changes that these keys have not seen, up to about `count` for each page.
-    Unseen { keys: Vec<PublicKey>, seen: Vec<Seen>, count: usize },
+    Unseen { keys: Vec<PublicKey>, seen: Vec<SeenHeight>, count: usize },
     /// The work of other people that a file or a folder of this author would undo.
     Undone { page: Id, author: Option<PublicKey>, entries: Vec<ProposedEntry> },
 }
@@ -38,11 +38,11 @@ pub enum TimelineRequest {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum TimelineAnswer {
     /// `None` if the name is as the page was founded.
-    LastChange(Option<Box<LastChange<Change>>>),
+    LastChange(Option<Box<LastChange<ChangeDetails>>>),
     Found(ProposalPlace),
     Card(Box<ProposalCard>),
     Events(EventCards),
-    Unseen(Vec<Unseen<Change>>),
+    Unseen(Vec<UnseenChanges<ChangeDetails>>),
     Undone(Vec<UndoneWork>),
 }
 
@@ -58,13 +58,13 @@ pub struct ProposalPlace {
 /// An operation or a batch with its votes, open or ended.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ProposalCard {
-    pub change: Change,
+    pub change: ChangeDetails,
     /// `None` for a batch whose changes are in several states.
     pub state: Option<ProposalState>,
     /// Whether it still takes votes.
     pub is_open: bool,
     pub final_since: Option<Timestamp>,
-    pub not_voted: Group,
+    pub not_voted: VoterGroup,
     pub(crate) replaced_keys: Vec<ReplacedKey>,
 }
 
@@ -72,7 +72,7 @@ pub struct ProposalCard {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct EventCards {
     /// Each proposal once, after the newest of its events. The settings that a seal has made final are listed too.
-    pub cards: Vec<(Id, Review)>,
+    pub cards: Vec<(Id, ChangeReview)>,
     /// How the ended proposals among them have failed.
     pub failures: Vec<(Id, ProposalState)>,
     pub(crate) replaced_keys: Vec<ReplacedKey>,
@@ -88,7 +88,7 @@ pub struct LastChange<R> {
 
 /// The height up to which a member has seen the changes of a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct SeenHeight {
     pub page: Id,
     pub key: PublicKey,
     pub height: u64,
@@ -96,12 +96,12 @@ pub struct Seen {
 
 /// The final changes by other members that a member has not seen.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Unseen<R> {
+pub struct UnseenChanges<R> {
     pub name: Name,
     /// The page as commands name it.
     pub selector: String,
     /// The mark to store when she has seen these changes.
-    pub mark: Seen,
+    pub mark: SeenHeight,
     /// Newest first.
     pub changes: Vec<FinalChange<R>>,
     /// Whether earlier changes that she has not seen are left out.

@@ -4,13 +4,13 @@ use serde::{Deserialize, Serialize};
 
 /// Numbers of albums or files.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct Totals {
+pub struct ChangeCounts {
     pub added: usize,
     pub changed: usize,
     pub removed: usize,
 }
 
-impl Totals {
+impl ChangeCounts {
     pub fn sum(self) -> usize {
         self.added + self.changed + self.removed
     }

@@ -4,14 +4,14 @@ use serde::{Deserialize, Serialize};
 
 /// The site or the service that a name leads to.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Web {
+pub struct WebTarget {
     /// The address at the gateway's own port. `None` if the gateway is off.
     pub url: Option<String>,
-    pub kind: WebKind,
+    pub kind: WebTargetKind,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum WebKind {
+pub enum WebTargetKind {
     Site { files: u32, bytes: u64, is_complete: bool, is_invalid: bool },
     Service(ServiceMachine),
 }

@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    api::{increment::VisitReport, problem::PeerProblem},
+    api::{increment::IncrementReport, problem::PeerProblem},
     id::Id,
     page::{entry::Rdata, name::Name},
 };
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum TransferRequest {
+pub enum PageTransferRequest {
     CutOff,
     /// The configured addresses of this node, as entries of a presence.
     HostAddresses,
@@ -35,7 +35,7 @@ pub enum TransferRequest {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum TransferAnswer {
+pub enum PageTransferAnswer {
     CutOff(Option<PeerProblem>),
     IsUnsent(bool),
     /// `None` without a daemon, or if peers are off.
@@ -45,6 +45,6 @@ pub enum TransferAnswer {
     UnprovedSubpages(Vec<Name>),
     FollowsLink(bool),
     Added,
-    Exported(Rdata, Box<VisitReport>),
-    Imported(Box<VisitReport>),
+    Exported(Rdata, Box<IncrementReport>),
+    Imported(Box<IncrementReport>),
 }

@@ -21,7 +21,7 @@ pub enum TreeRequest {
 
 /// The response to a [`TreeRequest`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Hierarchy {
+pub struct PageHierarchy {
     /// Each page is followed by the pages below it. Empty after a change.
     pub(crate) pages: Vec<TreeRow>,
     /// The followed trees, or after a change only the changed tree.
@@ -35,7 +35,7 @@ pub(crate) struct TreeRow {
     pub page: Id,
     /// The number of links that lead to it.
     pub depth: usize,
-    pub storage: Storage,
+    pub storage: PageStorageState,
     /// The bytes of a whole page on disk.
     pub bytes: Option<u64>,
     /// Whether a stored page is confirmed to be current (T6).
@@ -51,7 +51,7 @@ pub(crate) struct TreeRow {
 /// How the page of a link is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Storage {
+pub(crate) enum PageStorageState {
     Whole,
     Light,
     Missing,
@@ -74,7 +74,7 @@ pub(crate) struct TreeSummary {
 
 /// The entries of a root page that are not served (T2).
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct RootNames {
+pub struct UnservedRootNames {
     /// Names of the public DNS.
     pub(crate) public: Vec<Name>,
     /// Private reverse names, about which the user has not answered yet.

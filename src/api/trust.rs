@@ -33,9 +33,9 @@ pub enum TrustRequest {
 pub enum TrustAnswer {
     KnownSeal(Option<KnownSeal>),
     /// `None` if the page is not stored.
-    Offered(Option<Compared>),
+    Offered(Option<KnownSealComparison>),
     Switched,
-    Holes(Vec<Hole>),
+    Holes(Vec<HistoryGap>),
     /// With the id of the parent.
     NewerLink(Option<(Id, NewLink)>),
     DueLinks(Vec<(Id, NewLink)>),
@@ -44,7 +44,7 @@ pub enum TrustAnswer {
 
 /// A stored copy that was compared with a known seal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Compared {
+pub struct KnownSealComparison {
     pub page: Id,
     pub name: Name,
     pub agreement: KnownSealAgreement,
@@ -54,7 +54,7 @@ pub struct Compared {
 
 /// Seals that a snapshot has skipped, so that this machine has not counted their votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hole {
+pub struct HistoryGap {
     /// The height below the first skipped seal.
     pub above: u64,
     /// The last skipped seal, which is the seal of the snapshot.
@@ -63,7 +63,7 @@ pub struct Hole {
     pub follows_replay: bool,
 }
 
-impl Hole {
+impl HistoryGap {
     pub fn heights(&self) -> RangeInclusive<u64> {
         self.above + 1..=self.top.height
     }
@@ -71,7 +71,7 @@ impl Hole {
 
 /// Why a hole was not filled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum HoleCause {
+pub(crate) enum HistoryGapCause {
     NoSource,
     TooLarge,
     NoSpace,
@@ -127,8 +127,8 @@ pub(crate) enum TrustFault {
         signers: Vec<PublicKey>,
     },
     Holes {
-        holes: Vec<Hole>,
-        cause: HoleCause,
+        holes: Vec<HistoryGap>,
+        cause: HistoryGapCause,
     },
     FalseSeal(FalseSeal),
     WeakLink(LinkWeakness),

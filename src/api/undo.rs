@@ -2,17 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::change::Change;
+use super::change::ChangeDetails;
 use crate::{id::Id, key::RawKey};
 
 /// The reason in the ballot with which `undo` reverts a change. Logs have these bytes since 0.4, so they must not change.
-pub(crate) const UNDO_MARK: &str = "This undoes my earlier proposal";
+pub(crate) const UNDO_BALLOT_REASON: &str = "This undoes my earlier proposal";
 
 /// A proposal or batch, and the step that undoes it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Undo {
     pub page: Id,
-    pub proposal: Change,
+    pub proposal: ChangeDetails,
     pub step: UndoStep,
 }
 
@@ -27,12 +27,12 @@ pub enum UndoStep {
     Revert {
         kept: usize,
     },
-    Impossible(Hindrance),
+    Impossible(UndoBlocker),
 }
 
 /// Why a proposal cannot be undone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Hindrance {
+pub enum UndoBlocker {
     NeverPassed,
     AlreadyUndone,
     /// Later proposals have changed the same records.

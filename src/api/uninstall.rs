@@ -6,7 +6,7 @@ use serde::Serialize;
 
 /// The data that the user has asked to delete, besides the program and its set-up.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Deleting {
+pub(crate) struct DeletionScope {
     /// The data directory and the settings.
     pub data: bool,
     pub keys: bool,
@@ -15,7 +15,7 @@ pub(crate) struct Deleting {
 /// Everything of djdns on this machine, in the order of its removal.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Installation {
-    pub items: Vec<Item>,
+    pub items: Vec<InstalledItem>,
     /// The clubs in which the user is a member, with their ids.
     pub clubs: Vec<(String, String)>,
     /// The path of the running program.
@@ -24,16 +24,16 @@ pub(crate) struct Installation {
 
 /// A part of an [`Installation`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct Item {
-    pub kind: ItemKind,
+pub(crate) struct InstalledItem {
+    pub kind: InstalledItemKind,
     pub path: Option<PathBuf>,
     /// Why djdns cannot remove it.
-    pub obstacle: Option<ItemObstacle>,
+    pub obstacle: Option<RemovalObstacle>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum ItemKind {
+pub(crate) enum InstalledItemKind {
     /// The changes of `system enable`.
     Nameserver,
     HttpsRoot,
@@ -52,7 +52,7 @@ pub(crate) enum ItemKind {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum ItemObstacle {
+pub(crate) enum RemovalObstacle {
     NeedsRoot,
     /// The Debian package has installed the program.
     Packaged,
@@ -64,20 +64,20 @@ pub(crate) enum ItemObstacle {
 
 /// The result of removing an [`Installation`].
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct Uninstalled {
-    pub removed: Vec<Item>,
+pub(crate) struct UninstallReport {
+    pub removed: Vec<InstalledItem>,
     /// The items that the user keeps, or has to remove.
-    pub kept: Vec<Item>,
+    pub kept: Vec<InstalledItem>,
     /// Files in the directories of djdns that are not its files. They stay.
     pub foreign: Vec<PathBuf>,
 }
 
-impl Item {
+impl InstalledItem {
     /// Whether an uninstall removes it.
-    pub(crate) fn is_removed(&self, deleting: Deleting) -> bool {
+    pub(crate) fn will_be_removed(&self, deleting: DeletionScope) -> bool {
         let is_wanted = match self.kind {
-            ItemKind::Data | ItemKind::Settings => deleting.data,
-            ItemKind::Keys => deleting.keys,
+            InstalledItemKind::Data | InstalledItemKind::Settings => deleting.data,
+            InstalledItemKind::Keys => deleting.keys,
             _ => true,
         };
         is_wanted && self.obstacle.is_none()
@@ -88,7 +88,7 @@ impl Installation {
     /// Whether root has to undo the set-up of the system first. Without its daemon, the machine would resolve no names.
     pub(crate) fn needs_root_first(&self) -> bool {
         let is_set_up =
-            |item: &&Item| matches!(item.kind, ItemKind::Nameserver | ItemKind::HttpsRoot);
+            |item: &&InstalledItem| matches!(item.kind, InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot);
         self.items.iter().filter(is_set_up).any(|item| item.obstacle.is_some())
     }
 }

@@ -6,9 +6,9 @@ use crate::{
 };
 
 /// The folder of the watcher's files.
-pub(crate) const NOTICES: &str = "notices";
+pub(crate) const NOTICES_DIR: &str = "notices";
 /// The file whose lock a command holds while it changes one of these files.
-pub(crate) const LOCK: &str = "djdns.lock";
+pub(crate) const LOCK_FILE: &str = "djdns.lock";
 /// Ends the name under which a damaged file is kept after it was replaced.
 pub(crate) const DAMAGED_SUFFIX: &str = ".damaged";
 
@@ -64,14 +64,14 @@ impl UserFile {
     ];
 
     /// Its row in the store's table.
-    pub(crate) fn declared(self) -> &'static Declared {
+    pub(crate) fn file_spec(self) -> &'static Declared {
         let row = UserFile::FIXED.iter().position(|file| *file == self);
         &beside_keys::FILES[row.unwrap_or(UserFile::FIXED.len())]
     }
 
     /// Its path in the key directory, and in a backup.
     pub(crate) fn name(self) -> String {
-        let name = self.declared().name;
+        let name = self.file_spec().name;
         match self {
             UserFile::SentNotices(hash) => {
                 name.replace('*', &format!("{:08x}", u32::from_be_bytes(hash)))
@@ -81,7 +81,7 @@ impl UserFile {
     }
 
     /// The file with exactly this [`UserFile::name`].
-    pub(crate) fn named(name: &str) -> Option<UserFile> {
+    pub(crate) fn from_name(name: &str) -> Option<UserFile> {
         let hash = name.rsplit_once('-').and_then(|(_, hash)| u32::from_str_radix(hash, 16).ok());
         let sent = hash.map(|hash| UserFile::SentNotices(hash.to_be_bytes()));
         UserFile::FIXED.into_iter().chain(sent).find(|file| file.name() == name)
@@ -98,21 +98,21 @@ impl UserFile {
 
     /// Whether a loss only repeats notices or a merge. A damaged cache is overwritten, and other damaged files are kept.
     pub(crate) fn is_cache(self) -> bool {
-        self.declared().class == Class::Cache
+        self.file_spec().class == Class::Cache
     }
 
     /// Whether backups have the file. Another machine has not lost the keys of this machine.
-    pub(crate) fn is_saved(self) -> bool {
-        self.declared().saved != Saved::Never
+    pub(crate) fn is_backed_up(self) -> bool {
+        self.file_spec().saved != Saved::Never
     }
 
     /// Whether its loss is listed by a repair, which can take it from a backup.
     pub(crate) fn is_repairable(self) -> bool {
-        self.is_saved() && !self.is_cache()
+        self.is_backed_up() && !self.is_cache()
     }
 
     /// Whether only a backup with keys has the file. Anyone who knows the address of an ntfy topic can read its notices.
     pub(crate) fn is_secret(self) -> bool {
-        self.declared().saved == Saved::WithKeys
+        self.file_spec().saved == Saved::WithKeys
     }
 }

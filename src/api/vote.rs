@@ -10,7 +10,7 @@ use super::{
     petition::Petition,
     proposal::{ProposalList, ProposalState},
     report::machines::PageMachines,
-    sentence::Review,
+    sentence::ChangeReview,
 };
 use crate::{
     governance::owners::direct::OwnerRecordChange,
@@ -53,7 +53,7 @@ pub enum NameScope {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum VoteAnswer {
-    Prepared(Result<Box<BallotDraft>, NotVotable>),
+    Prepared(Result<Box<BallotDraft>, NotVotableReason>),
     Cast(Result<Box<TallyReport>, Box<SubmitError>>),
     Tally(Box<TallyReport>),
     Awaited(usize),
@@ -70,8 +70,8 @@ pub struct BallotDraft {
     #[serde(default)]
     pub remainders: Vec<(Id, Vec<Id>)>,
     #[serde(default)]
-    pub cautions: Vec<Caution>,
-    /// The batches that have lost a change, and whose rest an approval covers. A released client cannot read a new [`Caution`].
+    pub cautions: Vec<VoteCaution>,
+    /// The batches that have lost a change, and whose rest an approval covers. A released client cannot read a new [`VoteCaution`].
     #[serde(default)]
     pub partial: Vec<Id>,
     /// The targets that their authors have taken back, each with its author.
@@ -82,7 +82,7 @@ pub struct BallotDraft {
     pub own_corrections: Vec<(Id, Id)>,
     /// The proposals in the place of replaced targets that the voter has made or has voted on.
     #[serde(default)]
-    pub(crate) replacements: Vec<Replacement>,
+    pub(crate) replacements: Vec<BatchReplacement>,
     /// The operations that the voter has dropped from her own batches among the targets.
     #[serde(default)]
     pub(crate) dropped: Vec<Id>,
@@ -94,7 +94,7 @@ pub struct BallotDraft {
 
 /// A batch, and a batch or operation that its author has put in its place.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Replacement {
+pub(crate) struct BatchReplacement {
     pub batch: Id,
     pub later: Id,
     pub author: PublicKey,
@@ -102,7 +102,7 @@ pub(crate) struct Replacement {
 
 /// What a voter has to know about a target, because of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Caution {
+pub enum VoteCaution {
     /// The target is only one of the operations of this batch.
     Part { target: Id, batch: Id },
     /// The author has corrected the target. An approval covers only the changes that the later batch shares with it.
@@ -115,21 +115,21 @@ pub enum Caution {
     Conflict { target: Id, rival: Id },
 }
 
-impl Caution {
+impl VoteCaution {
     pub fn target(self) -> Id {
         match self {
-            Caution::Part { target, .. }
-            | Caution::Corrected { target, .. }
-            | Caution::Incomplete(target)
-            | Caution::WouldSplit(target)
-            | Caution::Conflict { target, .. } => target,
+            VoteCaution::Part { target, .. }
+            | VoteCaution::Corrected { target, .. }
+            | VoteCaution::Incomplete(target)
+            | VoteCaution::WouldSplit(target)
+            | VoteCaution::Conflict { target, .. } => target,
         }
     }
 }
 
 /// Why an id takes no vote.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum NotVotable {
+pub enum NotVotableReason {
     Closed { id: Id, state: ProposalState },
     Petition(Box<Petition>),
 }
@@ -141,24 +141,24 @@ pub struct TallyReport {
     #[serde(default)]
     pub(crate) is_unsent: bool,
     pub list: ProposalList,
-    pub overview: Option<Overview>,
+    pub overview: Option<TallyOverview>,
 }
 
 /// The data that is needed to show a tally to a person.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Overview {
+pub struct TallyOverview {
     /// Keys, and the names that their owners give themselves.
     pub names: Vec<(String, String)>,
     /// Whether `names` covers all pages.
     pub has_all_names: bool,
-    pub reviews: Reviewed,
+    pub reviews: ReviewPayload,
     /// The progress of the next seal, if an accepted change waits for it.
     pub machines: Option<PageMachines>,
 }
 
 /// Reviews as data, or in sentences if the data is too large for a message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Reviewed {
-    Data(Vec<super::change::Change>),
-    Sentences(Vec<Review>),
+pub enum ReviewPayload {
+    Data(Vec<super::change::ChangeDetails>),
+    Sentences(Vec<ChangeReview>),
 }

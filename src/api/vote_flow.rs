@@ -11,7 +11,7 @@ use super::{
 use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum FlowRequest {
+pub enum VoteFlowRequest {
     /// What these keys have to know about their pages. Without keys, the warnings for all members.
     Standings(Vec<PublicKey>),
     /// Who carries the votes of a page.
@@ -19,22 +19,22 @@ pub enum FlowRequest {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum FlowAnswer {
-    Standings(Vec<Standing>),
-    Carriers(Box<Carriers>),
+pub enum VoteFlowAnswer {
+    Standings(Vec<LoanSummary>),
+    Carriers(Box<VoteDistribution>),
 }
 
 /// The loans of the reader's keys on one page, and the absences that endanger the page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Standing {
+pub struct LoanSummary {
     pub page: Name,
     pub page_id: Id,
     /// The page's name. If that name leads to another page, the first digits of the page id.
     pub selector: String,
     /// Whether any of the keys is asked to vote.
     pub is_asked: bool,
-    pub loans: Vec<Loan>,
-    pub carried: Vec<Carried>,
+    pub loans: Vec<OutgoingLoan>,
+    pub carried: Vec<DelegatedVotes>,
     pub lock: Option<LockWarning>,
     #[serde(default)]
     pub silent: Option<SilentVoters>,
@@ -42,7 +42,7 @@ pub struct Standing {
 
 /// Where a lender's vote ends up. Shares are parts of that vote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Loan {
+pub struct OutgoingLoan {
     pub lender: PublicKey,
     /// The presence that lends the vote.
     pub id: Id,
@@ -74,12 +74,12 @@ pub enum LoanFault {
 
 /// The votes that a delegate carries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Carried {
+pub struct DelegatedVotes {
     pub delegate: PublicKey,
     /// Her own and the lent votes, as a share of all votes.
     pub share: u16,
     /// The newest loans to her, and the number of all her lenders.
-    pub loans: Vec<Received>,
+    pub loans: Vec<IncomingLoan>,
     pub lenders: usize,
     /// Whether she lends in turn.
     pub passes_on: bool,
@@ -87,7 +87,7 @@ pub struct Carried {
 
 /// A loan, as its delegate sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Received {
+pub struct IncomingLoan {
     pub lender: PublicKey,
     /// The presence that lends the vote.
     pub id: Id,
@@ -97,11 +97,11 @@ pub struct Received {
 
 /// Who carries the votes of a page. Shares are parts of all votes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Carriers {
+pub struct VoteDistribution {
     pub members: usize,
     pub lenders: usize,
     /// The strongest members who do not lend.
-    pub strongest: Vec<Carrier>,
+    pub strongest: Vec<VoteHolder>,
     /// The number of the further members who do not lend, and their share.
     pub others: usize,
     pub others_share: u16,
@@ -116,7 +116,7 @@ pub struct Carriers {
 
 /// A member who votes, with the votes that reach her.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Carrier {
+pub struct VoteHolder {
     pub key: PublicKey,
     pub own: u16,
     /// Her own and the lent votes.
@@ -128,10 +128,10 @@ pub struct Carrier {
 
 /// News about lent votes and absences.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum FlowEvent {
+pub enum VoteFlowEvent {
     /// A member has lent her vote to the reader, who now carries `carried` of all votes.
     Lent {
-        loan: Received,
+        loan: IncomingLoan,
         carried: u16,
     },
     /// The reader's lent vote is not cast.
@@ -140,19 +140,19 @@ pub enum FlowEvent {
     Silence(SilentVoters),
 }
 
-impl FlowEvent {
+impl VoteFlowEvent {
     pub fn is_warning(&self) -> bool {
-        !matches!(self, FlowEvent::Lent { .. })
+        !matches!(self, VoteFlowEvent::Lent { .. })
     }
 
     /// See [`NewsKind::topic`](super::news::NewsKind::topic).
     pub fn topic(&self) -> &'static str {
         match self {
-            FlowEvent::Lent { .. } => "lent",
-            FlowEvent::Fault(_) => "uncast",
-            FlowEvent::Lock(warning) if warning.risk == LockRisk::Locked => "locked",
-            FlowEvent::Silence(voters) if voters.is_locked => "locked",
-            FlowEvent::Lock(_) | FlowEvent::Silence(_) => "absent",
+            VoteFlowEvent::Lent { .. } => "lent",
+            VoteFlowEvent::Fault(_) => "uncast",
+            VoteFlowEvent::Lock(warning) if warning.risk == LockRisk::Locked => "locked",
+            VoteFlowEvent::Silence(voters) if voters.is_locked => "locked",
+            VoteFlowEvent::Lock(_) | VoteFlowEvent::Silence(_) => "absent",
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::key::PublicKey;
 
 /// How the author of a zone file stands to the zone files that a page has granted, as far as one host knows them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ZoneSender {
+pub enum ZoneSenderStatus {
     /// She has sent the last granted zone file.
     Usual,
     /// This other key has sent the last granted zone file.

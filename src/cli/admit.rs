@@ -15,7 +15,7 @@ use crate::{
     api::request::PageSelector,
     client::{
         AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
-        PublicKey, Question, Result, key_prefix, text::short,
+        PublicKey, QuestionKind, Result, key_prefix, text::abbreviate_id,
     },
     text::{change::second_member, shell_word::typed_page},
     util::plural::counted,
@@ -35,7 +35,7 @@ use crate::{
 )]
 pub(crate) struct Admit {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// The people to admit: their names, or the first letters of their keys
     #[arg(value_name = "NAME")]
@@ -79,7 +79,7 @@ impl Admit {
     /// In `admit ben`, the first word is a person who waits for the user's only club.
     fn default_to_club(&mut self, context: &mut Context) {
         if context.page_name(&self.page).is_err()
-            && let Ok(club) = context.club(None)
+            && let Ok(club) = context.resolve_club(None)
             && let Ok(applicants) = context.applicants_and_returning(&club)
             && select(&applicants, std::slice::from_ref(&self.page)).is_ok()
             && !self.all
@@ -94,25 +94,25 @@ impl Admit {
         let options = AdmitOptions { key: self.author.key, done: self.done };
         let applicants = context.applicants_and_returning(&self.page);
         if applicants.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-            context.hint(
+            context.show_hint(
                 "`djdns admit PAGE` lists who waits, and `djdns admit PAGE NAME` admits a person",
             );
         }
         let applicants = applicants?;
         let asks =
-            !self.all && !self.done && names.is_empty() && context.may_ask(Question::Dialogue);
+            !self.all && !self.done && names.is_empty() && context.may_ask(QuestionKind::Dialogue);
         let mut chosen = if self.all { applicants.clone() } else { select(&applicants, &names)? };
         for applicant in chosen.clone() {
             let Some(warning) = warning(&applicant) else { continue };
             let is_wanted = match applicant.lost_key() {
                 Some(_) if self.all => {
-                    context.note(format!(
+                    context.show_note(format!(
                         "--all leaves out the request of {} to replace a lost key",
                         describe(&applicant)
                     ));
                     false
                 }
-                Some(_) if !self.lost_key && context.may_ask(Question::Dialogue) => {
+                Some(_) if !self.lost_key && context.may_ask(QuestionKind::Dialogue) => {
                     confirm(context, &applicant)?
                 }
                 Some(_) if !self.lost_key => {
@@ -139,8 +139,8 @@ impl Admit {
         let left_out = left_out.map(describe).collect::<Vec<_>>().join(", ");
         if !left_out.is_empty() {
             context
-                .note(format!("warning: --done does not admit these waiting people: {left_out}"));
-            if context.may_ask(Question::Consent)
+                .show_note(format!("warning: --done does not admit these waiting people: {left_out}"));
+            if context.may_ask(QuestionKind::Consent)
                 && !context.confirm("End the founding without them?")?
             {
                 return Err(ClientError::refused("nothing was changed"));
@@ -149,7 +149,7 @@ impl Admit {
         if self.all
             && let Some(waiting) = context.fit_applicants(&self.page, &mut chosen, &options)?
         {
-            context.advise(waiting);
+            context.warn_with_remedy(waiting);
         }
         if !chosen.is_empty() || self.done {
             return admit(context, &self.page, &chosen, &options);
@@ -177,7 +177,7 @@ impl Admit {
                 )
             });
             output::print(&lines.collect::<String>())?;
-            context.note(format!(
+            context.show_note(format!(
                 "to admit them: `djdns admit {page} NAME…` or `djdns admit {page} --all`"
             ));
         }
@@ -245,11 +245,11 @@ pub(crate) fn admit(
             _ if applicant.lost_key().is_some() => {
                 format!(
                     "you approved a new key for {who} in proposal {}\n",
-                    short(&proposal.to_string())
+                    abbreviate_id(&proposal.to_string())
                 )
             }
             FoundingState::Ended => {
-                format!("you approved {who} in proposal {}\n", short(&proposal.to_string()))
+                format!("you approved {who} in proposal {}\n", abbreviate_id(&proposal.to_string()))
             }
             _ => format!("{who} is admitted\n"),
         })?;
@@ -259,16 +259,16 @@ pub(crate) fn admit(
     }
 
     let is_accepted = |id: &Id| {
-        let state = context.proposal(page, *id).map(|proposal| proposal.state);
+        let state = context.fetch_proposal(page, *id).map(|proposal| proposal.state);
         matches!(state, Ok(ProposalState::Passed | ProposalState::Sealed))
     };
     if admitted.founding == FoundingState::Ended && admitted.proposals.iter().all(is_accepted) {
-        context.note("this has enough votes, and takes effect when it is final");
+        context.show_note("this has enough votes, and takes effect when it is final");
         return Ok(());
     }
 
     let subject = if chosen.iter().all(|applicant| applicant.lost_key().is_some()) { "key" } else { "member" };
-    context.note(match admitted.founding {
+    context.show_note(match admitted.founding {
         FoundingState::Open { places } => {
             format!(
                 "{name} expects {}. To end the founding sooner: `djdns admit {name} --done`",
@@ -322,7 +322,7 @@ fn select(applicants: &[Applicant], names: &[String]) -> Result<Vec<Applicant>> 
     let mut chosen = Vec::new();
     for name in names {
         // A name that looks like a key must not match: an applicant could choose another applicant's key as a name.
-        let matches = |applicant: &&Applicant| match key_prefix::beginning(name) {
+        let matches = |applicant: &&Applicant| match key_prefix::parse_key_prefix(name) {
             Some(prefix) => applicant.key.short_form().starts_with(prefix),
             None => applicant.name.to_lowercase() == name.to_lowercase(),
         };

@@ -35,7 +35,7 @@ pub(crate) fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
             true => "the demonstration".to_owned(),
             false => format!("the page {before}"),
         };
-        context.note(format!("until now these names came from {source}\nTo go back: `{way_back}`"));
+        context.show_note(format!("until now these names came from {source}\nTo go back: `{way_back}`"));
     }
     Ok(())
 }

@@ -14,7 +14,7 @@ use clap::{
 };
 
 pub(crate) use crate::{
-    client::parse::{key_and_power, name, page, prefix, span, span_words},
+    client::parse::{parse_key_and_power, parse_name, parse_page_selector, parse_id_prefix, parse_duration, format_duration},
     config::size::{size, size_words},
 };
 use crate::{
@@ -58,7 +58,7 @@ pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
 /// # Errors
 /// A sentence.
 pub(crate) fn key_with_power(text: &str) -> Result<(String, u32), String> {
-    if text.contains('=') { key_and_power(text) } else { Err(format!("`{text}` has no `=POWER`")) }
+    if text.contains('=') { parse_key_and_power(text) } else { Err(format!("`{text}` has no `=POWER`")) }
 }
 
 /// Marks data of records that begins with a minus sign, as in `set @ TXT v=spf1 mx -all`, so that it is not read as
@@ -163,7 +163,7 @@ mod tests {
     fn a_power_is_a_whole_number_and_one_unless_given() {
         let check = |text: &str, expect: Option<(&str, u32)>| {
             let expect = expect.map(|(key, power)| (key.to_owned(), power));
-            assert_eq!(key_and_power(text).ok(), expect, "{text}");
+            assert_eq!(parse_key_and_power(text).ok(), expect, "{text}");
         };
         check("alice", Some(("alice", 1)));
         check("did:key:z6Mk=3", Some(("did:key:z6Mk", 3)));
@@ -171,7 +171,7 @@ mod tests {
         check("alice=2147483646", Some(("alice", 2_147_483_646)));
         check("alice=2147483647", Some(("alice", 2_147_483_647)));
         check("alice=2147483648", None);
-        assert!(key_and_power("alice=99999999999").unwrap_err().contains("1 to 2147483647"));
+        assert!(parse_key_and_power("alice=99999999999").unwrap_err().contains("1 to 2147483647"));
         check("alice=-1", None);
         check("alice=", None);
         assert!(key_with_power("alice").is_err());
@@ -180,15 +180,15 @@ mod tests {
     #[test]
     fn spans_and_sizes_are_written_as_they_are_read() {
         for text in ["1s", "90s", "30m", "6h", "1d", "400d"] {
-            assert_eq!(span_words(span(text).unwrap().as_secs()), text);
+            assert_eq!(format_duration(parse_duration(text).unwrap().as_secs()), text);
         }
-        assert_eq!(span_words(60), "1m");
+        assert_eq!(format_duration(60), "1m");
         assert_eq!(
-            (span("2 weeks"), span("5 min"), size("1.5 GB")),
-            (span("14d"), span("5m"), size("1536M"))
+            (parse_duration("2 weeks"), parse_duration("5 min"), size("1.5 GB")),
+            (parse_duration("14d"), parse_duration("5m"), size("1536M"))
         );
         for text in ["", "5", "0s", "-1s", "1y", "1 month", "99999999999d"] {
-            assert!(span(text).is_err(), "{text}");
+            assert!(parse_duration(text).is_err(), "{text}");
         }
         for text in ["1K", "500M", "3G", "7T"] {
             assert_eq!(size_words(size(text).unwrap()), text);

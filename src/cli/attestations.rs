@@ -13,7 +13,7 @@ use crate::{
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
         request::PageSelector,
     },
-    client::{Result, signing::Acquaintances, text::short},
+    client::{Result, signing::KeyNames, text::abbreviate_id},
     time::date,
     util::plural::{joined, padded_percent},
 };
@@ -31,7 +31,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns attestations ff.ct")]
 pub(crate) struct Attestations {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
 }
 
@@ -41,13 +41,13 @@ impl Attestations {
         if context.json {
             return output::print_json(&report);
         }
-        let known = Acquaintances::of(context);
+        let known = KeyNames::load(context);
         let text = render(&report, &known, context.style);
         context.print_paged(&text)
     }
 }
 
-fn render(report: &FieldReport, known: &Acquaintances, style: Style) -> String {
+fn render(report: &FieldReport, known: &KeyNames, style: Style) -> String {
     let (paint, word) =
         if report.fresh { (Paint::Good, "fresh") } else { (Paint::Notice, "stale") };
     let mut out = format!(
@@ -62,7 +62,7 @@ fn render(report: &FieldReport, known: &Acquaintances, style: Style) -> String {
     for candidate in &report.candidates {
         table.row([
             number(candidate.height),
-            text(short(&candidate.seal)).painted(Paint::Bold),
+            text(abbreviate_id(&candidate.seal)).painted(Paint::Bold),
             number(format!("{} of {}", candidate.support, report.total_power)),
             number(padded_percent(candidate.share_bp)),
             text(remark(candidate, report)),
@@ -87,8 +87,8 @@ fn remark(candidate: &CandidateReport, report: &FieldReport) -> &'static str {
 }
 
 /// The line for one node's attestation, below the seal that it names.
-fn attestation_line(voice: &VoiceReport, known: &Acquaintances) -> String {
-    let mut seats: Vec<String> = voice.seats.iter().map(|key| known.short(key)).collect();
+fn attestation_line(voice: &VoiceReport, known: &KeyNames) -> String {
+    let mut seats: Vec<String> = voice.seats.iter().map(|key| known.name_or_abbreviation(key)).collect();
     if voice.seats_count > seats.len() {
         seats.push(format!("{} more", voice.seats_count - seats.len()));
     }
@@ -104,7 +104,7 @@ fn attestation_line(voice: &VoiceReport, known: &Acquaintances) -> String {
 }
 
 fn contradicted(contradiction: &Contradiction) -> String {
-    let seal = |(height, seal): &(u64, String)| format!("{} at height {height}", short(seal));
+    let seal = |(height, seal): &(u64, String)| format!("{} at height {height}", abbreviate_id(seal));
     format!(
         "- {} contradicted itself at {}: it confirmed {}. A copy of its key may be in use\n",
         contradiction.node,
@@ -157,7 +157,7 @@ mod tests {
                 seals: vec![(3, "a".repeat(64)), (3, "d".repeat(64))],
             }],
         };
-        let known = Acquaintances::just(crate::key::SecretKey::from_seed(&[1; 32]).public(), "me");
+        let known = KeyNames::just(crate::key::SecretKey::from_seed(&[1; 32]).public(), "me");
         assert_eq!(
             render(&report, &known, Style::plain()),
             "\

@@ -5,7 +5,7 @@ use std::{ops::Range, path::PathBuf};
 use clap::{Args, ValueEnum};
 
 use crate::{
-    api::{history::Row, request::PageSelector},
+    api::{history::HistoryRow, request::PageSelector},
     cli::{
         args,
         context::Context,
@@ -15,8 +15,8 @@ use crate::{
     },
     client::{
         AuditFormat, ClientError, HistoryOptions, Result,
-        pages::{audit::limit, history::Parts},
-        signing::Acquaintances,
+        pages::{audit::input_size_limit, history::HistoryPager},
+        signing::KeyNames,
     },
     clock, time,
     util::plural::{agree, joined},
@@ -41,7 +41,7 @@ use crate::{
 )]
 pub(crate) struct Audit {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// One JSON object per line, or comma-separated values with a header (RFC 4180)
     #[arg(long, value_enum, default_value = "json")]
@@ -69,7 +69,7 @@ impl Audit {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Some(file) = &self.check {
             let log = context.audit_log(&self.page)?;
-            let checked = log.check(file, &input::read(file, limit(&log.rows))?)?;
+            let checked = log.check(file, &input::read(file, input_size_limit(&log.rows))?)?;
             return output::print(&(covered(checked.into_inner(), log.rows.len()) + "\n"));
         }
         let bound = |text: &Option<String>| {
@@ -85,8 +85,8 @@ impl Audit {
             Format::Json => AuditFormat::Json,
             Format::Csv => AuditFormat::Csv,
             Format::Table => {
-                let rows = Parts::new(&self.page, &HistoryOptions::default()).rest(context)?;
-                let text = table(&rows, times, &Acquaintances::with_keys(context), context.style);
+                let rows = HistoryPager::new(&self.page, &HistoryOptions::default()).fetch_remaining(context)?;
+                let text = table(&rows, times, &KeyNames::load_with_key_suffixes(context), context.style);
                 return context.print_paged(&text);
             }
         };
@@ -95,7 +95,7 @@ impl Audit {
 }
 
 /// The rows within these times, oldest first. `rows` is the whole history, newest first.
-fn table(rows: &[Row], times: Range<u64>, known: &Acquaintances, style: Style) -> String {
+fn table(rows: &[HistoryRow], times: Range<u64>, known: &KeyNames, style: Style) -> String {
     let mut table = Table::new(["ROW", "WHEN", "WHAT", "ID", "BY", "CONTENT"]);
     let numbered = (1u64..).zip(rows.iter().rev());
     for (n, row) in numbered.filter(|(_, row)| times.contains(&row.time.map_or(0, |time| time.0))) {
@@ -104,7 +104,7 @@ fn table(rows: &[Row], times: Range<u64>, known: &Acquaintances, style: Style) -
             text(row.time.map_or(String::new(), |time| time.to_string())),
             text(String::from(row.kind)),
             text(row.id.short()),
-            text(joined(row.signers().map(|key| known.person(key)), ", ")),
+            text(joined(row.signers().map(|key| known.display_name(key)), ", ")),
             text(row.audited(known.people())),
         ]);
     }

@@ -50,18 +50,18 @@ impl Autostart {
             context.save_notice_settings(&before, &settings)?;
             beginning::start_at_login(context)?;
             if let Some(url) = &shown.url {
-                context.note(format!("notices also go to {url}"));
+                context.show_note(format!("notices also go to {url}"));
             }
             if let Some(command) = &settings.command {
-                context.note(format!("each notice also runs `{command}`"));
+                context.show_note(format!("each notice also runs `{command}`"));
             }
             if let Some(club) = &settings.club {
-                context.note(format!("the notices are for all members of {club}"));
+                context.show_note(format!("the notices are for all members of {club}"));
             }
         } else if context.remove_login_entries()?.is_empty() {
-            context.note("djdns was not set up to start at login");
+            context.show_note("djdns was not set up to start at login");
         } else {
-            context.note(
+            context.show_note(
                 "djdns no longer starts at login, and its notices have ended\n\
                  To stop a daemon that still runs: `djdns serve --stop`",
             );

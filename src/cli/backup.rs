@@ -135,13 +135,13 @@ impl Backup {
         }
         let table = contents.table().render(context.style);
         match is_piped {
-            true => context.note(table.trim_end()),
+            true => context.show_note(table.trim_end()),
             false => output::print(&table)?,
         }
         if self.keys {
-            context.note("this file has secret keys: keep it where no other person can read it");
+            context.show_note("this file has secret keys: keep it where no other person can read it");
         } else if let Some(name) = Keyring::open(context)?.names()?.first() {
-            context.note(format!(
+            context.show_note(format!(
                 "your keys are not in this file, and without them you lose your votes\n\
                  Keep copies with `djdns key export {name} -o FILE`, or include the keys with --keys"
             ));
@@ -159,6 +159,6 @@ fn stdout() -> Result<BufWriter<File>> {
         ));
     }
     let out = stdio::output_file();
-    let out = out.map_err(|error| ClientError::file("written", Path::new("-"), &error))?;
+    let out = out.map_err(|error| ClientError::from_file_error("written", Path::new("-"), &error))?;
     Ok(BufWriter::with_capacity(BACKUP_CHUNK_BYTES, out))
 }

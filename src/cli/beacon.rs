@@ -12,7 +12,7 @@ use super::{
     table::{Table, label, text},
 };
 use crate::{
-    api::{report::peers::ARE_OFF, request::PageSelector},
+    api::{report::peers::PEERS_OFF_MESSAGE, request::PageSelector},
     client::{ClientError, DecodedBeacon, Result},
     time,
 };
@@ -60,7 +60,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns beacon publish ff.ct --owner home --as alice")]
     Publish {
         /// The page: its name, or the first digits of its id
-        #[arg(value_name = "PAGE", value_parser = args::page)]
+        #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
         page: PageSelector,
         /// The name, relative to the page; `@` is the page itself
         #[arg(long, value_name = "NAME", default_value = "@")]
@@ -104,9 +104,9 @@ impl Beacon {
         let long = beacon.long.as_ref().filter(|_| self.long || self.qr);
         let code = long.unwrap_or(&beacon.short);
         if peers_are_off {
-            context.note(format!("note: other nodes cannot use this code, because {ARE_OFF}"));
+            context.show_note(format!("note: other nodes cannot use this code, because {PEERS_OFF_MESSAGE}"));
         } else if self.qr && beacon.long.is_none() {
-            context.note("note: this is the short form, because no address of this node is known");
+            context.show_note("note: this is the short form, because no address of this node is known");
         }
         if self.qr {
             output::print(&qr::draw(code, context.style)?)?;

@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::{context::Context, terminal};
 use crate::client::{
-    ClientError, Question, Result, keys::ring::Keyring, location::Source, presence::person_name,
+    ClientError, QuestionKind, Result, keys::ring::Keyring, location::LocationSource, presence::parse_person_name,
 };
 
 /// The options that `found` and `join` share.
@@ -26,7 +26,7 @@ pub(crate) struct Beginning {
 impl Beginning {
     /// Whether the command waits because a user is at the terminal.
     pub(crate) fn waits_for_user(&self, context: &Context) -> bool {
-        !self.no_wait && context.may_ask(Question::Dialogue)
+        !self.no_wait && context.may_ask(QuestionKind::Dialogue)
     }
 
     /// Offers to start the daemon and its notices. Returns whether a daemon runs afterwards.
@@ -36,7 +36,7 @@ impl Beginning {
     pub(crate) fn offer_daemon(&self, context: &mut Context) -> Result<bool> {
         let has_daemon = context.daemon_runs()?;
         let location = context.location()?;
-        if !has_daemon && location.source == Source::Service {
+        if !has_daemon && location.source == LocationSource::Service {
             return Err(ClientError::NoDaemon { data_dir: location.data_dir });
         }
 
@@ -53,12 +53,12 @@ impl Beginning {
         } else if context.uses_system_service()? {
             "`djdns watch` shows a notice when a vote waits. Start it now and at each login? [Y/n]"
         } else {
-            context.hint("to get a notice when a vote waits, run `djdns autostart`");
+            context.show_hint("to get a notice when a vote waits, run `djdns autostart`");
             return Ok(true);
         };
 
         let is_wanted = self.start_daemon
-            || (context.may_ask(Question::Dialogue) && is_yes(terminal::prompt(question)?));
+            || (context.may_ask(QuestionKind::Dialogue) && is_yes(terminal::prompt(question)?));
         if !is_wanted {
             return Ok(has_daemon);
         }
@@ -79,7 +79,7 @@ impl Beginning {
 /// If one of them cannot be set up.
 pub(crate) fn start_at_login(context: &mut Context) -> Result<()> {
     context.start_at_login(&program()?)?;
-    context.note(
+    context.show_note(
         "djdns runs, starts at each login, and shows a notice when something waits for you\n\
          To undo this: `djdns autostart --off`",
     );
@@ -106,7 +106,7 @@ pub(crate) fn is_yes(reply: Option<String>) -> bool {
 /// If the reply cannot be read.
 pub(crate) fn own_name(context: &Context, given: Option<String>) -> Result<Option<String>> {
     if given.is_some()
-        || !context.may_ask(Question::Dialogue)
+        || !context.may_ask(QuestionKind::Dialogue)
         || !Keyring::open(context)?.names()?.is_empty()
     {
         return Ok(given);
@@ -115,9 +115,9 @@ pub(crate) fn own_name(context: &Context, given: Option<String>) -> Result<Optio
         let Some(reply) = terminal::prompt("Your name, as your friends will see it:")? else {
             return Err(ClientError::invalid("no name was entered. Give your name with --name"));
         };
-        match person_name(&reply) {
+        match parse_person_name(&reply) {
             Ok(name) => return Ok(Some(name)),
-            Err(why) => context.note(why),
+            Err(why) => context.show_note(why),
         }
     }
 }

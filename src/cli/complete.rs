@@ -86,7 +86,7 @@ fn value_of<'a>(words: &'a [String], option: &str) -> Option<&'a str> {
 
 /// The names of the stored pages, as people type them.
 fn page_names(client: &mut Client) -> Vec<String> {
-    let Ok(pages) = lookup::current(client) else { return Vec::new() };
+    let Ok(pages) = lookup::list_current_pages(client) else { return Vec::new() };
     let typed = |name: &str| {
         name.strip_suffix('.').filter(|name| !name.is_empty()).unwrap_or(name).to_owned()
     };
@@ -106,7 +106,7 @@ fn chosen_page(client: &mut Client, words: &[String]) -> Option<String> {
     let is_page = |word: &&String| {
         names.iter().any(|name| word.strip_suffix('.') == Some(name) || *word == name)
     };
-    client.club(words.iter().find(is_page).cloned()).ok()
+    client.resolve_club(words.iter().find(is_page).cloned()).ok()
 }
 
 /// The whole names in the user's pages that begin with the typed letters.
@@ -137,7 +137,7 @@ fn members(words: &[String]) -> Vec<CompletionCandidate> {
 fn proposals(words: &[String]) -> Vec<CompletionCandidate> {
     let mut client = client(words);
     let Some(page) = chosen_page(&mut client, words) else { return Vec::new() };
-    let Ok(open) = client.proposals_after(&page, false, 0) else { return Vec::new() };
+    let Ok(open) = client.list_proposals_from_offset(&page, false, 0) else { return Vec::new() };
     let batches = open.batches.iter().map(|batch| (batch.id, "a batch of changes".to_owned()));
     let operations = open.proposals.iter().map(|proposal| (proposal.id, clean(&proposal.summary)));
     let candidate = |(id, summary): (Id, String)| {

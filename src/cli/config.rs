@@ -13,7 +13,7 @@ use clap::{Args, Subcommand};
 
 use super::{context::Context, output};
 use crate::{
-    client::{ConfigCheck, Result, Setting, session::environment},
+    client::{ConfigCheck, Result, Setting, session::read_env_var},
     config::{self, variables},
     os::platform::Platform,
 };
@@ -110,7 +110,7 @@ fn check(context: &Context, file: Option<&Path>) -> Result<()> {
     let ConfigCheck { file, note, .. } = context.check_config(file)?;
     let file = file.map(|file| file.display().to_string());
     let names: Vec<String> =
-        variables::list(&environment).into_iter().map(|(name, _)| name).collect();
+        variables::list(&read_env_var).into_iter().map(|(name, _)| name).collect();
 
     if context.json {
         let mut report = serde_json::json!({ "file": file, "in_order": true, "note": note });

@@ -25,7 +25,7 @@ pub(crate) struct Connect {
 
 impl Connect {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let met = context.connect_report(&self.to)?;
+        let met = context.connect_with_report(&self.to)?;
         if context.json {
             return output::print_json(&met);
         }

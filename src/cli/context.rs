@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     client::{
-        Client, Options, OutputMode, Proposal, Result, attendance::Listing, signing::Acquaintances,
+        Client, Options, OutputMode, Proposal, Result, attendance::MemberListLength, signing::KeyNames,
     },
     daemon::log_buffer::LogBuffer,
 };
@@ -59,23 +59,23 @@ impl Context {
     }
 
     /// The names of people. With `--details`, a name that a person has chosen comes with the key.
-    pub(crate) fn people(&mut self) -> Acquaintances {
-        if self.details { Acquaintances::with_keys(self) } else { Acquaintances::of(self) }
+    pub(crate) fn people(&mut self) -> KeyNames {
+        if self.details { KeyNames::load_with_key_suffixes(self) } else { KeyNames::load(self) }
     }
 
     /// [`Context::people`] for these operations of a page, at a cost that other pages do not raise.
-    pub(crate) fn people_of(&mut self, page: &str, operations: &[Proposal]) -> Acquaintances {
+    pub(crate) fn people_of(&mut self, page: &str, operations: &[Proposal]) -> KeyNames {
         if self.details {
             self.people()
         } else {
-            Acquaintances::for_operations(self, page, operations)
+            KeyNames::for_operations(self, page, operations)
         }
     }
 
     /// Long lists are cut on a terminal. A script gets them whole, and so does `--details`.
-    pub(crate) fn listing(&self) -> Listing {
+    pub(crate) fn listing(&self) -> MemberListLength {
         let is_whole = self.json || self.details || !io::stdout().is_terminal();
-        if is_whole { Listing::All } else { Listing::Short }
+        if is_whole { MemberListLength::All } else { MemberListLength::Short }
     }
 
     /// Shows text, through a pager if it is long. Other commands can use the data directory while the user reads.

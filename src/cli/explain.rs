@@ -10,10 +10,10 @@ use super::{
 };
 use crate::{
     api::{
-        excerpt::{ExcerptOf, Subject},
-        lookup::{Explained, Lookup, Reason},
+        excerpt::{ExcerptQuery, ExcerptSubject},
+        lookup::{NameExplanation, LookupResult, AnswerReason},
         problem::ProblemKind,
-        sentence::Review,
+        sentence::ChangeReview,
     },
     cli::{
         proposals::cards::{self, Cards},
@@ -21,7 +21,7 @@ use crate::{
     },
     client::{
         AnswerStatus, ClientError, ProposalState, ResponseCode, Result, hooks::ClientHooks,
-        review::Reviews, signing::Acquaintances, timeline,
+        review::ReviewsById, signing::KeyNames, timeline,
     },
     hooks::Features,
     page::{name::Name, record::RecordType},
@@ -41,24 +41,24 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns explain brickwindows.ff.ct")]
 pub(crate) struct Explain {
     /// The domain name, a URL, or an IP address
-    #[arg(value_parser = crate::client::parse::name_or_url)]
+    #[arg(value_parser = crate::client::parse::parse_name_or_url)]
     name: Name,
 }
 
 impl Explain {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let (name, rtype) = &resolve::question(context, self.name, RecordType::A);
-        let (lookup, mut explained) = context.answer_with_reasons(name, *rtype, false)?;
+        let (lookup, mut explained) = context.look_up_and_explain(name, *rtype, false)?;
         // Only a query shows which upstream resolver answers.
         if explained.status == AnswerStatus::OutsidePages && explained.code.is_none() {
-            explained.reasons.push(Reason::Extended(answer_source::query_result(&lookup)));
+            explained.reasons.push(AnswerReason::Extended(answer_source::query_result(&lookup)));
         }
 
         if context.json {
             json::explained(&explained)?;
         } else {
-            if let Some(web) = context.web_of(name)? {
-                context.note(web.lines(&name.to_host()));
+            if let Some(web) = context.find_web_target(name)? {
+                context.show_note(web.lines(&name.to_host()));
             }
             Explain::show(context, &explained, &lookup)?;
             if !resolve::suggest_whole_name(context, name, &lookup)
@@ -67,21 +67,21 @@ impl Explain {
                 && explained.code == Some(ResponseCode::NxDomain)
                 && lookup.records.is_empty()
             {
-                context.note(format!(
+                context.show_note(format!(
                     "to propose or request this name: `djdns set {} ADDRESS`",
                     typed(name.to_host())
                 ));
             }
         }
         if let Some(obstacle) =
-            Features::machine_obstacle(&context.data_dir()?, name, explained.page.is_some())
+            Features::find_resolver_problem(&context.data_dir()?, name, explained.page.is_some())
         {
             context.warn(obstacle);
         } else if !context.json
             && !lookup.records.is_empty()
             && is_unseen_by_programs(context, &explained)?
         {
-            context.note("other programs on this machine do not ask djdns for this name. To change that: `djdns system enable`");
+            context.show_note("other programs on this machine do not ask djdns for this name. To change that: `djdns system enable`");
         }
 
         match explained.code {
@@ -93,7 +93,7 @@ impl Explain {
         }
     }
 
-    fn show(context: &mut Context, explanation: &Explained, lookup: &Lookup) -> Result<()> {
+    fn show(context: &mut Context, explanation: &NameExplanation, lookup: &LookupResult) -> Result<()> {
         // Such as `localhost`.
         let is_built_in =
             explanation.page.is_none() && explanation.code == Some(ResponseCode::NoError);
@@ -116,7 +116,7 @@ impl Explain {
             return context.print_paged(&out);
         }
 
-        let known = Acquaintances::of(context);
+        let known = KeyNames::load(context);
         for sentence in explanation.sentences(known.people()) {
             out += &list_item(&sentence);
         }
@@ -124,18 +124,18 @@ impl Explain {
             out += &resolve::page_text(page, style, false);
         }
         let cards = Cards::new(&known, style);
-        for last in timeline::last_changes(context, explanation) {
+        for last in timeline::fetch_last_changes(context, explanation) {
             out.extend(last.row.map(|row| cards.final_change(&row)));
         }
         if !explanation.operations.is_empty() {
-            out += &proposals::render(&explanation.operations, &known, style, &Reviews::default());
+            out += &proposals::render(&explanation.operations, &known, style, &ReviewsById::default());
         }
         context.print_paged(&out)
     }
 }
 
 /// The records of the name, and the end of its aliases.
-fn answer(context: &mut Context, explained: &Explained, lookup: &Lookup) -> String {
+fn answer(context: &mut Context, explained: &NameExplanation, lookup: &LookupResult) -> String {
     let sets = context.entry_records(explained);
     let mut table = Table::new(["", "", ""]);
     let mut records = Vec::new();
@@ -165,7 +165,7 @@ fn answer(context: &mut Context, explained: &Explained, lookup: &Lookup) -> Stri
 }
 
 /// The change that is served, and the proposals that may replace it.
-fn decision(context: &mut Context, explained: &Explained) -> Result<String> {
+fn decision(context: &mut Context, explained: &NameExplanation) -> Result<String> {
     let Some(step) = &explained.page else { return Ok(String::new()) };
     let page = step.page.to_string();
     let served = explained.set_by().or(step.operation);
@@ -184,7 +184,7 @@ fn decision(context: &mut Context, explained: &Explained) -> Result<String> {
     // A change that is not final yet is no row of the timeline. A light copy has no reviews.
     let unsealed = served.filter(|_| explained.set_by().is_none());
     let ids = waiting.iter().map(|proposal| proposal.deciding_batch().unwrap_or(proposal.id));
-    let reviews = &context.reviews(&page, ids.chain(unsealed)).unwrap_or_default();
+    let reviews = &context.fetch_reviews(&page, ids.chain(unsealed)).unwrap_or_default();
     let cards = Cards { known: &context.people(), reviews, style: context.style };
     let mut out = match unsealed.map(|id| (id, reviews.get(id))) {
         Some((_, Some(review))) => cards.change(review) + &loans(review, cards.known),
@@ -199,9 +199,9 @@ fn decision(context: &mut Context, explained: &Explained) -> Result<String> {
 }
 
 /// The rows of the timeline that have set or removed the name.
-fn last_changes(context: &mut Context, explained: &Explained, cards: &Cards<'_>) -> String {
+fn last_changes(context: &mut Context, explained: &NameExplanation, cards: &Cards<'_>) -> String {
     let mut out = String::new();
-    for last in timeline::last_changes(context, explained) {
+    for last in timeline::fetch_last_changes(context, explained) {
         out += &match &last.row {
             Some(row) => cards.final_change(row),
             None => format!(
@@ -222,11 +222,11 @@ fn last_changes(context: &mut Context, explained: &Explained, cards: &Cards<'_>)
 }
 
 /// Whose votes count with lent power.
-fn loans(review: &Review, known: &Acquaintances) -> String {
+fn loans(review: &ChangeReview, known: &KeyNames) -> String {
     let voters =
         review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
     let names: Vec<String> =
-        voters.filter(|voter| voter.has_lent_power).map(|voter| known.short(&voter.key)).collect();
+        voters.filter(|voter| voter.has_lent_power).map(|voter| known.name_or_abbreviation(&voter.key)).collect();
     if names.is_empty() {
         String::new()
     } else {
@@ -235,14 +235,14 @@ fn loans(review: &Review, known: &Acquaintances) -> String {
 }
 
 /// The reasons that the first line and the decision do not give.
-fn faults(context: &mut Context, explained: &Explained) -> String {
+fn faults(context: &mut Context, explained: &NameExplanation) -> String {
     let mut rest = explained.clone();
     rest.reasons.retain(|reason| match reason {
-        Reason::Final { .. }
-        | Reason::NotFinal { .. }
-        | Reason::NoEntry { .. }
-        | Reason::Operation { .. } => false,
-        Reason::Problem(problem) => {
+        AnswerReason::Final { .. }
+        | AnswerReason::NotFinal { .. }
+        | AnswerReason::NoEntry { .. }
+        | AnswerReason::Operation { .. } => false,
+        AnswerReason::Problem(problem) => {
             !matches!(problem.kind, ProblemKind::SealBlocked(_) | ProblemKind::SealPending(_))
         }
         _ => true,
@@ -251,13 +251,13 @@ fn faults(context: &mut Context, explained: &Explained) -> String {
 }
 
 /// Whether the name is in a real page, and the system's resolver cannot be using this node.
-fn is_unseen_by_programs(context: &mut Context, explained: &Explained) -> Result<bool> {
+fn is_unseen_by_programs(context: &mut Context, explained: &NameExplanation) -> Result<bool> {
     let Some(step) = &explained.page else { return Ok(false) };
     if Features::is_nameserver(&context.data_dir()?)
         || context.node_status()?.dns.iter().any(|address| address.port() == 53)
     {
         return Ok(false);
     }
-    let excerpt = context.excerpt(ExcerptOf::only(&step.page.to_string(), Subject::Overview));
+    let excerpt = context.fetch_page_excerpt(ExcerptQuery::only(&step.page.to_string(), ExcerptSubject::Overview));
     Ok(!excerpt.is_ok_and(|excerpt| excerpt.page.is_some_and(|page| page.summary.demonstration)))
 }

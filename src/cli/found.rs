@@ -13,11 +13,11 @@ use super::{
     output, qr, terminal, zone,
 };
 use crate::{
-    api::links::Parent,
+    api::links::ParentPage,
     client::{
-        AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, Question,
-        Result, ZoneFile, founding::Founding, links::LinkRequest, pages::lookup, participant,
-        presence::person_name, propose::hosts::Ending,
+        AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, QuestionKind,
+        Result, ZoneFile, founding::FoundingSpec, links::LinkSubmission, pages::lookup, participant,
+        presence::parse_person_name, propose::hosts::SuffixPolicy,
     },
     clock,
     page::outside_use::OutsideUse,
@@ -67,7 +67,7 @@ pub(crate) struct FoundCommand {
     #[arg(long, value_name = "FILE")]
     zone: Option<PathBuf>,
     /// In a list of names, replace this domain with NAME, so that nas.example.com becomes nas
-    #[arg(long, value_name = "DOMAIN", value_parser = args::name, requires = "zone")]
+    #[arg(long, value_name = "DOMAIN", value_parser = args::parse_name, requires = "zone")]
     ending: Option<Name>,
     /// Request the link from the page above, without asking. A member of that page proposes it
     #[arg(long)]
@@ -79,7 +79,7 @@ pub(crate) struct FoundCommand {
     #[arg(long)]
     yes: bool,
     /// Your name, as your friends see it [default: the name of your key]
-    #[arg(long, value_name = "NAME", value_parser = person_name)]
+    #[arg(long, value_name = "NAME", value_parser = parse_person_name)]
     name: Option<String>,
     /// Also draw the invitation as a QR code
     #[arg(long)]
@@ -123,11 +123,11 @@ impl FoundCommand {
         let name = beginning::own_name(context, self.name)?;
         let has_daemon = self.beginning.offer_daemon(context)?;
 
-        let founding = Founding {
+        let founding = FoundingSpec {
             name: self.page.clone(),
             friends: self.friends,
             zone,
-            ending: Ending::of(self.ending, false),
+            ending: SuffixPolicy::from_options(self.ending, false),
             replace: self.replace,
             needs_parent: self.request_link,
         };
@@ -139,7 +139,7 @@ impl FoundCommand {
         if !has_daemon && self.alone {
             context.warn("the daemon is not running, so no program can resolve these names\nStart it with `djdns autostart`");
         } else if !has_daemon {
-            context.note(format!(
+            context.show_note(format!(
                 "warning: the daemon is not running, so your friends cannot reach this machine\n\
                  Start it with `djdns serve`. Then `djdns invite {page}` prints a line with this machine's address"
             ));
@@ -168,16 +168,16 @@ impl FoundCommand {
         }
 
         if !matches!(context.founding_state(&page_id)?, FoundingState::Open { .. }) {
-            context.note_founding(&page_id)?;
+            context.show_founding_notice(&page_id)?;
             return Ok(());
         }
         if !has_daemon || !self.beginning.waits_for_user(context) {
-            context.note(format!(
+            context.show_note(format!(
                 "you decide alone for now. After your friends have joined, run `djdns admit {page}`"
             ));
             return Ok(());
         }
-        context.note(format!(
+        context.show_note(format!(
             "waiting for your friends. You can press Ctrl-C, and run `djdns admit {page}` later"
         ));
         confirm_friends(
@@ -196,7 +196,7 @@ impl FoundCommand {
             return Ok(());
         }
 
-        if self.yes || !context.may_ask(Question::Optional) {
+        if self.yes || !context.may_ask(QuestionKind::Optional) {
             context.warn(warning);
         } else if !context.confirm(&format!("{warning}\nFound the page with this name?"))? {
             return Err(ClientError::refused("nothing was founded"));
@@ -207,10 +207,10 @@ impl FoundCommand {
 
 /// Reads the page's name. For a name with spaces, the error suggests a valid name.
 fn page_name(text: &str) -> std::result::Result<Name, String> {
-    args::name(text).map_err(|refusal| {
+    args::parse_name(text).map_err(|refusal| {
         let suggestion = text.split_whitespace().collect::<Vec<_>>().join("-").to_lowercase();
 
-        match args::name(&suggestion) {
+        match args::parse_name(&suggestion) {
             Ok(name) if !suggestion.is_empty() => format!("{refusal}. Try {}", typed_page(&name)),
             _ => refusal.to_string(),
         }
@@ -233,9 +233,9 @@ fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> 
         ),
     };
     if OutsideUse::of(&founded.invitation.name).is_some() {
-        context.note("each person who joins has to agree that the page replaces these names. A terminal asks, and a script adds --replace");
+        context.show_note("each person who joins has to agree that the page replaces these names. A terminal asks, and a script adds --replace");
     }
-    context.note(format!("{name} is {already}founded. {usage}:"));
+    context.show_note(format!("{name} is {already}founded. {usage}:"));
 
     let line = &founded.invitation.line;
     if with_qr {
@@ -247,10 +247,10 @@ fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> 
 /// Whether the user wants a link from the trusted page above. Without a yes, prints the command for later.
 fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
     let name = &founded.invitation.name;
-    let parent = match context.parent_of(name)? {
-        Parent::Stored { page, linked: None } => page,
-        Parent::None if is_below_demonstration(context, name)? => {
-            context.note(format!(
+    let parent = match context.find_parent_page(name)? {
+        ParentPage::Stored { page, linked: None } => page,
+        ParentPage::None if is_below_demonstration(context, name)? => {
+            context.show_note(format!(
                 "{0} on this machine is only the demonstration, so a link there reaches no other machine\n\
                  Your names resolve here without a link. To try a link: `{1} --as demo:alice`",
                 parent_of(name),
@@ -258,9 +258,9 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
             ));
             return Ok(false);
         }
-        Parent::None if !is_below_missing_link(context, name)? => return Ok(false),
-        Parent::None | Parent::Unavailable => {
-            context.note(format!(
+        ParentPage::None if !is_below_missing_link(context, name)? => return Ok(false),
+        ParentPage::None | ParentPage::Unavailable => {
+            context.show_note(format!(
                 "no link was requested, because this machine does not have {} yet\n\
                  To request the link later: `{}`",
                 parent_of(name),
@@ -268,19 +268,19 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
             ));
             return Ok(false);
         }
-        Parent::Stored { .. } => return Ok(false),
+        ParentPage::Stored { .. } => return Ok(false),
     };
 
     let aim = format!("{} resolves for all readers of {}", bare(name), parent_of(name));
     let question = format!("With a link, {aim}. Request the link? [Y/n]");
-    if context.may_ask(Question::Dialogue) && beginning::is_yes(terminal::prompt(&question)?) {
+    if context.may_ask(QuestionKind::Dialogue) && beginning::is_yes(terminal::prompt(&question)?) {
         return Ok(true);
     }
 
-    let own_keys = participant::members(context, &parent.to_string()).unwrap_or_default();
+    let own_keys = participant::own_participant_keys(context, &parent.to_string()).unwrap_or_default();
     let verb = if own_keys.is_empty() { "request" } else { "propose" };
     let command = link_command(verb, name, founded.invitation.page);
-    context.note(format!("with a link, {aim}\nTo {verb} the link: `{command}`"));
+    context.show_note(format!("with a link, {aim}\nTo {verb} the link: `{command}`"));
     Ok(false)
 }
 
@@ -289,7 +289,7 @@ fn is_below_demonstration(context: &mut Context, name: &Name) -> Result<bool> {
     let Some(above) = name.parent().filter(|above| !above.is_root()) else { return Ok(false) };
 
     let above = above.to_string();
-    let pages = lookup::all(context)?;
+    let pages = lookup::list_all_pages(context)?;
     Ok(pages.iter().any(|page| page.name == above && page.demonstration && page.linked))
 }
 
@@ -297,16 +297,16 @@ fn is_below_demonstration(context: &mut Context, name: &Name) -> Result<bool> {
 fn is_below_missing_link(context: &mut Context, name: &Name) -> Result<bool> {
     let Some(above) = name.parent() else { return Ok(false) };
 
-    Ok(matches!(context.parent_of(&above)?, Parent::Stored { linked: None, .. }))
+    Ok(matches!(context.find_parent_page(&above)?, ParentPage::Stored { linked: None, .. }))
 }
 
-fn explain_link(context: &Context, name: &Name, link: &LinkRequest) {
+fn explain_link(context: &Context, name: &Name, link: &LinkSubmission) {
     let parent = parent_of(name);
     let id = link.id().short();
 
-    context.note(match link {
-        LinkRequest::Proposed(_) => format!("you proposed the link in {parent}, as proposal {id}"),
-        LinkRequest::Requested(_) => format!(
+    context.show_note(match link {
+        LinkSubmission::Proposed(_) => format!("you proposed the link in {parent}, as proposal {id}"),
+        LinkSubmission::Requested(_) => format!(
             "you asked {parent} for the link. `djdns request status {id}` shows the decision"
         ),
     });

@@ -18,18 +18,18 @@ use super::{
 };
 use crate::{
     api::{
-        item::Item,
-        proposal::ids,
+        item::VotableItem,
+        proposal::vote_target_ids,
         report::{InboxReport, Removed, peers::OfferedPage},
     },
     client::{
-        self, Batch, ClientError, PageInbox, Petition, Proposal, Question, Result,
-        attendance::Listing,
-        inbox::unhosted,
+        self, Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
+        attendance::MemberListLength,
+        inbox::unhosted_problem,
         petition::equal_grants,
-        review::Reviews,
-        signing::Acquaintances,
-        text::short,
+        review::ReviewsById,
+        signing::KeyNames,
+        text::abbreviate_id,
         timeline::{self, seen},
     },
     id::Id,
@@ -85,7 +85,7 @@ pub(crate) struct Inbox {
 
 /// Reads an id. A name in its place is probably a club.
 fn proposal_id(text: &str) -> Result<String, String> {
-    args::prefix(text).map_err(|error| {
+    args::parse_id_prefix(text).map_err(|error| {
         format!("{error}\nThe inbox covers all your clubs. For one club: `djdns proposals CLUB`")
     })
 }
@@ -108,12 +108,12 @@ impl Inbox {
             return single::show(context, &place);
         }
 
-        equal_grants::add_up(context);
+        equal_grants::approve_duplicate_proposals(context);
 
         let mut inboxes = context.inbox(self.author.key.as_deref())?;
-        let setbacks = context.setbacks(self.author.key.as_deref())?;
-        let mut notices = context.name_notices(self.author.key.as_deref())?;
-        notices.extend(context.flow_notices(self.author.key.as_deref())?);
+        let setbacks = context.list_setbacks(self.author.key.as_deref())?;
+        let mut notices = context.name_decision_notices(self.author.key.as_deref())?;
+        notices.extend(context.vote_loan_notices(self.author.key.as_deref())?);
         let renewals = successors::waiting(context, self.author.key.as_deref())?;
         if context.json {
             notices.extend(context.objection_notices(self.author.key.as_deref())?);
@@ -144,7 +144,7 @@ impl Inbox {
             };
         }
         let known = context.people();
-        let mut reviews = Reviews::default();
+        let mut reviews = ReviewsById::default();
         // The inboxes share their reviews, so "your vote" is clear only with one inbox.
         let viewers = match &inboxes[..] {
             [only] => vec![only.key.raw()],
@@ -153,20 +153,20 @@ impl Inbox {
         for inbox in &mut inboxes {
             // The setbacks include the superseded proposals.
             inbox.pages.retain(|page| page.ids().next().is_some());
-            if context.listing() == Listing::Short {
+            if context.listing() == MemberListLength::Short {
                 inbox.pages.iter_mut().for_each(shorten);
             }
             for page in &inbox.pages {
                 let ids = Vec::from_iter(page.ids());
-                reviews.extend(context.reviews_for(&page.page_id.to_string(), &ids, &viewers)?);
+                reviews.extend(context.fetch_reviews_for_viewers(&page.page_id.to_string(), &ids, &viewers)?);
             }
         }
 
-        let is_at_terminal = context.may_ask(Question::Dialogue) && io::stdout().is_terminal();
+        let is_at_terminal = context.may_ask(QuestionKind::Dialogue) && io::stdout().is_terminal();
         let asked = if is_at_terminal { review::signable(context, &inboxes)? } else { Vec::new() };
 
         let mut text = successors::render_waiting(context, &renewals)?;
-        let keys = context.reader_keys(self.author.key.as_deref())?;
+        let keys = context.selected_or_own_keys(self.author.key.as_deref())?;
         let cards = Cards::new(&known, context.style);
         text.extend(setbacks.iter().map(|own| cards.setback(own)));
         text.extend(context.objected_proposals(&keys)?.iter().map(|own| cards.objected(own)));
@@ -179,10 +179,10 @@ impl Inbox {
             reviews: &reviews,
         };
         for inbox in &inboxes {
-            let name = known.person(&inbox.key);
+            let name = known.display_name(&inbox.key);
             if inbox.is_empty() {
                 if text.is_empty() {
-                    context.note(format!("nothing waits for {name}"));
+                    context.show_note(format!("nothing waits for {name}"));
                 }
                 continue;
             }
@@ -199,13 +199,13 @@ impl Inbox {
         // Only a person at a terminal sees changes. A script must not use them up.
         let mut changes = Vec::new();
         if is_at_terminal {
-            changes = timeline::unseen(context, self.author.key.as_deref(), unseen::SHOWN)?;
+            changes = timeline::fetch_unseen_changes(context, self.author.key.as_deref(), unseen::SHOWN)?;
         }
         text += &unseen::render(&changes, &view, !text.is_empty());
         if !text.is_empty() {
             context.print_paged(&text)?;
         }
-        seen::try_to_save(context, &Vec::from_iter(changes.iter().map(|page| page.mark)));
+        seen::save_ignoring_errors(context, &Vec::from_iter(changes.iter().map(|page| page.mark)));
 
         if is_at_terminal {
             review::run(context, &asked, self.author.key.as_deref(), &view)?;
@@ -219,11 +219,11 @@ impl Inbox {
 fn shorten(page: &mut PageInbox) {
     let mut batches = Vec::new();
     let mut proposals = Vec::new();
-    for item in Item::short_list(&page.batches, &page.proposals) {
+    for item in VotableItem::list_for_one_screen(&page.batches, &page.proposals) {
         match item {
-            Item::Batch(batch) => batches.push(batch.clone()),
-            Item::Operation(proposal) => proposals.push(proposal.clone()),
-            Item::Petition(_) => {}
+            VotableItem::Batch(batch) => batches.push(batch.clone()),
+            VotableItem::Operation(proposal) => proposals.push(proposal.clone()),
+            VotableItem::Petition(_) => {}
         }
     }
 
@@ -244,8 +244,8 @@ pub(crate) fn notice_list(context: &Context, notices: &[Notice]) -> String {
 struct View<'a> {
     style: Style,
     details: bool,
-    known: &'a Acquaintances,
-    reviews: &'a Reviews,
+    known: &'a KeyNames,
+    reviews: &'a ReviewsById,
 }
 
 impl View<'_> {
@@ -272,7 +272,7 @@ impl View<'_> {
         let reader = inbox.key.to_string();
         let notices = (inbox.removed.iter().map(|removal| removed(removal, removal.by == reader, self.known)))
             .chain(obstacles)
-            .chain(inbox.unhosted.iter().map(|page| unhosted(page).to_string()))
+            .chain(inbox.unhosted.iter().map(|page| unhosted_problem(page).to_string()))
             .chain(inbox.offered.iter().map(offered));
 
         let mut out: String =
@@ -354,7 +354,7 @@ fn unlisted(page: &PageInbox) -> String {
 fn next_steps(page: &PageInbox) -> Vec<String> {
     let name = typed_page(&page.page);
     let mut steps = Vec::new();
-    if let Some(id) = ids(&page.batches, &page.proposals).next() {
+    if let Some(id) = vote_target_ids(&page.batches, &page.proposals).next() {
         steps.push(format!("approve: djdns vote {name} {0}; reject: add --reject", id.short()));
     }
 
@@ -387,17 +387,17 @@ fn bulk_steps(page: &PageInbox) -> Vec<String> {
 }
 
 /// A sentence about a page that a key was removed from. `has_left`: that key proposed its own removal.
-pub(crate) fn removed(one: &Removed, has_left: bool, known: &Acquaintances) -> String {
+pub(crate) fn removed(one: &Removed, has_left: bool, known: &KeyNames) -> String {
     let reason = if one.reason.is_empty() { "" } else { ": " };
     let page = bare(&one.page);
     let time = date(one.time);
-    let by = known.short(&one.by);
+    let by = known.name_or_abbreviation(&one.by);
     let how = match &one.replaced_by {
         None if has_left => format!("you left {page} at {time}"),
         None => format!("you were removed from {page} at {time}, as {by} proposed"),
         Some(key) => format!(
             "your key in {page} was replaced by {} at {time}, as {by} proposed",
-            known.short(key)
+            known.name_or_abbreviation(key)
         ),
     };
     let after = match &one.replaced_by {
@@ -423,7 +423,7 @@ fn offered(page: &OfferedPage) -> String {
         many => format!("{many} peers have"),
     };
     let instead = replaces.as_ref().map_or_else(String::new, |other| {
-        format!(". It would replace your page {} with the same name", short(other))
+        format!(". It would replace your page {} with the same name", abbreviate_id(other))
     });
     // The final dot stays for the root, and after an escaped one.
     let plain = name.strip_suffix('.').filter(|plain| !plain.is_empty() && !plain.ends_with('.'));

@@ -5,22 +5,22 @@ use std::path::Path;
 use crate::{
     client::{
         ClientError, Result,
-        input::{Input, Limit},
+        input::{InputSource, InputLimit},
     },
     os::stdio,
 };
 
-impl Input {
+impl InputSource {
     /// Opens a file; `-` is standard input.
     ///
     /// # Errors
     /// If the input cannot be opened.
-    pub(crate) fn open(path: &Path) -> Result<Input> {
+    pub(crate) fn open(path: &Path) -> Result<InputSource> {
         if path.as_os_str() != "-" {
-            return Input::file(path);
+            return InputSource::open_file(path);
         }
         let file = stdio::input_file();
-        Input::opened(file, "standard input".to_owned())
+        InputSource::from_open_result(file, "standard input".to_owned())
     }
 }
 
@@ -28,15 +28,15 @@ impl Input {
 ///
 /// # Errors
 /// When it cannot be read, exceeds the limit, or does not fit in memory.
-pub(crate) fn read(path: &Path, limit: Limit<'_>) -> Result<Vec<u8>> {
-    Input::open(path)?.finish(Vec::new(), limit)
+pub(crate) fn read(path: &Path, limit: InputLimit<'_>) -> Result<Vec<u8>> {
+    InputSource::open(path)?.read_to_end(Vec::new(), limit)
 }
 
 /// Reads standard input as UTF-8. PowerShell may put a byte order mark in front, which is removed.
 ///
 /// # Errors
 /// As [`read`]; or when it is not valid UTF-8.
-pub(crate) fn stdin_text(limit: Limit<'_>) -> Result<String> {
+pub(crate) fn stdin_text(limit: InputLimit<'_>) -> Result<String> {
     String::from_utf8(read(Path::new("-"), limit)?)
         .map(|text| text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
         .map_err(|_| ClientError::refused("standard input cannot be read: it is not valid UTF-8"))

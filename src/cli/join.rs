@@ -16,8 +16,8 @@ use crate::{
         terminal,
     },
     client::{
-        ClientError, JoinOptions, JoinRequest, JoinedPage, Question, Result, TrustedPage,
-        pages::join, presence::person_name, seats::planned::LoanChoice,
+        ClientError, JoinOptions, JoinRequest, JoinedPage, QuestionKind, Result, TrustedPage,
+        pages::join, presence::parse_person_name, seats::planned::LoanChoice,
     },
     text::{bare, shell_word::typed_page},
 };
@@ -51,7 +51,7 @@ pub(crate) struct Join {
     #[arg(value_name = "LINE")]
     line: Vec<String>,
     /// Your name, as the participants see it [default: the name of your key]
-    #[arg(long, value_name = "NAME", value_parser = person_name)]
+    #[arg(long, value_name = "NAME", value_parser = parse_person_name)]
     name: Option<String>,
     /// Only trust and fetch the page, without becoming a participant
     #[arg(long, conflicts_with_all = ["name", "wait"])]
@@ -91,7 +91,7 @@ impl Join {
     pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
         returning::refuse_code_in(&self.line)?;
         complete_invitation(context, &mut self.line, self.returning.recover)?;
-        join::parse(&self.line)?;
+        join::parse_invitation(&self.line)?;
         let loan = self.lend_to.as_deref().map(|to| LoanChoice::new(to, self.allow_concentration));
         let loan = loan.transpose()?;
         let code = self.returning.recover.then(|| returning::read_code(context)).transpose()?;
@@ -103,7 +103,7 @@ impl Join {
             key: self.author.key,
             only_follow: self.only_follow,
             replace: self.replace,
-            hosts_member: context.may_ask(Question::Optional),
+            hosts_member: context.may_ask(QuestionKind::Optional),
         };
         // In two steps, so that the new trust is reported even if the request fails.
         let JoinedPage { trusted, is_inviter_reachable, .. } =
@@ -114,7 +114,7 @@ impl Join {
             anchor::report(context, &trusted)?;
         }
         if let Some(loan) = loan.as_ref().filter(|_| trusted.is_here())
-            && let Err(error) = context.member_called(&page.to_string(), &loan.delegate)
+            && let Err(error) = context.find_member_by_name(&page.to_string(), &loan.delegate)
         {
             context.warn(format!("{error}\nYour vote is lent only if that person is a member when you are admitted. To choose another person, run this command again"));
         }
@@ -131,7 +131,7 @@ impl Join {
             if !context.json {
                 explain_request(context, &trusted, &first, waits)?;
             }
-            if waits && !trusted.is_here() && context.wait_for_namesake(page)? {
+            if waits && !trusted.is_here() && context.wait_and_check_name_clash(page)? {
                 let trusted = context.trust_page(name, page, false)?;
                 request = self.returning.join(context, &trusted, &options, None)?;
                 if let Some(request) = request.as_ref().filter(|_| !context.json) {
@@ -140,9 +140,9 @@ impl Join {
             }
             if let Some(request) = request.as_ref().filter(|_| waits) {
                 if context.wait_for_admission(page, request)?.seat_lent_to.is_some() {
-                    context.note("you are admitted");
+                    context.show_note("you are admitted");
                 } else {
-                    context.note(format!(
+                    context.show_note(format!(
                         "you are admitted\nthis machine now makes changes of {} final for you",
                         bare(name)
                     ));
@@ -167,7 +167,7 @@ impl Join {
 fn complete_invitation(context: &Context, lines: &mut Vec<String>, recovers: bool) -> Result<()> {
     let is_cut_off = lines.join(" ").parse::<Invitation>() == Err(InvitationRefusal::Damaged);
 
-    if (lines.is_empty() || is_cut_off) && context.may_ask(Question::Consent) {
+    if (lines.is_empty() || is_cut_off) && context.may_ask(QuestionKind::Consent) {
         let what = if is_cut_off {
             "The invitation is incomplete. Paste its rest"
         } else {
@@ -193,9 +193,9 @@ fn complete_invitation(context: &Context, lines: &mut Vec<String>, recovers: boo
 
 fn explain_missing_page(context: &mut Context, trusted: &TrustedPage, is_inviter_reachable: bool) {
     let Some(joining) = trusted.joining.as_ref().filter(|_| !trusted.is_here()) else { return };
-    context.note(format!("{}\n`djdns status` shows when the page is here", clean(&joining.words)));
-    if !is_inviter_reachable && context.refused_sends().is_none() {
-        context.note(format!(
+    context.show_note(format!("{}\n`djdns status` shows when the page is here", clean(&joining.words)));
+    if !is_inviter_reachable && context.find_send_denied_problem().is_none() {
+        context.show_note(format!(
             "this invitation does not lead to a machine that is online\n\
              If the page does not arrive, ask your friend for a new line from `djdns invite {}`",
             typed_page(&trusted.name)
@@ -211,14 +211,14 @@ fn explain_request(
 ) -> Result<()> {
     let name = bare(&trusted.name);
     if trusted.is_here() {
-        context.note_founding(&trusted.page.to_string())?;
+        context.show_founding_notice(&trusted.page.to_string())?;
     }
-    context.note(format!(
+    context.show_note(format!(
         "your request to join {name} is on its way. Your key begins with {}",
         request.key.stub()
     ));
     let later = "djdns finishes the admission when you next use it";
-    context.note(match (waits, trusted.is_here()) {
+    context.show_note(match (waits, trusted.is_here()) {
         (true, _) => format!("waiting until you are admitted. You can press Ctrl-C: {later}"),
         (false, true) => format!(
             "`djdns request status {}` shows the decision, and {later}",

@@ -7,10 +7,10 @@ use serde::Serialize;
 use super::{output::print_json, retry::WithSetbacks};
 use crate::{
     api::{
-        light::LightReport,
-        lookup::{Explained, Lookup},
+        light::LightCopyReport,
+        lookup::{NameExplanation, LookupResult},
         peers::PeerList,
-        report::{Status, connections::Connections},
+        report::{Status, connections::ConnectionsReport},
     },
     client::{Result, UserStatus},
     compat,
@@ -23,7 +23,7 @@ struct WithConnections<T> {
     #[serde(flatten)]
     report: T,
     #[serde(flatten)]
-    connections: Option<Connections>,
+    connections: Option<ConnectionsReport>,
 }
 
 #[derive(Serialize)]
@@ -35,13 +35,13 @@ struct WholeStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     https: Option<HttpsReport>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    light_copies: Vec<LightReport>,
+    light_copies: Vec<LightCopyReport>,
     /// The public and special names for which pages are trusted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     replaced_names: Vec<String>,
 }
 
-pub(super) fn status(status: UserStatus, light_copies: Vec<LightReport>) -> Result<()> {
+pub(super) fn status(status: UserStatus, light_copies: Vec<LightCopyReport>) -> Result<()> {
     let UserStatus { node, superseded, removed, setbacks, connections, web, https, .. } = status;
     let report = Status { superseded, removed, ..compat::status::report(node) };
     let anchors = report.anchors.iter().map(|anchor| anchor.name.clone());
@@ -51,14 +51,14 @@ pub(super) fn status(status: UserStatus, light_copies: Vec<LightReport>) -> Resu
     print_json(&WithSetbacks::new(whole, &setbacks))
 }
 
-pub(super) fn peers(list: PeerList, connections: Option<Connections>) -> Result<()> {
+pub(super) fn peers(list: PeerList, connections: Option<ConnectionsReport>) -> Result<()> {
     print_json(&WithConnections { report: compat::peers::list(list), connections })
 }
 
-pub(super) fn lookup(lookup: &Lookup) -> Result<()> {
+pub(super) fn lookup(lookup: &LookupResult) -> Result<()> {
     print_json(&compat::lookup::resolution(lookup.clone()))
 }
 
-pub(super) fn explained(explained: &Explained) -> Result<()> {
+pub(super) fn explained(explained: &NameExplanation) -> Result<()> {
     print_json(&compat::lookup::explanation(explained.clone()))
 }

@@ -15,7 +15,7 @@ use super::{
     table::{Table, label, text},
 };
 use crate::client::{
-    ClientError, Identity, Passphrase, Question, Result,
+    ClientError, Identity, Passphrase, QuestionKind, Result,
     keys::{retired::review::TheftAnswers, ring::Keyring},
 };
 
@@ -153,9 +153,9 @@ impl Key {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         match self.what {
             Action::New { name, passphrase } => {
-                let key = context.new_key_with(&name, &mut || chosen(&name, passphrase))?;
+                let key = context.new_key_with_passphrase(&name, &mut || chosen(&name, passphrase))?;
                 show(context, &key)?;
-                context.note(format!(
+                context.show_note(format!(
                     "share the public key. Keep the key file secret\n\
                          You cannot vote without the file, so keep a copy: `djdns key export {name} -o FILE`"
                 ));
@@ -164,7 +164,7 @@ impl Key {
             Action::List => list(context),
             Action::Code { name, key } => recovery::code(context, name.or(key).as_deref()),
             Action::Replace { name, stolen, keep, resume, yes } => {
-                let asks = !yes && context.may_ask(Question::Dialogue);
+                let asks = !yes && context.may_ask(QuestionKind::Dialogue);
                 let answers = TheftAnswers { stolen, kept: keep, asks };
                 if resume {
                     return recovery::resume(context, &answers);
@@ -193,14 +193,14 @@ impl Key {
                 let passphrase = &mut || chosen(&name, passphrase);
                 show(
                     context,
-                    &context.import_key_with(&name, &file, &mut open(&file)?, passphrase)?,
+                    &context.import_key_with_passphrase(&name, &file, &mut open(&file)?, passphrase)?,
                 )
             }
             Action::Export { name, output: None } => output::print(&context.export_key(&name)?),
             Action::Export { name, output: Some(path) } => {
                 context.export_key_to(&name, &path)?;
                 // A USB stick usually has no permissions that would protect the file.
-                context.note(format!(
+                context.show_note(format!(
                     "{} contains the secret key. Keep it where only you can read it",
                     path.display()
                 ));
@@ -218,7 +218,7 @@ fn open(file: &Path) -> Result<Box<dyn io::Read>> {
     if file.as_os_str() == "-" {
         return Ok(Box::new(io::stdin().lock()));
     }
-    Ok(Box::new(File::open(file).map_err(|error| ClientError::file("read", file, &error))?))
+    Ok(Box::new(File::open(file).map_err(|error| ClientError::from_file_error("read", file, &error))?))
 }
 
 fn list(context: &Context) -> Result<()> {
@@ -227,7 +227,7 @@ fn list(context: &Context) -> Result<()> {
         return output::print_json(&keys.iter().map(KeyJson::of).collect::<Vec<_>>());
     }
     if keys.is_empty() {
-        context.note(Keyring::open(context)?.missing(None));
+        context.show_note(Keyring::open(context)?.missing_key_error(None));
     }
     let mut table = Table::new(["NAME", "KEY", "ENCRYPTED"]);
     for key in &keys {
@@ -245,7 +245,7 @@ fn people(context: &Context) -> Result<()> {
         return output::print_json(&rows);
     }
     if names.is_empty() {
-        context.note("you have not named any other person's key");
+        context.show_note("you have not named any other person's key");
     }
     let mut table = Table::new(["NAME", "KEY"]);
     for (key, name) in &names {

@@ -39,7 +39,7 @@ impl Logs {
             **context = client.with_ui(Terminal::new(context.quiet));
         }
 
-        let mut part = context.log_part(None)?;
+        let mut part = context.fetch_log_lines(None)?;
         let skipped = self.lines.map_or(0, |lines| part.lines.len().saturating_sub(lines));
         part.lines.drain(..skipped);
         if !self.follow {
@@ -56,14 +56,14 @@ impl Logs {
                     false => output::print(&shown(line, context.style))?,
                 }
             }
-            part = context.log_part(Some(part.next))?;
+            part = context.fetch_log_lines(Some(part.next))?;
         }
     }
 }
 
 /// One log line, without line feeds and control characters.
 fn shown(line: &LogLine, style: Style) -> String {
-    let paint = match LogLevel::of(line) {
+    let paint = match LogLevel::from_log_line(line) {
         LogLevel::Error => Paint::Bad,
         LogLevel::Warning => Paint::Notice,
         LogLevel::Info => Paint::Dim,

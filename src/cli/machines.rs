@@ -14,12 +14,12 @@ use super::{
 use crate::{
     cli::table::Table,
     client::{
-        AddMachineOptions, ClientError, MemberMachine, MemberMachines, Question,
+        AddMachineOptions, ClientError, MemberMachine, MemberMachines, QuestionKind,
         RemoveMachineOptions, Result,
-        attendance::Listing,
+        attendance::MemberListLength,
         keys::retired::review::TheftAnswers,
-        machine_states::{MEMBERS_LISTED_MAX, MachineStatus},
-        parse::as_typed,
+        machine_states::{MEMBERS_LISTED_MAX, MemberMachineStatus},
+        parse::normalize_typed_name,
     },
     clock,
     governance::machines::is_same_name,
@@ -39,7 +39,7 @@ pub(crate) struct Machines {
     #[command(subcommand)]
     action: Option<Action>,
     /// Only this club: its name, or the first digits of its id [default: all your clubs]
-    #[arg(value_name = "CLUB", value_parser = args::page)]
+    #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
     club: Option<String>,
     /// After you have copied the data from another machine: say whether that machine stays in use
     #[arg(long, value_name = "ANSWER")]
@@ -64,7 +64,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns machines add --name kitchen")]
     Add {
         /// Only this club [default: all your clubs]
-        #[arg(value_name = "CLUB", value_parser = args::page)]
+        #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
         club: Option<String>,
         /// The machine's name, which is public [default: its previous name, or mac, linux-pc or windows-pc]
         #[arg(long, value_name = "NAME")]
@@ -79,7 +79,7 @@ enum Action {
         #[arg(value_name = "NAME")]
         name: String,
         /// Only this club [default: all your clubs]
-        #[arg(value_name = "CLUB", value_parser = args::page)]
+        #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
         club: Option<String>,
         /// The machine is lost or stolen. If it makes changes final for you, this machine takes over immediately
         #[arg(long)]
@@ -112,14 +112,14 @@ impl OldMachine {
         match self {
             OldMachine::Gone => {
                 context.confirm_old_machine_gone()?;
-                context.note(copied_home::HAS_REPLACED);
+                context.show_note(copied_home::HAS_REPLACED);
             }
             OldMachine::Stays => {
                 let program = env::current_exe().map_err(ClientError::refused)?;
-                for list in context.become_further_machine(&program)? {
-                    context.note(text::added(&list));
+                for list in context.become_additional_machine(&program)? {
+                    context.show_note(text::added(&list));
                 }
-                context.note(copied_home::IS_FURTHER);
+                context.show_note(copied_home::IS_FURTHER);
             }
         }
         Ok(())
@@ -174,8 +174,8 @@ impl Machines {
 }
 
 impl<'a> ClubJson<'a> {
-    fn of(list: &'a MemberMachines, all: &[(String, MachineStatus)]) -> ClubJson<'a> {
-        let report = |(_, status): &(String, MachineStatus)| {
+    fn of(list: &'a MemberMachines, all: &[(String, MemberMachineStatus)]) -> ClubJson<'a> {
+        let report = |(_, status): &(String, MemberMachineStatus)| {
             serde_json::json!({
                 "participant": status.member.to_string(),
                 "name": status.machine.name,
@@ -205,10 +205,10 @@ impl<'a> ClubJson<'a> {
 fn club_machines(
     context: &mut Context,
     list: &MemberMachines,
-) -> Result<(Vec<(String, MachineStatus)>, usize)> {
+) -> Result<(Vec<(String, MemberMachineStatus)>, usize)> {
     let page = list.page_id.to_string();
     let members: Vec<_> = context
-        .page_attendance(&page, Listing::All)?
+        .page_attendance(&page, MemberListLength::All)?
         .participants
         .iter()
         .map(|member| member.key)
@@ -217,7 +217,7 @@ fn club_machines(
     let machines = context
         .machine_states(&page, &members)
         .into_iter()
-        .map(|status| (known.short(&status.member.to_string()), status));
+        .map(|status| (known.name_or_abbreviation(&status.member.to_string()), status));
     Ok((machines.collect(), members.len().saturating_sub(MEMBERS_LISTED_MAX)))
 }
 
@@ -248,7 +248,7 @@ fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> R
             let state = all
                 .iter()
                 .find(|(_, status)| status.machine.node == machine.node)
-                .and_then(|(_, status)| status.state());
+                .and_then(|(_, status)| status.describe_state());
             let state = state.map(|state| format!("; {state}")).unwrap_or_default();
             let label = label(machine);
             let padding = " ".repeat(width - super::wrap::seen(&label));
@@ -268,7 +268,7 @@ fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> R
             all.iter().filter(|(_, status)| lists.iter().all(|own| own.member != status.member))
         {
             table.row(
-                ["", member, &status.machine.name, &status.state().unwrap_or_default()]
+                ["", member, &status.machine.name, &status.describe_state().unwrap_or_default()]
                     .map(super::table::text),
             );
         }
@@ -306,7 +306,7 @@ fn remove(
     is_lost: bool,
 ) -> Result<Vec<MemberMachines>> {
     let all = || lists.iter().flat_map(|list| &list.machines);
-    let mut named = all().filter(|machine| is_same_name(&machine.name, &as_typed(name)));
+    let mut named = all().filter(|machine| is_same_name(&machine.name, &normalize_typed_name(name)));
     let Some(node) = named.next().map(|machine| machine.node) else {
         return Err(ClientError::not_found(format!(
             "you have no machine called `{}`\n`djdns machines` lists your machines",
@@ -330,7 +330,7 @@ fn remove(
     let command = "`djdns key replace`";
     if !is_lost {
         say(context, &format!("If it is lost or stolen, replace your key: {command}"))?;
-    } else if context.may_ask(Question::Dialogue)
+    } else if context.may_ask(QuestionKind::Dialogue)
         && context.confirm("Replace your key now? The other members have to vote for that")?
     {
         let own = context
@@ -348,7 +348,7 @@ fn remove(
 /// Prints a result. Beside JSON it is a note.
 fn say(context: &Context, sentence: &str) -> Result<()> {
     if context.json {
-        context.note(sentence);
+        context.show_note(sentence);
         return Ok(());
     }
     output::print(&format!("{sentence}\n"))
@@ -356,7 +356,7 @@ fn say(context: &Context, sentence: &str) -> Result<()> {
 
 /// Replaces lost machines before a report, which would otherwise name them as a problem.
 pub(super) fn replace_gone(context: &mut Context) {
-    if let Err(error) = crate::client::gone_machines::replace(context, false) {
+    if let Err(error) = crate::client::gone_machines::replace_gone_machines(context, false) {
         tracing::debug!(%error, "the lost machines cannot be replaced yet");
     }
 }
@@ -364,7 +364,7 @@ pub(super) fn replace_gone(context: &mut Context) {
 /// Merges the settings of the user's machines after a command, or says that this needs the passphrase.
 pub(super) fn merge(context: &mut Context) {
     for page in context.merge_machines_silently() {
-        context.hint(format!(
+        context.show_hint(format!(
             "{}\nRun `djdns machines` to keep the changes of both",
             text::unmerged(&page)
         ));

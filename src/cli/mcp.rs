@@ -30,9 +30,9 @@ pub(crate) struct Mcp {
 impl Mcp {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let proposer =
-            self.propose_as.map(|key| signing::signer(context, Some(&key))).transpose()?;
+            self.propose_as.map(|key| signing::unlock_signer(context, Some(&key))).transpose()?;
         if io::stdin().is_terminal() {
-            context.note(
+            context.show_note(
                 "Waiting for MCP requests. An assistant should start this command. Ctrl-D ends it",
             );
         }

@@ -14,8 +14,8 @@ use super::{
 use crate::{
     client::{
         ClientError, Id, KeyRef, Result,
-        input::Limit,
-        parse::{self, as_typed},
+        input::InputLimit,
+        parse::{self, normalize_typed_name},
         propose::members::ProposedMembers,
     },
     governance::operation::NewParticipant,
@@ -49,15 +49,15 @@ pub(crate) fn with_file(mut names: Vec<String>, file: Option<&Path>) -> Result<V
         let is_header = |text: &str| {
             ["name", "names", "member", "members", "key"].contains(&text.to_lowercase().as_str())
         };
-        let has_header = lines.len() > 1 && is_header(&as_typed(&lines[0].1));
-        names.extend(lines.iter().skip(has_header.into()).map(|(_, line)| as_typed(line)));
+        let has_header = lines.len() > 1 && is_header(&normalize_typed_name(&lines[0].1));
+        names.extend(lines.iter().skip(has_header.into()).map(|(_, line)| normalize_typed_name(line)));
     }
     Ok(names)
 }
 
 /// The lines of a file with their numbers, without empty lines and comments.
 fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
-    let limit = Limit {
+    let limit = InputLimit {
         bytes: LIST_BYTES_MAX,
         of: "a list of people",
         remedy: "Write one person on each line",
@@ -105,7 +105,7 @@ fn parse_newcomer(line: &str) -> Result<(String, u32, Signature), String> {
         return Err("Write a key, a space, and the code from `djdns page accept`".to_owned());
     };
 
-    let (key, power) = parse::key_and_power(person)?;
+    let (key, power) = parse::parse_key_and_power(person)?;
     Ok((key, power, accept::read(code)?))
 }
 
@@ -140,19 +140,19 @@ pub(crate) fn describe(context: &mut Context, page: &str, ids: &[Id]) -> Result<
     }
 
     let known = context.people();
-    let reviews = context.reviews(page, ids.iter().copied())?;
+    let reviews = context.fetch_reviews(page, ids.iter().copied())?;
     let mut needs_votes = false;
     for review in ids.iter().filter_map(|id| reviews.get(*id)) {
-        context.note(sentences::paragraph(review, &known, Style::plain()).trim_end());
+        context.show_note(sentences::paragraph(review, &known, Style::plain()).trim_end());
 
         if let Some(votes) = &review.votes {
-            context.note(format!("  {}", clean(&votes.line(known.reader()))));
+            context.show_note(format!("  {}", clean(&votes.line(known.reader()))));
             needs_votes |= !votes.is_accepted;
         }
     }
 
     if needs_votes {
-        context.note(format!(
+        context.show_note(format!(
             "the other members approve all of this with `djdns vote {} {}`",
             typed_page(page),
             joined(ids.iter().map(Id::short), " ")
@@ -169,19 +169,19 @@ pub(crate) fn finish_admissions(context: &mut Context, reminds: bool) {
     } else {
         let admissions = context.finish_admissions();
         for page in &admissions.finished {
-            context.note(format!(
+            context.show_note(format!(
                 "you were admitted to {0}\nthis machine now makes changes of {0} final for you",
                 bare(page)
             ));
         }
         for page in &admissions.lent {
-            context.note(format!("you were admitted to {}", bare(page)));
+            context.show_note(format!("you were admitted to {}", bare(page)));
         }
         admissions.left
     };
 
     for page in left.iter().filter(|_| reminds) {
-        context.note(format!(
+        context.show_note(format!(
             "note: you were admitted to {0}\n\
              Run `djdns host {0}`, so that this machine makes its changes final for you",
             typed_page(page)

@@ -38,12 +38,12 @@ impl Menu {
                     "cannot add djdns to the menu of programs: {error}\n`djdns open` opens the console too"
                 ))
             })?;
-            context.note(format!("added djdns to the menu of programs ({})", file.display()));
+            context.show_note(format!("added djdns to the menu of programs ({})", file.display()));
         } else if let Some(file) = menu::entry(&program) {
-            menu::remove(&file).map_err(|error| ClientError::file("removed", &file, &error))?;
-            context.note("removed djdns from the menu of programs");
+            menu::remove(&file).map_err(|error| ClientError::from_file_error("removed", &file, &error))?;
+            context.show_note("removed djdns from the menu of programs");
         } else {
-            context.note("the menu of programs has no entry that this program has added");
+            context.show_note("the menu of programs has no entry that this program has added");
         }
         if context.json {
             return output::print_json(&json!({ "entry": menu::entry(&program) }));

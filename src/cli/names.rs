@@ -17,7 +17,7 @@ use super::{
 use crate::{
     client::{
         ApplyOptions, ClientError, ListedName, NameList, NamesOptions, ProposeOptions, Result,
-        propose::{apply::Import, hosts::Ending, rename::rename},
+        propose::{apply::FileImport, hosts::SuffixPolicy, rename::rename},
     },
     page::name::Name,
     text::bare,
@@ -33,7 +33,7 @@ const NAMES_SHOWN: usize = 2000;
 #[command(after_help = "EXAMPLE\n  djdns names ff.ct --find brick")]
 pub(crate) struct Names {
     /// Only this page: its name, or the first digits of its id [default: all your pages]
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: Option<String>,
     /// Only names or values with this text
     #[arg(long, value_name = "TEXT")]
@@ -56,7 +56,7 @@ enum Action {
     )]
     Rename {
         /// The whole name
-        #[arg(value_parser = args::name)]
+        #[arg(value_parser = args::parse_name)]
         old: Name,
         /// The new name, in the same page
         new: String,
@@ -83,7 +83,7 @@ enum Action {
         #[arg(long)]
         prune: bool,
         /// In a list of names, replace this domain with the page's name, so that nas.example.com becomes nas
-        #[arg(long, value_name = "DOMAIN", value_parser = args::name)]
+        #[arg(long, value_name = "DOMAIN", value_parser = args::parse_name)]
         ending: Option<Name>,
         #[command(flatten)]
         casting: Casting,
@@ -108,7 +108,7 @@ impl Names {
                 batch::show(context, &proposed, false)
             }
             Some(Action::Import { file, dry_run, yes, prune, ending, casting }) => {
-                let page = context.club(self.page)?;
+                let page = context.resolve_club(self.page)?;
                 let options = ApplyOptions {
                     propose: ProposeOptions { list_changes, ..casting.options() },
                     dry_run,
@@ -117,11 +117,11 @@ impl Names {
                 propose::apply(
                     context,
                     &page,
-                    &Import {
+                    &FileImport {
                         file: &file,
                         text: &zone::read(&file)?,
                         prune,
-                        ending: Ending::of(ending, yes),
+                        ending: SuffixPolicy::from_options(ending, yes),
                     },
                     &options,
                 )
@@ -145,7 +145,7 @@ fn advise_request(error: ClientError, request: &str) -> ClientError {
 fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {
     let pages = page.map_or_else(|| context.own_page_ids(), |page| Ok(vec![page]))?;
     if pages.is_empty() {
-        context.note("you have no names of your own yet. To begin: `djdns found mylab --alone`. For the demonstration: `djdns names ff.ct`");
+        context.show_note("you have no names of your own yet. To begin: `djdns found mylab --alone`. For the demonstration: `djdns names ff.ct`");
     }
 
     let mut out = String::new();
@@ -158,12 +158,12 @@ fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {
             let names: Vec<Value> = names.iter().map(report).collect();
             reports.push(json!({ "page": origin.to_string(), "page_id": page_id, "names": names, "more": more }));
         } else if names.is_empty() && find.is_empty() {
-            context.note(format!(
+            context.show_note(format!(
                 "{0} has no names yet. To add a name: `djdns set NAME.{0} ADDRESS`",
                 bare(&origin)
             ));
         } else if names.is_empty() {
-            context.note(format!("no name of {} has `{find}`", bare(&origin)));
+            context.show_note(format!("no name of {} has `{find}`", bare(&origin)));
         } else {
             out += &table(context, &page, &names)?;
             if more > 0 {
@@ -194,7 +194,7 @@ fn table(context: &mut Context, page: &str, names: &[ListedName]) -> Result<Stri
     let mut ids: Vec<_> = names.iter().flat_map(|name| name.proposals.clone()).collect();
     ids.sort_unstable();
     ids.dedup();
-    let reviews = context.reviews(page, ids)?;
+    let reviews = context.fetch_reviews(page, ids)?;
     let known = context.people();
 
     let mut table = Table::new(["NAME", "KIND", "LEADS TO"]);

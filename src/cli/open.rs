@@ -33,7 +33,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns open --print")]
 pub(crate) struct Open {
     /// The name of a site or a service, such as www.ourclub
-    #[arg(value_parser = parse::name_or_url)]
+    #[arg(value_parser = parse::parse_name_or_url)]
     name: Option<Name>,
     /// Print the address instead of starting a browser. The console's address works only once
     #[arg(long)]
@@ -55,7 +55,7 @@ impl Open {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         if let Some(name) = &self.name {
             let url = Features::web_url(context, name)?;
-            if let Some(web) = context.web_of(name)?.filter(|web| web.trouble().is_some()) {
+            if let Some(web) = context.find_web_target(name)?.filter(|web| web.trouble().is_some()) {
                 context.warn(web.lines(&name.to_host()));
             }
             if context.json {
@@ -65,7 +65,7 @@ impl Open {
             }
             return self.show_site(context, name, &url);
         }
-        context.allow_creating_by_default()?;
+        context.allow_creating_default_dir()?;
         // Fails early if there is neither a daemon nor a data directory.
         context.node_status()?;
         context.disconnect();
@@ -79,12 +79,12 @@ impl Open {
             .map_err(|error| ClientError::refused(format!("the console cannot start: {error}")))?;
         let address = format!("http://{}/{}", serving.address(), site.entrance());
         self.show(context, &address)?;
-        context.note("the console is open until you press Ctrl-C");
+        context.show_note("the console is open until you press Ctrl-C");
         while site.idle_for() < CONSOLE_IDLE {
             clock::pause(CONSOLE_IDLE.saturating_sub(site.idle_for()));
         }
         site.discard_uploads();
-        context.note("the console was closed because no browser used it");
+        context.show_note("the console was closed because no browser used it");
         Ok(())
     }
 
@@ -96,7 +96,7 @@ impl Open {
             ClientError::refused(match self.port {
                 Some(_) => format!(
                     "the console cannot listen: {}\nChoose another port with --port",
-                    BindFailure::of_tcp(address, &error)
+                    BindFailure::for_tcp(address, &error)
                 ),
                 None => format!("the console cannot listen on 127.0.0.1: {error}"),
             })
@@ -115,11 +115,11 @@ impl Open {
         }
         if finds == FindsLocalhost::No {
             let other = browser::start_other(url);
-            context.note(without_safari(name, other));
+            context.show_note(without_safari(name, other));
             return if other.is_some() { Ok(()) } else { output::print(&format!("{url}\n")) };
         }
         if self.show(context, url)? && finds == FindsLocalhost::Unknown {
-            context.note(format!(
+            context.show_note(format!(
                 "note: if the browser does not find the name, open {url} in Firefox or Chrome"
             ));
         }
@@ -137,7 +137,7 @@ impl Open {
                     "no browser could be started\nInstall xdg-utils and a browser, or run `djdns open` in a terminal",
                 ));
             }
-            context.note(
+            context.show_note(
                 "no browser could be started. Open this address in a browser on this machine:",
             );
         }

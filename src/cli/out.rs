@@ -43,7 +43,7 @@ impl Out {
         let Some(path) = path.filter(|path| !means_stdout(path)) else {
             return Ok(Out::Stdout);
         };
-        let failed = |error: io::Error| ClientError::file("written", path, &error);
+        let failed = |error: io::Error| ClientError::from_file_error("written", path, &error);
         match fs::metadata(path) {
             Ok(present) if !present.is_file() => {
                 let file = OpenOptions::new().write(true).open(path).map_err(failed)?;
@@ -63,7 +63,7 @@ impl Out {
     /// When it cannot be written.
     pub(crate) fn create_new(path: &Path) -> Result<Out> {
         let file = PendingFile::begin(path, create_ordinary)
-            .map_err(|error| ClientError::file("written", path, &error))?;
+            .map_err(|error| ClientError::from_file_error("written", path, &error))?;
         Ok(Out::File { path: path.to_owned(), file: BufWriter::new(file), replaces: false })
     }
 
@@ -80,10 +80,10 @@ impl Out {
         match self {
             Out::Stdout => output::print_bytes(bytes),
             Out::Through { path, file } => {
-                file.write_all(bytes).map_err(|error| ClientError::file("written", path, &error))
+                file.write_all(bytes).map_err(|error| ClientError::from_file_error("written", path, &error))
             }
             Out::File { file, path, .. } => {
-                file.write_all(bytes).map_err(|error| ClientError::file("written", path, &error))
+                file.write_all(bytes).map_err(|error| ClientError::from_file_error("written", path, &error))
             }
         }
     }
@@ -98,7 +98,7 @@ impl Out {
             true => file.get_ref().finish_replacing(),
             false => file.get_ref().finish_new(),
         });
-        moved.map_err(|error| ClientError::file("written", &path, &error))
+        moved.map_err(|error| ClientError::from_file_error("written", &path, &error))
     }
 }
 

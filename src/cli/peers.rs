@@ -14,11 +14,11 @@ use crate::{
     api::{
         peers::PeerList,
         report::{
-            connections::Connections,
+            connections::ConnectionsReport,
             peers::{Liar, Peer, SharedPage},
         },
     },
-    client::{Result, signing::Acquaintances},
+    client::{Result, signing::KeyNames},
     text::{peers::no_peers, people::Describe, plain_text::list_item},
     time::{lasted, since},
     util::plural::{agree, joined},
@@ -46,12 +46,12 @@ pub(crate) struct Peers {}
 impl Peers {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let peers = context.peer_list()?;
-        let known = Acquaintances::with_keys(context);
+        let known = KeyNames::load_with_key_suffixes(context);
         let connections = context.connections(known.people())?;
         if context.json {
             return json::peers(peers, connections);
         }
-        let known = Acquaintances::of(context);
+        let known = KeyNames::load(context);
         let mut text =
             render(&peers, &connections.unwrap_or_default(), crate::clock::now(), context.style);
         for problem in &peers.problems {
@@ -61,7 +61,7 @@ impl Peers {
     }
 }
 
-fn render(peers: &PeerList, connections: &Connections, now: u64, style: Style) -> String {
+fn render(peers: &PeerList, connections: &ConnectionsReport, now: u64, style: Style) -> String {
     let beacon =
         peers.beacon.as_deref().unwrap_or("no beacon, because other nodes cannot reach this node");
     let mut out = format!("this node is {}\n  {beacon}\n", peers.node);
@@ -127,7 +127,7 @@ fn pages(pages: &[SharedPage]) -> String {
 const LIARS_SHOWN: usize = 5;
 const PAGES_SHOWN: usize = 3;
 
-fn table(peers: &[Peer], connections: &Connections) -> Table {
+fn table(peers: &[Peer], connections: &ConnectionsReport) -> Table {
     let mut table = Table::new([
         "PEER",
         "NAME",
@@ -143,10 +143,10 @@ fn table(peers: &[Peer], connections: &Connections) -> Table {
         let route = connections.route(&peer.key);
         let direction = if peer.outbound { "to" } else { "from" };
         table.row([
-            key(&peer.key, &Acquaintances::stub(&peer.key)),
+            key(&peer.key, &KeyNames::abbreviate_key(&peer.key)),
             text(route.and_then(|route| route.name.as_deref()).unwrap_or_default()),
             text(route.map(|route| connections.way(route)).unwrap_or_default()),
-            text(format!("{direction} {}", peer.place())),
+            text(format!("{direction} {}", peer.display_address())),
             text(&peer.found),
             number(match peer.silent_seconds {
                 Some(seconds) => format!("silent {seconds} s"),
@@ -165,19 +165,19 @@ mod tests {
     use super::*;
     use crate::{
         api::{
-            peers::{Dht, DhtState, NetworkState, PortMapping, Router},
-            report::connections::Route,
+            peers::{DhtStatus, DhtState, NetworkStatus, PortMapping, RouterPorts},
+            report::connections::PeerRoute,
         },
         key::SecretKey,
     };
 
     fn report(state: DhtState) -> PeerList {
-        let router = Some(Router { ipv4: PortMapping::Asking, pinhole: None });
-        let dht = Some(Dht { state, serves_at: None });
+        let router = Some(RouterPorts { ipv4: PortMapping::Asking, pinhole: None });
+        let dht = Some(DhtStatus { state, serves_at: None });
         PeerList {
             node: SecretKey::from_seed(&[1; 32]).public(),
             beacon: Some("DMCT:0.5428:31415:a3f2c8b9".to_owned()),
-            network: NetworkState { is_on_lan: true, router, dht, ..NetworkState::default() },
+            network: NetworkStatus { is_on_lan: true, router, dht, ..NetworkStatus::default() },
             peers: Vec::new(),
             known: 0,
             liars: Vec::new(),
@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     fn a_node_without_peers_says_how_to_connect() {
-        let shown = |state| render(&report(state), &Connections::default(), 0, Style::plain());
+        let shown = |state| render(&report(state), &ConnectionsReport::default(), 0, Style::plain());
         let said = shown(DhtState::Joining);
         assert!(said.contains("DMCT:0.5428:31415:a3f2c8b9\n"), "{said}");
         assert!(said.contains("`djdns connect`"), "{said}");
@@ -233,8 +233,8 @@ mod tests {
             PeerList { peers: vec![peer, silent], liars, known: 2, ..report(DhtState::Idle) };
         let key = "did:key:zAnotherNode".to_owned();
         let name = Some("ben".to_owned());
-        let routes = vec![Route { key, name, ..Route::default() }];
-        let connections = Connections { routes, ..Connections::default() };
+        let routes = vec![PeerRoute { key, name, ..PeerRoute::default() }];
+        let connections = ConnectionsReport { routes, ..ConnectionsReport::default() };
         let said = render(&report, &connections, 1_800_000_060, Style::plain());
         for words in [
             "did:key:zAnotherNode  ben   direct  to 192.0.2.7:31415  lan        1.2 ms  2 minutes  ff.ct.",

@@ -20,11 +20,11 @@ use super::{
 };
 use crate::{
     api::{
-        change::Subject,
+        change::OperationSubject,
         report::{BatchReport, OperationReport},
         request::PageSelector,
     },
-    client::{ProposalState, ProposeOptions, Result, participant, signing::Acquaintances},
+    client::{ProposalState, ProposeOptions, Result, participant, signing::KeyNames},
     clock,
     text::{bare, plain_text::list_item, shell_word::typed_page},
     util::plural::counted,
@@ -38,7 +38,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns invite\n  djdns invite ourclub")]
 pub(crate) struct Invite {
     /// The club [default: your only club]
-    #[arg(value_name = "CLUB", value_parser = args::page)]
+    #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
     club: Option<PageSelector>,
     /// Also draw it as a QR code
     #[arg(long)]
@@ -47,7 +47,7 @@ pub(crate) struct Invite {
 
 impl Invite {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        invite::Invite { page: context.club(self.club)?, qr: self.qr }.run(context)
+        invite::Invite { page: context.resolve_club(self.club)?, qr: self.qr }.run(context)
     }
 }
 
@@ -60,7 +60,7 @@ impl Invite {
 )]
 pub(crate) struct People {
     /// The club [default: your only club]
-    #[arg(value_name = "CLUB", value_parser = args::page)]
+    #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
     club: Option<PageSelector>,
     #[command(subcommand)]
     action: Option<Action>,
@@ -161,7 +161,7 @@ impl Signing {
 
 impl People {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let club = context.club(self.club)?;
+        let club = context.resolve_club(self.club)?;
         match self.action.unwrap_or(Action::List) {
             Action::List => list(context, &club),
             Action::Lending { author } => lending::show(context, &club, author.key.as_deref()),
@@ -213,7 +213,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     let page = context.page_attendance(club, listing)?;
     let list = context.proposals(club, false)?;
     let mut batches = list.batches;
-    batches.retain(|batch| batch.first.iter().any(|proposal| matches!(proposal.subject, Subject::Roster(_))));
+    batches.retain(|batch| batch.first.iter().any(|proposal| matches!(proposal.subject, OperationSubject::Roster(_))));
     let open = list.proposals.into_iter().filter(|proposal| {
         proposal.name.is_none() && matches!(proposal.state, ProposalState::Open | ProposalState::Passed)
     });
@@ -242,7 +242,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
         });
     }
     let style = context.style;
-    let known = Acquaintances::of(context);
+    let known = KeyNames::load(context);
     let mut out = format!(
         "{}  {}\n",
         style.paint(Paint::Bold, &bare(&page.name)),
@@ -264,18 +264,18 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
 
     let ids = batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id));
     let ids: Vec<_> = ids.collect();
-    let reviews = context.reviews(club, ids.iter().copied())?;
+    let reviews = context.fetch_reviews(club, ids.iter().copied())?;
     let cards = Cards::new(&known, style);
     for review in ids.iter().filter_map(|id| reviews.get(*id)) {
         out += &cards.waiting(review);
     }
-    let step = if !participant::members(context, club)?.is_empty() {
+    let step = if !participant::own_participant_keys(context, club)?.is_empty() {
         format!("To decide: `djdns admit {}`", typed_page(club))
     } else {
         "The members decide.".to_owned()
     };
     for request in &requests {
-        let name = known.person(&request.author);
+        let name = known.display_name(&request.author);
         let action =
             if request.replaces_key() { "asks to replace a lost key" } else { "asks to join" };
         out += &list_item(&format!("{name} {action}\n{step}"));

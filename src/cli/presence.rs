@@ -12,7 +12,7 @@ use crate::{
     api::request::PageSelector,
     client::{
         ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result, participant,
-        presence::person_name, seats::SeatControl,
+        presence::parse_person_name, seats::SeatControl,
     },
     clock,
     limits::BASIS_POINTS,
@@ -39,7 +39,7 @@ use crate::{
                         djdns host ff.ct --node did:key:z6Mk… --as alice")]
 pub(crate) struct Host {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// The node: its did:key, or the first letters that tables show [default: this node]
     #[arg(long, value_name = "KEY")]
@@ -63,7 +63,7 @@ pub(crate) struct Host {
 #[command(after_help = "EXAMPLE\n  djdns unhost ff.ct --as alice")]
 pub(crate) struct Unhost {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     #[command(flatten)]
     author: Author,
@@ -94,7 +94,7 @@ pub(crate) struct Unhost {
 )]
 pub(crate) struct Delegate {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// A member, by name or key, and the share of your power in percent, with up to two decimals [default: 100]; may be repeated
     #[arg(long, value_name = "KEY[=PERCENT]", value_parser = share)]
@@ -187,13 +187,13 @@ impl Delegate {
         // With --back the list is empty.
         let mut to: Vec<(KeyRef, u16)> = Vec::new();
         for (name, share) in self.to {
-            to.push((context.delegate_called(&self.page, &name)?, share));
+            to.push((context.find_delegate_by_name(&self.page, &name)?, share));
         }
         let to = context.resolve_delegates(&to)?;
-        let key = participant::signer(context, &self.page, options.key.as_deref())?;
+        let key = participant::unlock_participant_key(context, &self.page, options.key.as_deref())?;
 
         if !self.back {
-            let departure = context.departure(&self.page, key.public(), Some(&to))?;
+            let departure = context.forecast_departure(&self.page, key.public(), Some(&to))?;
             let signer = options.key.as_deref();
             if !seats::before_departure(context, &self.page, departure.as_deref(), signer)? {
                 return Ok(());
@@ -203,7 +203,7 @@ impl Delegate {
             seats::offer(context, &self.page, key.public(), &to, &mut options)?;
         }
 
-        let update = context.delegate_with(&self.page, &to, &options, &key, SeatControl::Flag)?;
+        let update = context.delegate_with_key(&self.page, &to, &options, &key, SeatControl::Flag)?;
         if !self.back {
             warn_if_all_must_vote(context, &self.page);
         }
@@ -260,14 +260,14 @@ impl Present {
 fn person(text: &str) -> Result<String, String> {
     match text == "-" {
         true => Ok(text.to_owned()),
-        false => person_name(text),
+        false => parse_person_name(text),
     }
 }
 
 /// Splits `KEY[=PERCENT]` into the key and basis points; all of them without a share.
 fn share(text: &str) -> Result<(String, u16), String> {
     match text.rsplit_once('=') {
-        Some((key, share)) => Ok((key.to_owned(), crate::client::parse::share(share)?)),
+        Some((key, share)) => Ok((key.to_owned(), crate::client::parse::parse_percentage(share)?)),
         None => Ok((text.to_owned(), BASIS_POINTS)),
     }
 }

@@ -15,16 +15,16 @@ use super::{
 use crate::{
     api::report::machines::PageMachines,
     api::{
-        change::{Line, Subject},
-        proposal::{Rival, ids},
+        change::{DiffLine, OperationSubject},
+        proposal::{RivalProposal, vote_target_ids},
         report::{Away, BatchReport, OperationReport, Power},
         request::PageSelector,
-        review::Votes,
-        sentence::Review,
+        review::VoteSummary,
+        sentence::ChangeReview,
     },
     client::{
-        Batch, Proposal, ProposalList, ProposalState, Result, review::Reviews,
-        signing::Acquaintances,
+        Batch, Proposal, ProposalList, ProposalState, Result, review::ReviewsById,
+        signing::KeyNames,
     },
     clock,
     governance::petition::citation::RequestCitation,
@@ -60,16 +60,16 @@ use cards::Cards;
 #[command(after_help = STATES)]
 pub(crate) struct Proposals {
     /// The page: its name, or the first digits of its id; or the id of a proposal
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// Show only this proposal of the page: its id, or its first six or more digits
-    #[arg(value_name = "ID", value_parser = args::prefix, conflicts_with = "batch")]
+    #[arg(value_name = "ID", value_parser = args::parse_id_prefix, conflicts_with = "batch")]
     id: Option<String>,
     /// Also show operations that have ended
     #[arg(long)]
     all: bool,
     /// Show every operation of this batch: its id, or its first six or more digits
-    #[arg(long, value_name = "ID", value_parser = args::prefix, conflicts_with = "all")]
+    #[arg(long, value_name = "ID", value_parser = args::parse_id_prefix, conflicts_with = "all")]
     batch: Option<String>,
 }
 
@@ -126,22 +126,22 @@ impl Proposals {
             Some(id) => context.batch(&self.page, id)?,
             None if context.json => context.proposals(&self.page, self.all)?,
             // The table has only the first part.
-            None => context.proposals_after(&self.page, self.all, 0)?,
+            None => context.list_proposals_from_offset(&self.page, self.all, 0)?,
         };
         if context.json {
             let batches = output::reports(&batches);
             let operations = output::reports(&proposals);
             return output::print_json(&Listing { page, batches, operations, more });
         }
-        context.note_founding(&self.page)?;
+        context.show_founding_notice(&self.page)?;
         if proposals.is_empty() && batches.is_empty() {
-            context.note(format!("{} has no proposals", bare(&page)));
+            context.show_note(format!("{} has no proposals", bare(&page)));
             return Ok(());
         }
 
         let descriptions = Descriptions {
             known: context.people(),
-            reviews: context.reviews(&self.page, ids(&batches, &proposals))?,
+            reviews: context.fetch_reviews(&self.page, vote_target_ids(&batches, &proposals))?,
             next_seal: cards::next_seal(context, &self.page, &batches, &proposals)?,
         };
         let mut text = list(context, &self.page, &batches, &proposals, &descriptions);
@@ -154,8 +154,8 @@ impl Proposals {
 
 /// The data that describes some proposals and batches to a person.
 pub(crate) struct Descriptions {
-    pub known: Acquaintances,
-    pub reviews: Reviews,
+    pub known: KeyNames,
+    pub reviews: ReviewsById,
     /// The progress of the next seal, if an accepted change waits for it.
     pub next_seal: Option<PageMachines>,
 }
@@ -184,9 +184,9 @@ pub(crate) fn list(
 pub(crate) fn render_batches(
     page: &str,
     batches: &[Batch],
-    known: &Acquaintances,
+    known: &KeyNames,
     style: Style,
-    reviews: &Reviews,
+    reviews: &ReviewsById,
 ) -> String {
     let mut table = Table::new(["BATCH", "YES", "NO", "MISSING", "EXPIRES", "BY", "OPERATIONS"]);
     for batch in batches {
@@ -196,7 +196,7 @@ pub(crate) fn render_batches(
             number(between(batch.rejecting)),
             text(missing(batch.votes_needed)),
             text(time_left(batch.expires_in)),
-            text(known.person(&batch.author)),
+            text(known.display_name(&batch.author)),
             text(words::states(batch)),
         ]);
     }
@@ -214,7 +214,7 @@ pub(crate) fn render_batches(
 }
 
 /// The first changes of a batch, and the command that shows the others.
-fn first_changes(page: &str, batch: &Batch, style: Style, review: Option<&Review>) -> String {
+fn first_changes(page: &str, batch: &Batch, style: Style, review: Option<&ChangeReview>) -> String {
     let mut out = String::new();
     let page = typed(page);
     let id = batch.id.short();
@@ -249,9 +249,9 @@ fn between([least, most]: [Power; 2]) -> String {
 /// A table of operations. Each has its sentence, its changed records and its votes below.
 pub(crate) fn render(
     operations: &[Proposal],
-    known: &Acquaintances,
+    known: &KeyNames,
     style: Style,
-    reviews: &Reviews,
+    reviews: &ReviewsById,
 ) -> String {
     let mut table =
         Table::new(["ID", "TRACK", "STATE", "YES", "NO", "MISSING", "EXPIRES", "BY", "CHANGE"]);
@@ -264,7 +264,7 @@ pub(crate) fn render(
             number(operation.rejecting),
             text(missing(operation.votes_needed)),
             text(time_left(operation.expires_in)),
-            text(known.person(&operation.author)),
+            text(known.display_name(&operation.author)),
             text(operation.subject.named(known.people())),
         ]);
     }
@@ -290,8 +290,8 @@ pub(crate) fn render(
 /// The changed records, the votes, and what an operation still needs.
 fn details(
     operation: &Proposal,
-    review: Option<&Review>,
-    known: &Acquaintances,
+    review: Option<&ChangeReview>,
+    known: &KeyNames,
     style: Style,
 ) -> String {
     let mut out = sentences::block(review, known, style);
@@ -304,7 +304,7 @@ fn details(
             "" => String::new(),
             reason => format!(": {reason}"),
         };
-        let voter = known.person(&ballot.voter);
+        let voter = known.display_name(&ballot.voter);
         let lent = match ballot.lent.0 {
             0 => String::new(),
             _ => format!(" + {} lent", ballot.lent),
@@ -316,7 +316,7 @@ fn details(
     }
     out += &conflicts(&operation.rivals, known, style);
     // The report has no number of missing votes if votes are lent or the page is large.
-    let outlook = review.and_then(|review| review.votes.as_ref()).map(Votes::outlook);
+    let outlook = review.and_then(|review| review.votes.as_ref()).map(VoteSummary::outlook);
     let is_open = operation.state == ProposalState::Open;
     let standing = match outlook.filter(|_| is_open && operation.votes_needed.is_none()) {
         Some(texts) => {
@@ -333,7 +333,7 @@ fn details(
 }
 
 /// A line for each competing proposal.
-fn conflicts(rivals: &[Rival], known: &Acquaintances, style: Style) -> String {
+fn conflicts(rivals: &[RivalProposal], known: &KeyNames, style: Style) -> String {
     let mut out = String::new();
     for rival in rivals {
         let line = format!(
@@ -358,17 +358,17 @@ pub(crate) fn standing(operation: &Proposal, people: &People) -> String {
 }
 
 /// A competing operation: its id, change and author.
-fn rivalling(rival: &Rival, known: &Acquaintances) -> String {
+fn rivalling(rival: &RivalProposal, known: &KeyNames) -> String {
     format!(
         "{} ({}, by {})",
         rival.listed_id().short(),
         rival.subject.named(known.people()),
-        known.person(&rival.author)
+        known.display_name(&rival.author)
     )
 }
 
 /// Warns that a new operation competes with open ones, and says how to have both changes.
-pub(crate) fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal, known: &Acquaintances) {
+pub(crate) fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal, known: &KeyNames) {
     // An equal operation on track 2 has a warning of its own.
     let others = operation
         .rivals
@@ -379,7 +379,7 @@ pub(crate) fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal
         return;
     }
     let both = match operation.subject {
-        Subject::Entry { .. } => format!(
+        OperationSubject::Entry { .. } => format!(
             "propose your change again when the other change is served, or propose a zone file with all changes: \
              `djdns names {} import FILE`",
             typed(page)
@@ -391,7 +391,7 @@ pub(crate) fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal
         has(operation.subject.owner(), page),
         rivals.join(", "),
     );
-    context.note(clean(&line));
+    context.show_note(clean(&line));
 }
 
 /// The subject of [`warn_of_rivals`], with its verb.
@@ -403,14 +403,14 @@ fn has(owner: Option<&Owner>, page: &str) -> String {
 }
 
 /// Prints the node's warning about what a change would cause.
-pub(crate) fn warn(context: &Context, operation: &Proposal, known: &Acquaintances) {
+pub(crate) fn warn(context: &Context, operation: &Proposal, known: &KeyNames) {
     if let Some(warning) = operation.warning_text(known.people()) {
-        context.note(format!("warning: {}", clean(&warning)));
+        context.show_note(format!("warning: {}", clean(&warning)));
     }
 }
 
 /// The participants who have not voted yet.
-fn awaited(operation: &Proposal, known: &Acquaintances) -> String {
+fn awaited(operation: &Proposal, known: &KeyNames) -> String {
     let Proposal { awaited, awaited_more: more, awaited_away: away, .. } = operation;
     match (awaited.is_empty(), more) {
         (true, 0) => String::new(),
@@ -424,12 +424,12 @@ pub(crate) fn silent<K: ToString>(
     awaited: &[K],
     more: usize,
     away: &[Away],
-    known: &Acquaintances,
+    known: &KeyNames,
 ) -> String {
     let name = |key: &K| {
         let key = &key.to_string();
         let lends = away.iter().find(|away| away.participant == *key);
-        known.short(key) + &lends.map_or(String::new(), |away| lent(away, known))
+        known.name_or_abbreviation(key) + &lends.map_or(String::new(), |away| lent(away, known))
     };
     let mut names: Vec<String> = awaited.iter().map(name).collect();
     if more > 0 {
@@ -439,8 +439,8 @@ pub(crate) fn silent<K: ToString>(
 }
 
 /// The delegates of a participant who is away.
-fn lent(away: &Away, known: &Acquaintances) -> String {
-    let share = |(key, bp): &(String, u16)| format!("{} to {}", percent(*bp), known.short(key));
+fn lent(away: &Away, known: &KeyNames) -> String {
+    let share = |(key, bp): &(String, u16)| format!("{} to {}", percent(*bp), known.name_or_abbreviation(key));
     format!(" (away, lends {})", away.to.iter().map(share).collect::<Vec<_>>().join(" and "))
 }
 
@@ -454,11 +454,11 @@ fn time_left(expires_in: Option<Duration>) -> String {
 }
 
 /// A line of a diff, in its colour.
-pub(crate) fn diff_line(line: &Line, style: Style) -> String {
+pub(crate) fn diff_line(line: &DiffLine, style: Style) -> String {
     style.paint(diff_paint(line), &clean(&line.to_string()))
 }
 
-fn diff_paint(line: &Line) -> Paint {
+fn diff_paint(line: &DiffLine) -> Paint {
     match line.kind {
         Some(ChangeKind::Removed) => Paint::Bad,
         Some(ChangeKind::Added) => Paint::Good,
@@ -481,7 +481,7 @@ fn state_paint(state: ProposalState) -> Paint {
 pub(crate) mod tests {
     use super::*;
     use crate::{
-        api::proposal::{Cause, Delay, Vote, VotesNeeded},
+        api::proposal::{ProposalStateCause, FinalityDelay, Vote, VotesNeeded},
         client::{Choice, Id, Name, RecordType},
         key::SecretKey,
         limits::POWER_UNITS,
@@ -510,13 +510,13 @@ pub(crate) mod tests {
             id: Id::from_bytes([1; 32]),
             track: 1,
             author: alice,
-            subject: Subject::Entry { owner: owner("a"), is_deletion: false, set, removed },
+            subject: OperationSubject::Entry { owner: owner("a"), is_deletion: false, set, removed },
             lines: vec![
-                Line { kind: Some(ChangeKind::Removed), text: "a 300 A 192.0.2.42".to_owned() },
-                Line { kind: Some(ChangeKind::Added), text: "a 300 A 203.0.113.5".to_owned() },
+                DiffLine { kind: Some(ChangeKind::Removed), text: "a 300 A 192.0.2.42".to_owned() },
+                DiffLine { kind: Some(ChangeKind::Added), text: "a 300 A 203.0.113.5".to_owned() },
             ],
             state: ProposalState::Open,
-            cause: Cause::NeedsVotes(VotesNeeded::Any(1)),
+            cause: ProposalStateCause::NeedsVotes(VotesNeeded::Any(1)),
             approving: power(1),
             rejecting: power(0),
             abstaining: power(4),
@@ -558,7 +558,7 @@ pub(crate) mod tests {
     #[test]
     fn an_operation_is_a_row_with_its_records_below() {
         let demo = crate::demo::key("alice").unwrap().public();
-        let known = Acquaintances::just(demo, "demo:alice");
+        let known = KeyNames::just(demo, "demo:alice");
         let expect = "\
 ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
 01010101      1  open     1   0  1 vote   0 min    demo:alice  set a A
@@ -569,7 +569,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
     not voted yet: KEY (away, lends 60 % to demo:alice), 2 more
 ";
         let expect = expect.replace("KEY", &operation().awaited[0].stub());
-        assert_eq!(render(&[operation()], &known, Style::plain(), &Reviews::default()), expect);
+        assert_eq!(render(&[operation()], &known, Style::plain(), &ReviewsById::default()), expect);
     }
 
     fn batch() -> Batch {
@@ -592,7 +592,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
     #[test]
     fn a_batch_is_a_row_with_its_first_changes_below() {
         let demo = crate::demo::key("alice").unwrap().public();
-        let known = Acquaintances::just(demo, "demo:alice");
+        let known = KeyNames::just(demo, "demo:alice");
         let expect = "\
 BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
 24242424  1–2   0  1 vote   30 days  demo:alice  1999 open, 1 ratified
@@ -603,12 +603,12 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
     to vote on all of them: `djdns vote ct. 24242424`
 ";
         assert_eq!(
-            render_batches("ct.", &[batch()], &known, Style::plain(), &Reviews::default()),
+            render_batches("ct.", &[batch()], &known, Style::plain(), &ReviewsById::default()),
             expect
         );
-        assert_eq!(render_batches("ct.", &[], &known, Style::plain(), &Reviews::default()), "");
+        assert_eq!(render_batches("ct.", &[], &known, Style::plain(), &ReviewsById::default()), "");
         let rejected = Batch { rejecting: [Power(0), Power(POWER_UNITS)], ..batch() };
-        let shown = render_batches("ct.", &[rejected], &known, Style::plain(), &Reviews::default());
+        let shown = render_batches("ct.", &[rejected], &known, Style::plain(), &ReviewsById::default());
         assert!(shown.contains("1–2  0–1"), "{shown}");
     }
 
@@ -626,7 +626,7 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
         use crate::{
             api::{
                 problem::{Problem, ProblemKind},
-                quorum::{Alternatives, NextSigner, SealProgress},
+                quorum::{AlternativeSigners, NextSigner, SealProgress},
             },
             page::name::Name,
         };
@@ -638,12 +638,12 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
         check(Some(Timestamp(4_107_542_399)), "; final from 2100-02-28T23:59:59Z on");
         check(Some(Timestamp(1)), "; final as soon as `djdns serve` runs");
         let bob = crate::demo::key("bob").unwrap().public();
-        let next = NextSigner::Turn(Alternatives { first: vec![bob], more: 0 });
+        let next = NextSigner::Turn(AlternativeSigners { first: vec![bob], more: 0 });
         let progress = SealProgress { page: Name::root(), percent: None, next };
-        let delay = Delay::Sealing(Box::new(Problem::new(ProblemKind::SealPending(progress))));
+        let delay = FinalityDelay::Sealing(Box::new(Problem::new(ProblemKind::SealPending(progress))));
         let held = Proposal { seal_due: Some(Timestamp(1)), delay: Some(delay), ..operation() };
         assert_eq!(
-            standing(&held, Acquaintances::just(bob, "bob").people()),
+            standing(&held, KeyNames::just(bob, "bob").people()),
             "1 more vote is needed; the next seal of . has not begun: it is the turn of bob"
         );
     }

@@ -23,15 +23,15 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Line, SiteChange},
+        change::{DiffLine, SiteChange},
         report::OperationReport,
         request::PageSelector,
     },
     client::{
         ApplyOptions, Change, ClientError, KeyRef, NewRecord, Proposal, ProposalState,
         ProposeOptions, Result, Reverted,
-        propose::{apply::Import, hosts::Ending},
-        seats::Leaver,
+        propose::{apply::FileImport, hosts::SuffixPolicy},
+        seats::LeavingMember,
     },
     governance::operation::write_acceptance,
     key::Signature,
@@ -64,12 +64,12 @@ pub(super) mod removal;
                   djdns propose ff.ct --from-request 4c5d6e --as alice")]
 pub(crate) struct Propose {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     #[command(subcommand)]
     what: Option<Action>,
     /// Propose exactly what this request asks for: its id, or its first six or more digits
-    #[arg(long, value_name = "ID", value_parser = args::prefix)]
+    #[arg(long, value_name = "ID", value_parser = args::parse_id_prefix)]
     from_request: Option<String>,
     #[command(flatten)]
     casting: Casting,
@@ -147,7 +147,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct revert f578aa93 --as alice")]
     Revert {
         /// The operation or batch, as `djdns page history` shows it: its id, or its first six or more digits
-        #[arg(value_name = "ID", value_parser = args::prefix)]
+        #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         operation: String,
     },
 }
@@ -254,7 +254,7 @@ enum Participant {
     )]
     Add {
         /// The new participant's key, and its power, the weight of its vote [default: 1]
-        #[arg(value_name = "KEY[=POWER]", value_parser = args::key_and_power, required_unless_present = "file")]
+        #[arg(value_name = "KEY[=POWER]", value_parser = args::parse_key_and_power, required_unless_present = "file")]
         key: Option<(String, u32)>,
         /// The code that `djdns page accept` printed for the new participant
         #[arg(long, value_name = "CODE", value_parser = accept::read, required_unless_present = "file")]
@@ -310,11 +310,11 @@ impl Propose {
                 apply(
                     context,
                     &page,
-                    &Import {
+                    &FileImport {
                         file: &file,
                         text: &zone::read(&file)?,
                         prune,
-                        ending: Ending::of(None, options.yes),
+                        ending: SuffixPolicy::from_options(None, options.yes),
                     },
                     &options,
                 )
@@ -337,8 +337,8 @@ impl Propose {
             }
             (None, Some(petition)) => {
                 let key =
-                    crate::client::participant::signer(context, &page, options.key.as_deref())?;
-                match context.propose_request(&page, &petition, &options, &key)? {
+                    crate::client::participant::unlock_participant_key(context, &page, options.key.as_deref())?;
+                match context.propose_petition_as_batch(&page, &petition, &options, &key)? {
                     (proposal, None) => show(context, &page, &proposal),
                     (_, Some(proposed)) => batch::show(context, &proposed, false),
                 }
@@ -375,7 +375,7 @@ impl Participant {
         let signer = options.key.as_deref();
         if let Participant::Remove { keys } = &self
             && let [key] = &keys[..]
-            && !seats::before_removal(context, page, Leaver::Key(key), signer)?
+            && !seats::before_removal(context, page, LeavingMember::Key(key), signer)?
         {
             return Ok(());
         }
@@ -393,7 +393,7 @@ impl Participant {
                         members.push(key);
                     }
                 }
-                if !seats::before_removal(context, page, Leaver::Several(&members), signer)? {
+                if !seats::before_removal(context, page, LeavingMember::Several(&members), signer)? {
                     return Ok(());
                 }
                 context.remove_members(page, &members, options)?
@@ -462,7 +462,7 @@ pub(super) fn ttl(text: &str) -> Result<u32, String> {
 pub(crate) fn apply(
     context: &mut Context,
     page: &str,
-    import: &Import<'_>,
+    import: &FileImport<'_>,
     options: &ApplyOptions,
 ) -> Result<()> {
     let proposed = import.apply(context, page, options)?;
@@ -491,27 +491,27 @@ pub(crate) fn show(context: &mut Context, page: &str, operation: &Proposal) -> R
     let operations = std::slice::from_ref(operation);
     let known = context.people_of(page, operations);
     if !context.details {
-        let reviews = &context.reviews(page, [operation.id])?;
+        let reviews = &context.fetch_reviews(page, [operation.id])?;
         let cards = Cards { known: &known, reviews, style: Style::plain() };
         if let Some(card) = cards.operation(operation) {
-            context.note(card.trim_end());
+            context.show_note(card.trim_end());
             let machines = cards::next_seal(context, page, &[], operations)?;
             if let Some(why) = machines.and_then(|machines| cards::delay(&machines, &known)) {
-                context.note(why);
+                context.show_note(why);
             }
             return Ok(());
         }
     }
     for line in site_lines(context, page, operation)? {
-        context.note(output::clean(&line.to_string()));
+        context.show_note(output::clean(&line.to_string()));
     }
-    context.note(tally(operation, known.people()));
+    context.show_note(tally(operation, known.people()));
     // If too few nodes can sign, the operation's reason already says what is missing.
     let progress = operation.delay.as_ref().filter(|_| operation.seal_due.is_none());
     if let Some(progress) = progress
         && context.can_be_sealed(page)?
     {
-        context.note(progress.named(known.people()));
+        context.show_note(progress.named(known.people()));
     }
     proposals::warn(context, operation, &known);
     proposals::warn_of_rivals(context, page, operation, &known);
@@ -519,12 +519,12 @@ pub(crate) fn show(context: &mut Context, page: &str, operation: &Proposal) -> R
 }
 
 /// The size, the changed files and the preview of a proposed site.
-fn site_lines(context: &mut Context, page: &str, operation: &Proposal) -> Result<Vec<Line>> {
+fn site_lines(context: &mut Context, page: &str, operation: &Proposal) -> Result<Vec<DiffLine>> {
     // An ended operation has no changed files, and its review would read the log.
-    if operation.ended_at().is_some() || !operation.changes_records() {
+    if operation.end_height().is_some() || !operation.changes_records() {
         return Ok(Vec::new());
     }
-    let reviews = context.reviews(page, [operation.id])?;
+    let reviews = context.fetch_reviews(page, [operation.id])?;
     let site = reviews.get(operation.id).and_then(|review| review.diffs.first()?.site.as_ref());
     Ok(site.filter(|site| !matches!(site, SiteChange::Removed)).map(diff::site).unwrap_or_default())
 }

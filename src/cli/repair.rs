@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::{context::Context, output};
 use crate::{
-    client::{ClientError, Result, repair::Repaired},
+    client::{ClientError, Result, repair::RepairReport},
     store::files::NODE_KEY,
 };
 
@@ -48,12 +48,12 @@ struct Report {
 impl Repair {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let taken = self.from.map(|backup| take_from(context, &backup)).transpose()?;
-        let Repaired { files: staged, keys } = taken.unwrap_or_default();
+        let RepairReport { files: staged, keys } = taken.unwrap_or_default();
         let reset = self.reset.as_ref().map(|name| format!("`{name}` was reset\n"));
         let files = match self.reset {
-            Some(name) => context.reset_file(name)?,
-            None if self.dismiss => context.dismiss_restore()?,
-            None => context.check_files()?,
+            Some(name) => context.reset_lost_file(name)?,
+            None if self.dismiss => context.dismiss_restore_steps()?,
+            None => context.find_lost_files()?,
         };
         let report = Report {
             taken: staged.iter().map(|name| (*name).to_owned()).chain(keys).collect(),
@@ -73,19 +73,19 @@ impl Repair {
         }
         output::print(&text)?;
         if staged.contains(&NODE_KEY.name) {
-            context.note(
+            context.show_note(
                 "warning: this node has the key of the backup's node. Never run two nodes with one key: they can fork every page",
             );
         }
-        report.notices.iter().for_each(|notice| context.note(notice));
+        report.notices.iter().for_each(|notice| context.show_note(notice));
         Ok(())
     }
 }
 
-fn take_from(context: &mut Context, backup: &Path) -> Result<Repaired> {
+fn take_from(context: &mut Context, backup: &Path) -> Result<RepairReport> {
     if backup.as_os_str() == "-" {
-        return context.repair_from(backup, io::stdin().lock());
+        return context.repair_from_backup(backup, io::stdin().lock());
     }
-    let file = File::open(backup).map_err(|error| ClientError::file("read", backup, &error))?;
-    context.repair_from(backup, file)
+    let file = File::open(backup).map_err(|error| ClientError::from_file_error("read", backup, &error))?;
+    context.repair_from_backup(backup, file)
 }

@@ -16,11 +16,11 @@ use super::{
     zone,
 };
 use crate::{
-    api::{petition::Origin, report::PetitionReport, request::PageSelector},
+    api::{petition::PetitionOrigin, report::PetitionReport, request::PageSelector},
     client::{
         Change, ClientError, NewRecord, Petition, RequestOptions, Result,
-        petition::{Requested, page_id, zone::request_zone},
-        signing::{self, Acquaintances},
+        petition::{RequestedChange, parse_page_id, zone::request_zone},
+        signing::{self, KeyNames},
     },
     id::Id,
     page::{change::ChangeKind, name::Name, record::RecordType},
@@ -62,7 +62,7 @@ pub(super) mod tips;
 )]
 pub(crate) struct Request {
     /// The page: its name, or the first digits of its id. If the name is also a subcommand, add a dot
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: Option<PageSelector>,
     #[command(subcommand)]
     what: Action,
@@ -202,7 +202,7 @@ enum Action {
     )]
     Status {
         /// The request: its id, or its first six or more digits [default: all requests made on this machine]
-        #[arg(value_name = "ID", value_parser = args::prefix)]
+        #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         id: Option<String>,
     },
     /// Withdraw a request of your own.
@@ -215,7 +215,7 @@ enum Action {
     )]
     Withdraw {
         /// The request: its id, or its first six or more digits
-        #[arg(value_name = "ID", value_parser = args::prefix)]
+        #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         id: String,
     },
     /// Refuse a request, as a participant of its page.
@@ -226,7 +226,7 @@ enum Action {
     )]
     Refuse {
         /// The request: its id, or its first six or more digits
-        #[arg(value_name = "ID", value_parser = args::prefix)]
+        #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         id: String,
         /// The reason, which the request's author reads
         #[arg(long, value_name = "TEXT")]
@@ -241,14 +241,14 @@ struct Message {
     words: String,
     /// One more change in the same request, such as 'add shop AAAA 2001:db8::7': set, add, delete or link
     #[arg(long, value_name = "CHANGE", value_parser = further_change)]
-    and: Vec<Requested>,
+    and: Vec<RequestedChange>,
     /// Fetch the page with this id as a light copy, without trusting it for your own lookups. PAGE is its name
-    #[arg(long, value_name = "PAGE-ID", value_parser = page_id, id = "page-id")]
+    #[arg(long, value_name = "PAGE-ID", value_parser = parse_page_id, id = "page-id")]
     page_id: Option<Id>,
 }
 
 /// Reads the value of `--and`. The data is written as in a zone file.
-fn further_change(text: &str) -> Result<Requested, String> {
+fn further_change(text: &str) -> Result<RequestedChange, String> {
     fn next(text: &str) -> (&str, &str) {
         let (word, rest) = text.trim().split_once(char::is_whitespace).unwrap_or((text.trim(), ""));
         (word, rest.trim())
@@ -264,16 +264,16 @@ fn further_change(text: &str) -> Result<Requested, String> {
     };
     let name = name.to_owned();
     Ok(match verb {
-        "set" if !rest.is_empty() => Requested::Change(Change::Set(record()?)),
-        "add" if !rest.is_empty() => Requested::Change(Change::Add(record()?)),
-        "delete" if !rest.is_empty() => Requested::Remove(record()?),
+        "set" if !rest.is_empty() => RequestedChange::Change(Change::Set(record()?)),
+        "add" if !rest.is_empty() => RequestedChange::Change(Change::Add(record()?)),
+        "delete" if !rest.is_empty() => RequestedChange::Remove(record()?),
         "delete" if !name.is_empty() => {
             let rtype = (!word.is_empty()).then(rtype).transpose()?;
-            Requested::Change(Change::Delete { name, rtype })
+            RequestedChange::Change(Change::Delete { name, rtype })
         }
         "link" if !word.is_empty() => {
             let subpage = format!("{word} {rest}").trim_end().to_owned();
-            Requested::Change(Change::Link { label: name, subpage })
+            RequestedChange::Change(Change::Link { label: name, subpage })
         }
         _ => {
             return Err("expected `set NAME TYPE DATA`, `add NAME TYPE DATA`, \
@@ -301,11 +301,11 @@ impl Request {
                 show(context, &petition)
             }
             (Some(page), Action::Set { record, message }) => {
-                let change = Requested::Change(Change::Set(record.record()?));
+                let change = RequestedChange::Change(Change::Set(record.record()?));
                 send(context, &page, change, author, message)
             }
             (Some(page), Action::Add { record, message }) => {
-                let change = Requested::Change(Change::Add(record.record()?));
+                let change = RequestedChange::Change(Change::Add(record.record()?));
                 send(context, &page, change, author, message)
             }
             (Some(page), Action::Apply { file, whole: true, message }) => {
@@ -314,38 +314,38 @@ impl Request {
                     Some(report) => show_sent(context, &report),
                     None if context.json => output::print_json(&()),
                     None => {
-                        context.note(format!("{page} already equals the file. Nothing to request"));
+                        context.show_note(format!("{page} already equals the file. Nothing to request"));
                         Ok(())
                     }
                 }
             }
             (Some(page), Action::Apply { file, whole: false, message }) => {
-                let change = Requested::Zone { text: zone::read(&file)?, file };
+                let change = RequestedChange::Zone { text: zone::read(&file)?, file };
                 send(context, &page, change, author, message)
             }
             (Some(page), Action::Delete { owner: name, rtype, rdata: data, message }) => {
                 let change = match rtype.filter(|_| !data.is_empty()) {
-                    Some(rtype) => Requested::Remove(NewRecord { name, rtype, data, ttl: None }),
-                    None => Requested::Change(Change::Delete { name, rtype }),
+                    Some(rtype) => RequestedChange::Remove(NewRecord { name, rtype, data, ttl: None }),
+                    None => RequestedChange::Change(Change::Delete { name, rtype }),
                 };
                 send(context, &page, change, author, message)
             }
             (Some(page), Action::Link { subpage, message }) => {
                 let change = subpage.link();
-                send(context, &page, Requested::Change(change), author, message)
+                send(context, &page, RequestedChange::Change(change), author, message)
             }
             (Some(page), Action::Relink { subpage, message }) => {
-                send(context, &page, Requested::Change(subpage.relink()), author, message)
+                send(context, &page, RequestedChange::Change(subpage.relink()), author, message)
             }
             (Some(page), Action::Unlink { label, message }) => {
-                send(context, &page, Requested::Change(Change::Unlink { label }), author, message)
+                send(context, &page, RequestedChange::Change(Change::Unlink { label }), author, message)
             }
             (Some(page), Action::HandOver { name, heir, message }) => {
-                let heir = Some(signing::public_key(context, &heir)?);
-                send(context, &page, Requested::Owner { name, heir }, author, message)
+                let heir = Some(signing::resolve_key_with_demo_note(context, &heir)?);
+                send(context, &page, RequestedChange::Owner { name, heir }, author, message)
             }
             (Some(page), Action::GiveUp { name, message }) => {
-                send(context, &page, Requested::Owner { name, heir: None }, author, message)
+                send(context, &page, RequestedChange::Owner { name, heir: None }, author, message)
             }
             (None, _) => {
                 Err(ClientError::invalid("the page is missing. Write `djdns request PAGE set …`"))
@@ -361,17 +361,17 @@ impl Request {
 fn send(
     context: &mut Context,
     page: &str,
-    change: Requested,
+    change: RequestedChange,
     author: Author,
     message: Message,
 ) -> Result<()> {
     let options = RequestOptions { key: author.key, message: message.words };
     if let Some(id) = message.page_id {
         let name = Name::parse(page).map_err(ClientError::invalid)?;
-        context.fetch_for_request(&name, id)?;
+        context.fetch_page_for_request(&name, id)?;
     }
     let page = message.page_id.map_or_else(|| page.to_owned(), |id| id.to_string());
-    let changes: Vec<Requested> = [change].into_iter().chain(message.and).collect();
+    let changes: Vec<RequestedChange> = [change].into_iter().chain(message.and).collect();
     let report = context.request_changes(&page, &changes, &options)?;
     show_sent(context, &report)
 }
@@ -395,12 +395,12 @@ pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> 
     let id = report.id.short();
     let awaits = match report.origin {
         _ if report.proposal.is_some() => format!("The participants of {page} are voting on it"),
-        Origin::Sent => {
+        PetitionOrigin::Sent => {
             format!("The daemon sends it to the nodes that host {page}, for 14 days at most")
         }
         _ => format!("It waits for the participants of {page}, for 14 days at most"),
     };
-    context.note(format!("you asked to {change}\n{awaits}\nSee `djdns request status {id}`"));
+    context.show_note(format!("you asked to {change}\n{awaits}\nSee `djdns request status {id}`"));
     Ok(())
 }
 
@@ -411,12 +411,12 @@ fn own(context: &mut Context) -> Result<()> {
         return output::print_json(&output::reports::<_, PetitionReport>(&own));
     }
     if own.is_empty() {
-        context.note(
+        context.show_note(
             "no request was made on this machine. Request a name with `djdns request PAGE set …`",
         );
         return Ok(());
     }
-    let known = Acquaintances::of(context);
+    let known = KeyNames::load(context);
     let pages: BTreeSet<String> = own.iter().map(|petition| petition.page.to_string()).collect_tree();
     let of = |page: String| -> String {
         let asked: Vec<Petition> =
@@ -432,7 +432,7 @@ fn show(context: &mut Context, report: &Petition) -> Result<()> {
     if context.json {
         return output::print_json(&PetitionReport::from(report));
     }
-    let known = Acquaintances::of(context);
+    let known = KeyNames::load(context);
     output::print_wrapped(&requests::render(
         std::slice::from_ref(report),
         &known,

@@ -16,17 +16,17 @@ use super::{
 };
 use crate::{
     api::{
-        petition::{HostResponse, mark::Mark},
+        petition::{HostResponse, mark::TriageMark},
         report::PetitionReport,
         request::PageSelector,
-        sentence::Review,
+        sentence::ChangeReview,
     },
     client::{
         Id, Petition, PetitionList, PetitionState, ProposalState, Result, SignOptions,
-        moderation::Filter,
+        moderation::RequestFilter,
         propose::entry,
-        review::Reviews,
-        signing::{self, Acquaintances},
+        review::ReviewsById,
+        signing::{self, KeyNames},
     },
     clock,
     text::request::{self, Progress},
@@ -54,13 +54,13 @@ mod decide;
 )]
 pub(crate) struct Requests {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// Only these requests: their ids, or their first six or more digits
-    #[arg(value_name = "ID", value_parser = args::prefix)]
+    #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
     ids: Vec<String>,
     /// Only requests with this mark
-    #[arg(long, value_name = "MARK", value_parser = Mark::ALL.map(Mark::word))]
+    #[arg(long, value_name = "MARK", value_parser = TriageMark::ALL.map(TriageMark::as_str))]
     only: Option<String>,
     /// Only requests for this name, or for names below it
     #[arg(long, value_name = "NAME")]
@@ -118,7 +118,7 @@ struct Marked {
 impl From<&Petition> for Marked {
     fn from(petition: &Petition) -> Marked {
         let related = texts(petition.related.iter().map(|other| other.id));
-        Marked { report: petition.into(), mark: petition.mark().map(Mark::word), related }
+        Marked { report: petition.into(), mark: petition.triage_mark().map(TriageMark::as_str), related }
     }
 }
 
@@ -151,35 +151,35 @@ impl Requests {
         }
         if petitions.is_empty() {
             let which = if total == 0 { "" } else { " that match" };
-            context.note(format!("{page} has no requests{which}"));
+            context.show_note(format!("{page} has no requests{which}"));
             return Ok(());
         }
-        let known = Acquaintances::with_keys(context);
+        let known = KeyNames::load_with_key_suffixes(context);
         context.print_paged(&render(&petitions, &known, context.style, true))?;
         let counts = request::counts(&petitions);
         if petitions.len() > COUNTED_FROM && !counts.is_empty() {
-            context.note(format!("{} ({counts})", counted(petitions.len(), "request")));
+            context.show_note(format!("{} ({counts})", counted(petitions.len(), "request")));
         }
         Ok(())
     }
 
-    fn filter(&self, context: &mut Context) -> Result<Filter> {
+    fn filter(&self, context: &mut Context) -> Result<RequestFilter> {
         let name = self.name.as_ref().map(|name| {
             let page = context.page_name(&self.page)?;
-            entry::owner(context, &page, name)
+            entry::parse_owner_with_hint(context, &page, name)
         });
-        Ok(Filter {
+        Ok(RequestFilter {
             name: name.transpose()?,
-            author: self.by.as_ref().map(|key| signing::key_named(context, key)).transpose()?,
+            author: self.by.as_ref().map(|key| signing::resolve_public_key(context, key)).transpose()?,
             ids: self.ids.clone(),
-            mark: self.only.as_deref().and_then(Mark::parse),
+            mark: self.only.as_deref().and_then(TriageMark::parse),
             text: self.find.clone().unwrap_or_default(),
         })
     }
 
     /// Shows present petitions, then new ones, until interrupted.
-    fn follow(self, context: &mut Context, filter: &Filter) -> Result<()> {
-        let known = Acquaintances::with_keys(context);
+    fn follow(self, context: &mut Context, filter: &RequestFilter) -> Result<()> {
+        let known = KeyNames::load_with_key_suffixes(context);
         let mut seen = BTreeMap::new();
         loop {
             let is_first = seen.is_empty();
@@ -207,17 +207,17 @@ fn news(seen: &mut BTreeMap<Id, PetitionState>, petitions: Vec<Petition>) -> Vec
 }
 
 /// A table of petitions, each with its records, message and responses below.
-pub(crate) fn render(petitions: &[Petition], known: &Acquaintances, style: Style, heads: bool) -> String {
-    render_reviewed(petitions, known, style, heads, &Reviews::default())
+pub(crate) fn render(petitions: &[Petition], known: &KeyNames, style: Style, heads: bool) -> String {
+    render_reviewed(petitions, known, style, heads, &ReviewsById::default())
 }
 
 /// [`render`] with the sentence of each petition.
 pub(crate) fn render_reviewed(
     petitions: &[Petition],
-    known: &Acquaintances,
+    known: &KeyNames,
     style: Style,
     heads: bool,
-    reviews: &Reviews,
+    reviews: &ReviewsById,
 ) -> String {
     let mut table = Table::new(["REQUEST", "STATE", "EXPIRES", "BY", "ASKS TO"]);
     for petition in petitions {
@@ -230,7 +230,7 @@ pub(crate) fn render_reviewed(
             text(petition.id.short()).painted(Paint::Bold),
             text(state).painted(paint),
             text(left),
-            text(known.person(&petition.author)),
+            text(known.display_name(&petition.author)),
             text(petition.aim()),
         ]);
     }
@@ -246,8 +246,8 @@ pub(crate) fn render_reviewed(
 
 fn details(
     petition: &Petition,
-    review: Option<&Review>,
-    known: &Acquaintances,
+    review: Option<&ChangeReview>,
+    known: &KeyNames,
     style: Style,
 ) -> String {
     let mut out = sentences::block(review, known, style);
@@ -257,7 +257,7 @@ fn details(
     out += &sentences::notes(&request::notes(petition), "    ", known, style);
     if !petition.message.is_empty() {
         out +=
-            &format!("    {}: {}\n", known.person(&petition.author), one_line(&petition.message));
+            &format!("    {}: {}\n", known.display_name(&petition.author), one_line(&petition.message));
     }
     for word in petition.responses.iter().filter(|word| is_informative(word, petition)) {
         let said = host_word(word, petition, known, clock::timestamp());
@@ -284,10 +284,10 @@ fn is_informative(word: &HostResponse, petition: &Petition) -> bool {
 fn host_word(
     word: &HostResponse,
     petition: &Petition,
-    known: &Acquaintances,
+    known: &KeyNames,
     now: Timestamp,
 ) -> String {
-    let host = known.person(&word.host);
+    let host = known.display_name(&word.host);
     let when = time::since(word.at.0, now.0);
     let why = if word.reason.is_empty() { String::new() } else { format!(": {}", word.reason) };
     // A newcomer has no use for the key.
@@ -299,13 +299,13 @@ fn host_word(
     let state = match word.state {
         PetitionState::Refused if petition.is_withdrawn() => "withdrawn",
         PetitionState::TakenUp => "proposed",
-        state => state.word(),
+        state => state.as_str(),
     };
     format!("response of {from}: {state}{why} ({when})")
 }
 
 /// The result of a petition, in a sentence.
-fn fate(petition: &Petition, known: &Acquaintances) -> Option<String> {
+fn fate(petition: &Petition, known: &KeyNames) -> Option<String> {
     match (petition.state, petition.proposal) {
         _ if petition.is_replaced() => None,
         (PetitionState::OnItsWay, ..) => {
@@ -319,7 +319,7 @@ fn fate(petition: &Petition, known: &Acquaintances) -> Option<String> {
                 && (operation.is_none()
                     || petition.proposal_state == Some(ProposalState::Sealed)) =>
         {
-            Some(format!("{} is a member now", known.person(&petition.author)))
+            Some(format!("{} is a member now", known.display_name(&petition.author)))
         }
         (_, Some(operation)) => Some(match petition.proposal_state {
             Some(_) if petition.final_from.is_some() => {
@@ -343,8 +343,8 @@ fn fate(petition: &Petition, known: &Acquaintances) -> Option<String> {
 }
 
 /// Who has refused or withdrawn a petition. A vote on it still continues.
-fn refusal(petition: &Petition, known: &Acquaintances) -> Option<String> {
-    let person = known.person(&petition.refused_by?);
+fn refusal(petition: &Petition, known: &KeyNames) -> Option<String> {
+    let person = known.display_name(&petition.refused_by?);
     let fact = match petition.reason.as_str() {
         _ if petition.is_replaced() => format!("replaced by a later change of {person}"),
         _ if petition.is_withdrawn() => format!("withdrawn by {person}"),
@@ -386,7 +386,7 @@ mod tests {
     #[test]
     fn a_petition_is_a_row_with_its_result_below() {
         let demo = SecretKey::from_seed(&[1; 32]).public();
-        let known = Acquaintances::just(demo, "demo:alice");
+        let known = KeyNames::just(demo, "demo:alice");
         let petitions = [Waiting, TakenUp, Refused, Expired].map(|s| Petition::example(1, s));
         let expect = "\
 REQUEST   STATE           EXPIRES  BY             ASKS TO
@@ -415,7 +415,7 @@ REQUEST   STATE           EXPIRES  BY             ASKS TO
     #[test]
     fn answers_of_hosting_nodes_have_their_time() {
         let host = SecretKey::from_seed(&[8; 32]).public();
-        let known = Acquaintances::just(host, "home");
+        let known = KeyNames::just(host, "home");
         let word =
             HostResponse { host, state: Waiting, at: Timestamp(1_800_000_000), reason: "".into() };
         let request = Petition::example(1, OnItsWay);

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     api::{
-        lookup::{AnswerRecord, Forwarded, Lookup, Note, Origin, Step},
+        lookup::{AnswerRecord, ForwardTrace, LookupResult, AnswerNote, AnswerOrigin, LookupPathPage},
         request::Failure,
     },
     client::{ClientError, ResponseCode, Result},
@@ -34,7 +34,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns resolve brickwindows.ff.ct AAAA --trace")]
 pub(crate) struct Resolve {
     /// The domain name, or an IP address for its reverse name
-    #[arg(value_parser = args::name)]
+    #[arg(value_parser = args::parse_name)]
     name: Name,
     /// The record type, such as A, MX or TYPE65280
     #[arg(value_name = "TYPE", default_value = "A")]
@@ -60,10 +60,10 @@ impl Resolve {
         let is_address = [RecordType::A, RecordType::AAAA].contains(&rtype);
         let lacks_address =
             is_address && resolution.code == ResponseCode::NoError && resolution.records.is_empty();
-        if lacks_address && let Some(web) = context.web_of(&name)? {
+        if lacks_address && let Some(web) = context.find_web_target(&name)? {
             let host = name.to_host();
             let label = host.rsplit('.').next().unwrap_or_default();
-            context.note(web.lines(&host));
+            context.show_note(web.lines(&host));
 
             let others = if allows_https(&name) {
                 format!("find it only with `djdns system enable` and `djdns system https {label}`")
@@ -72,7 +72,7 @@ impl Resolve {
                     "cannot open it by its name, because djdns makes no certificates below `{label}`"
                 )
             };
-            context.note(format!(
+            context.show_note(format!(
                 "It needs no address, so it has no {rtype} record\nOther programs {others}"
             ));
             return Ok(());
@@ -89,7 +89,7 @@ pub(super) fn question(context: &Context, name: Name, rtype: RecordType) -> (Nam
     });
     let Some(reverse) = reverse else { return (name, rtype) };
 
-    context.note(format!(
+    context.show_note(format!(
         "this looks up the reverse name. For your names that lead to the address: `djdns names --find {}`",
         name.to_host()
     ));
@@ -97,18 +97,18 @@ pub(super) fn question(context: &Context, name: Name, rtype: RecordType) -> (Nam
 }
 
 /// Names the club's name that a single label may mean. Programs get no answer for that label, so the lookup still fails.
-pub(super) fn suggest_whole_name(context: &mut Context, name: &Name, lookup: &Lookup) -> bool {
+pub(super) fn suggest_whole_name(context: &mut Context, name: &Name, lookup: &LookupResult) -> bool {
     if lookup.code == ResponseCode::NoError {
         return false;
     }
 
-    let whole = context.name_in_club(name);
+    let whole = context.qualify_with_club(name);
     let exists = whole != *name
         && context
             .look_up(&whole, RecordType::A, true)
             .is_ok_and(|found| found.code == ResponseCode::NoError);
     if exists {
-        context.note(format!(
+        context.show_note(format!(
             "a name ends in the name of its club. Did you mean {}?",
             whole.to_host()
         ));
@@ -116,7 +116,7 @@ pub(super) fn suggest_whole_name(context: &mut Context, name: &Name, lookup: &Lo
     exists
 }
 
-fn render(lookup: &Lookup, trace: bool, style: Style) -> String {
+fn render(lookup: &LookupResult, trace: bool, style: Style) -> String {
     let mut out = String::new();
     if trace {
         out.extend(lookup.pages.iter().map(|step| page_text(step, style, true)));
@@ -130,11 +130,11 @@ fn render(lookup: &Lookup, trace: bool, style: Style) -> String {
 }
 
 /// The status of the answer, or why there is none.
-fn outcome(lookup: &Lookup) -> String {
+fn outcome(lookup: &LookupResult) -> String {
     let status = lookup.status_word();
     match lookup.forwarded.as_ref().map(|step| step.origin) {
-        Some(Origin::Expired) => format!("{status}, expired (stale)"),
-        Some(Origin::Failed) => format!("no answer{}", clean(&notes(lookup))),
+        Some(AnswerOrigin::Expired) => format!("{status}, expired (stale)"),
+        Some(AnswerOrigin::Failed) => format!("no answer{}", clean(&notes(lookup))),
         _ if lookup.is_fresh => format!("{status}, fresh"),
         _ if lookup.pages.iter().any(|step| step.stale.is_some()) => format!("{status}, stale"),
         _ => format!("{status}, as last known on this machine"),
@@ -142,7 +142,7 @@ fn outcome(lookup: &Lookup) -> String {
 }
 
 /// The notes after a colon, or nothing.
-fn notes(lookup: &Lookup) -> String {
+fn notes(lookup: &LookupResult) -> String {
     if lookup.notes.is_empty() {
         String::new()
     } else {
@@ -151,7 +151,7 @@ fn notes(lookup: &Lookup) -> String {
 }
 
 /// A page on the way to a name.
-pub(crate) fn page_text(step: &Step, style: Style, with_seal: bool) -> String {
+pub(crate) fn page_text(step: &LookupPathPage, style: Style, with_seal: bool) -> String {
     let mut out = style.paint(Paint::Bold, &clean(&step.name.to_string())) + "\n";
     let mut table = Table::new(["", "", ""]);
     let mut row = |what: &str, value: String| table.row([text(""), label(what), text(value)]);
@@ -186,27 +186,27 @@ pub(crate) fn page_text(step: &Step, style: Style, with_seal: bool) -> String {
 }
 
 /// The line about an answer from outside the pages.
-fn forwarded_text(step: &Forwarded) -> String {
+fn forwarded_text(step: &ForwardTrace) -> String {
     clean(&(answer_source::origin(step) + "\n"))
 }
 
 /// Turns the response code into a remark, or into a failure with its exit code.
-fn judge(context: &Context, resolution: &Lookup) -> Result<()> {
-    let Lookup { name, rtype, code, .. } = resolution;
+fn judge(context: &Context, resolution: &LookupResult) -> Result<()> {
+    let LookupResult { name, rtype, code, .. } = resolution;
     let notes = notes(resolution);
     match resolution.code {
         ResponseCode::NoError => {
             if !resolution.referral.is_empty() {
                 let servers = resolution.referral.join(", ");
-                context.note(format!(
+                context.show_note(format!(
                     "{name} is delegated to {servers}, and this command does not query those servers"
                 ));
-            } else if resolution.notes.iter().any(|note| matches!(note, Note::MayBeAbsent)) {
-                context.note(format!("{name} has no records of its own{notes}"));
+            } else if resolution.notes.iter().any(|note| matches!(note, AnswerNote::MayBeAbsent)) {
+                context.show_note(format!("{name} has no records of its own{notes}"));
             } else if resolution.records.is_empty() {
-                context.note(format!("{name} exists and has no {rtype} record{notes}"));
+                context.show_note(format!("{name} exists and has no {rtype} record{notes}"));
             } else if !resolution.notes.is_empty() {
-                context.note(resolution.note_texts().join("; "));
+                context.show_note(resolution.note_texts().join("; "));
             }
             Ok(())
         }
@@ -216,7 +216,7 @@ fn judge(context: &Context, resolution: &Lookup) -> Result<()> {
         _ => {
             let message = format!("{name} cannot be resolved ({code}){notes}");
             Err(match resolution.forwarded {
-                Some(Forwarded { origin: Origin::Failed, .. }) => {
+                Some(ForwardTrace { origin: AnswerOrigin::Failed, .. }) => {
                     Failure::unreachable(message + ". See `djdns status`").into()
                 }
                 _ => ClientError::refused(message),
@@ -229,15 +229,15 @@ fn judge(context: &Context, resolution: &Lookup) -> Result<()> {
 mod tests {
     use super::*;
     use crate::{
-        api::lookup::{AnswerStatus, Proof},
+        api::lookup::{AnswerStatus, LinkProofResult},
         id::Id,
     };
 
-    fn resolution() -> Lookup {
+    fn resolution() -> LookupResult {
         let name = Name::parse("a.ct").unwrap();
         let rtype = RecordType::A;
         let record = AnswerRecord { name: name.clone(), rtype, ttl: 60, data: "192.0.2.1".into() };
-        let step = Step {
+        let step = LookupPathPage {
             name: Name::parse("ct").unwrap(),
             page: Id::from_bytes([1; 32]),
             is_light: false,
@@ -247,10 +247,10 @@ mod tests {
             coherence_bp: 5,
             stale: None,
             forked: None,
-            proof: Proof::NotFinal { parent: Name::root() },
+            proof: LinkProofResult::NotFinal { parent: Name::root() },
             operation: Some(Id::from_bytes([3; 32])),
         };
-        Lookup {
+        LookupResult {
             name,
             rtype,
             code: ResponseCode::NoError,
@@ -288,23 +288,23 @@ a.ct. 60 IN A 192.0.2.1
     #[test]
     fn a_trace_names_the_upstream_and_the_status() {
         let check = |origin, expect: [&str; 2]| {
-            let shown = Lookup {
+            let shown = LookupResult {
                 status: AnswerStatus::OutsidePages,
-                forwarded: Some(Forwarded { origin, by: Some(("192.0.2.53".into(), 7)) }),
+                forwarded: Some(ForwardTrace { origin, by: Some(("192.0.2.53".into(), 7)) }),
                 pages: vec![],
                 records: vec![],
-                notes: vec![Note::Extended("it is silent".into())],
+                notes: vec![AnswerNote::Extended("it is silent".into())],
                 ..resolution()
             };
             assert_eq!(render(&shown, true, Style::plain()).lines().collect::<Vec<_>>(), expect);
         };
-        check(Origin::Upstream, ["answered by 192.0.2.53", "NOERROR forwarded, fresh"]);
+        check(AnswerOrigin::Upstream, ["answered by 192.0.2.53", "NOERROR forwarded, fresh"]);
         check(
-            Origin::Cache,
+            AnswerOrigin::Cache,
             ["from the cache: answered by 192.0.2.53, 7 s ago", "NOERROR forwarded, fresh"],
         );
         let expired = "from the cache, expired: answered by 192.0.2.53, 7 s ago";
-        check(Origin::Expired, [expired, "NOERROR forwarded, expired (stale)"]);
-        check(Origin::Failed, ["no upstream resolver responds", "NOERROR no answer: it is silent"]);
+        check(AnswerOrigin::Expired, [expired, "NOERROR forwarded, expired (stale)"]);
+        check(AnswerOrigin::Failed, ["no upstream resolver responds", "NOERROR no answer: it is silent"]);
     }
 }

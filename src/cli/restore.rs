@@ -66,7 +66,7 @@ struct Hosting {
 
 impl Restore {
     pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
-        if !self.file.exists() && code::read(&self.file.to_string_lossy()).is_ok() {
+        if !self.file.exists() && code::parse_recovery_code(&self.file.to_string_lossy()).is_ok() {
             return Err(ClientError::refused(
                 "this is a recovery code, but `djdns restore` needs a backup file\n\
                  Remove this command from your shell's history\n\
@@ -129,7 +129,7 @@ impl Restore {
         }
         output::print(&text)?;
         if self.same_node {
-            context.note(
+            context.show_note(
                 "this node has the key of the old node\n\
                  Never start the old node again: two nodes with one key can fork every page",
             );

@@ -11,8 +11,8 @@ use super::{
     propose::{self, batch},
 };
 use crate::{
-    api::people::{OwnProposal, Setback},
-    client::{ClientError, Result, propose::retry::Retried, signing::Acquaintances},
+    api::people::{ProposalWithSetback, ProposalSetback},
+    client::{ClientError, Result, propose::retry::RetryOutcome, signing::KeyNames},
     util::plural::texts,
 };
 
@@ -26,7 +26,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
 pub(crate) struct Retry {
     /// The proposal: the first six or more digits of its id [default: your only failed proposal]
-    #[arg(value_name = "ID", value_parser = args::prefix)]
+    #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
     id: Option<String>,
     /// Only the proposals of this key [default: all of your keys]
     #[arg(long = "as", value_name = "KEY")]
@@ -35,9 +35,9 @@ pub(crate) struct Retry {
 
 impl Retry {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let mut failed = context.setbacks(self.author.as_deref())?;
+        let mut failed = context.list_setbacks(self.author.as_deref())?;
         failed
-            .retain(|own| own.can_retry() && self.id.as_ref().is_none_or(|id| own.has_prefix(id)));
+            .retain(|own| own.can_retry() && self.id.as_ref().is_none_or(|id| own.has_id_prefix(id)));
         let own = match (&failed[..], &self.id) {
             ([own], _) => own,
             ([], None) => return Err(ClientError::not_found("you have no failed proposal")),
@@ -47,7 +47,7 @@ impl Retry {
                 )));
             }
             _ => {
-                let known = Acquaintances::of(context);
+                let known = KeyNames::load(context);
                 let cards = Cards::new(&known, Style::plain());
                 let list: String = failed.iter().map(|own| cards.setback(own)).collect();
                 return Err(ClientError::invalid(format!(
@@ -56,12 +56,12 @@ impl Retry {
                 )));
             }
         };
-        match context.retry(own, self.author.as_deref())? {
-            Retried::Operation(operation) => propose::show(context, &own.page.short(), &operation),
-            Retried::Members(proposed) => {
+        match context.retry_proposal(own, self.author.as_deref())? {
+            RetryOutcome::Operation(operation) => propose::show(context, &own.page.short(), &operation),
+            RetryOutcome::Members(proposed) => {
                 super::members::show(context, &own.page.short(), &proposed)
             }
-            Retried::Batch(proposed) => batch::show(context, &proposed, false),
+            RetryOutcome::Batch(proposed) => batch::show(context, &proposed, false),
         }
     }
 }
@@ -76,7 +76,7 @@ pub(crate) struct WithSetbacks<T> {
 }
 
 impl<T> WithSetbacks<T> {
-    pub(crate) fn new(report: T, setbacks: &[OwnProposal]) -> WithSetbacks<T> {
+    pub(crate) fn new(report: T, setbacks: &[ProposalWithSetback]) -> WithSetbacks<T> {
         WithSetbacks { report, setbacks: setbacks.iter().map(SetbackJson::of).collect() }
     }
 }
@@ -86,7 +86,7 @@ impl<T> WithSetbacks<T> {
 struct SetbackJson {
     page_id: String,
     id: String,
-    reason: Setback,
+    reason: ProposalSetback,
     /// The id of the other proposal.
     cause: Option<String>,
     can_retry: bool,
@@ -96,11 +96,11 @@ struct SetbackJson {
 }
 
 impl SetbackJson {
-    fn of(own: &OwnProposal) -> SetbackJson {
+    fn of(own: &ProposalWithSetback) -> SetbackJson {
         SetbackJson {
             page_id: own.page.to_string(),
             id: own.change.id.to_string(),
-            reason: own.reason(),
+            reason: own.exact_setback(),
             cause: own.cause.as_ref().map(|cause| cause.id.to_string()),
             can_retry: own.can_retry(),
             operations: texts(&own.parts.set_back),

@@ -2,12 +2,12 @@
 
 use super::{context::Context, members, output};
 use crate::{
-    api::seats::Departure,
+    api::seats::DepartureForecast,
     client::{
-        ClientError, DelegateOptions, JoinRequest, ProposeOptions, Question, Result, TrustedPage,
+        ClientError, DelegateOptions, JoinRequest, ProposeOptions, QuestionKind, Result, TrustedPage,
         propose::batch_size::Pruning,
-        seats::{Leaver, planned::LoanChoice, seat_delegate},
-        signing::{self, Acquaintances},
+        seats::{LeavingMember, planned::LoanChoice, pick_seat_delegate},
+        signing::{self, KeyNames},
     },
     key::PublicKey,
     limits::REVIEW_PARTS_MAX,
@@ -23,17 +23,17 @@ pub(super) fn offer(
     to: &[(PublicKey, u16)],
     options: &mut DelegateOptions,
 ) -> Result<()> {
-    let Some(delegate) = seat_delegate(to).filter(|delegate| *delegate != lender) else {
+    let Some(delegate) = pick_seat_delegate(to).filter(|delegate| *delegate != lender) else {
         return Ok(());
     };
-    if !context.may_ask(Question::Dialogue) || signing::is_demonstration(&lender) {
+    if !context.may_ask(QuestionKind::Dialogue) || signing::is_demo_key(&lender) {
         return Ok(());
     }
 
     let preview = context.preview_seat_loan(page, lender, delegate)?;
-    let known = Acquaintances::of(context);
+    let known = KeyNames::load(context);
     if preview.target.is_err() {
-        context.note(text::preview(&preview, known.people()));
+        context.show_note(text::preview(&preview, known.people()));
         return Ok(());
     }
 
@@ -49,13 +49,13 @@ pub(super) fn plan(
     choice: Option<&LoanChoice>,
 ) {
     if let Some(request) = request {
-        context.plan_loan(trusted.page, request.key, choice.cloned());
+        context.save_planned_loan(trusted.page, request.key, choice.cloned());
     }
 
     match (choice, request) {
         (None, _) => {}
         (Some(choice), Some(_)) => {
-            context.note(format!("{}\n{}", text::planned(&choice.delegate), text::SEAT_EXPLANATION));
+            context.show_note(format!("{}\n{}", text::planned(&choice.delegate), text::SEAT_EXPLANATION));
         }
         (Some(_), None) => context.warn(format!(
             "--lend-to counts only with a request to join\nA member lends with `djdns delegate {} --to NAME --seat`",
@@ -68,10 +68,10 @@ pub(super) fn plan(
 pub(super) fn before_removal(
     context: &mut Context,
     page: &str,
-    leaver: Leaver<'_>,
+    leaver: LeavingMember<'_>,
     key: Option<&str>,
 ) -> Result<bool> {
-    let departure = context.departure_before(page, leaver);
+    let departure = context.forecast_removal(page, leaver);
     before_departure(context, page, departure.as_deref(), key)
 }
 
@@ -79,17 +79,17 @@ pub(super) fn before_removal(
 pub(super) fn before_departure(
     context: &mut Context,
     page: &str,
-    departure: Option<&Departure>,
+    departure: Option<&DepartureForecast>,
     key: Option<&str>,
 ) -> Result<bool> {
     let Some(departure) = departure else { return Ok(true) };
-    let advice = text::departure(departure, Acquaintances::of(context).people());
+    let advice = text::departure(departure, KeyNames::load(context).people());
     let has_vanished = !departure.vanished.is_empty();
 
-    if !context.may_ask(Question::Dialogue) {
+    if !context.may_ask(QuestionKind::Dialogue) {
         let command =
             format!("To propose that: `djdns people {} prune`", typed_page(&departure.page));
-        context.advise(advice.then(if has_vanished { &command } else { "" }));
+        context.warn_with_remedy(advice.then(if has_vanished { &command } else { "" }));
         return Ok(true);
     }
 
@@ -105,7 +105,7 @@ pub(super) fn before_departure(
             }
 
             let summary = remove_vanished(context, page, pruning.as_ref(), key)?;
-            context.note(format!("{summary}\nRun this command again once that is final"));
+            context.show_note(format!("{summary}\nRun this command again once that is final"));
             return Ok(false);
         }
         "Continue without that?".clone_into(&mut question);
@@ -122,9 +122,9 @@ pub(super) fn prune(context: &mut Context, page: &str, key: Option<&str>) -> Res
     let pruning = context.plan_pruning(page, key, &[])?;
     if let Some(Pruning { members, size }) = &pruning
         && !members.is_empty()
-        && context.may_ask(Question::Dialogue)
+        && context.may_ask(QuestionKind::Dialogue)
     {
-        let known = Acquaintances::of(context);
+        let known = KeyNames::load(context);
         let question = member_batch::removal_question(members, size.seal_interval, known.people());
         if !context.confirm(&question)? {
             return Err(ClientError::refused("nothing was changed"));
@@ -155,9 +155,9 @@ fn remove_vanished(
         return Ok(member_batch::NONE_VANISHED.to_owned());
     };
     let summary =
-        member_batch::removals_proposed(members, size.open, Acquaintances::of(context).people());
+        member_batch::removals_proposed(members, size.open, KeyNames::load(context).people());
     if members.is_empty() {
-        size.waiting.iter().for_each(|waiting| context.advise(waiting.clone()));
+        size.waiting.iter().for_each(|waiting| context.warn_with_remedy(waiting.clone()));
         return Ok(summary);
     }
 
@@ -172,7 +172,7 @@ fn remove_vanished(
         members::describe(context, page, &described)?;
     }
     if let Some(waiting) = &size.waiting {
-        context.advise(waiting.clone());
+        context.warn_with_remedy(waiting.clone());
     }
     Ok(summary)
 }

@@ -3,41 +3,41 @@
 use super::output::{Paint, Style};
 use crate::{
     api::{
-        change::{Line, Tense},
-        sentence::{Note, Review, Text},
+        change::{DiffLine, ChangeTense},
+        sentence::{DescriptionNote, ChangeReview, RichText},
     },
-    client::signing::Acquaintances,
+    client::signing::KeyNames,
     hooks::Features,
     id::Id,
     text::{change::diff, hooks::TextHooks, sentence::words},
 };
 
 /// A text with the names that the user knows.
-pub(crate) fn line(text: &Text, known: &Acquaintances) -> String {
+pub(crate) fn line(text: &RichText, known: &KeyNames) -> String {
     text.line(known.reader())
 }
 
 /// The sentence in a tense, and a line for each of its parts and notes.
-pub(crate) fn lines(review: &Review, tense: Tense, known: &Acquaintances) -> Vec<String> {
-    let review = Review { tense, ..review.clone() };
+pub(crate) fn lines(review: &ChangeReview, tense: ChangeTense, known: &KeyNames) -> Vec<String> {
+    let review = ChangeReview { tense, ..review.clone() };
     review.lines(known.reader())
 }
 
 /// [`paragraph`], indented below a row of a table. Empty without a review.
-pub(crate) fn block(review: Option<&Review>, known: &Acquaintances, style: Style) -> String {
+pub(crate) fn block(review: Option<&ChangeReview>, known: &KeyNames, style: Style) -> String {
     let paragraph = review.map(|review| paragraph(review, known, style)).unwrap_or_default();
     paragraph.lines().map(|line| format!("    {line}\n")).collect()
 }
 
 /// The sentence, and below it its parts, notes and songs.
-pub(crate) fn paragraph(review: &Review, known: &Acquaintances, style: Style) -> String {
+pub(crate) fn paragraph(review: &ChangeReview, known: &KeyNames, style: Style) -> String {
     let reader = known.reader();
     let sentence = style.paint(Paint::Bold, &review.sentence(reader).line(reader));
     format!("{sentence}\n{}", contents(review, known, style))
 }
 
 /// The parts, notes and songs of a review.
-pub(crate) fn contents(review: &Review, known: &Acquaintances, style: Style) -> String {
+pub(crate) fn contents(review: &ChangeReview, known: &KeyNames, style: Style) -> String {
     let reader = known.reader();
     let mut out = String::new();
     for part in review.description.parts(review.tense) {
@@ -51,8 +51,8 @@ pub(crate) fn contents(review: &Review, known: &Acquaintances, style: Style) -> 
 }
 
 /// An indented line for each note.
-pub(crate) fn notes(notes: &[Note], indent: &str, known: &Acquaintances, style: Style) -> String {
-    let line = |note: &Note| {
+pub(crate) fn notes(notes: &[DescriptionNote], indent: &str, known: &KeyNames, style: Style) -> String {
+    let line = |note: &DescriptionNote| {
         let paint = if note.is_warning { Paint::Notice } else { Paint::Plain };
         format!("{indent}{}\n", style.paint(paint, &note.line(known.reader())))
     };
@@ -60,6 +60,6 @@ pub(crate) fn notes(notes: &[Note], indent: &str, known: &Acquaintances, style: 
 }
 
 /// The lines of a diff that add something to its review. Without the diff as data, all lines.
-pub(crate) fn records(id: Id, all: &[Line], review: Option<&Review>) -> Vec<Line> {
+pub(crate) fn records(id: Id, all: &[DiffLine], review: Option<&ChangeReview>) -> Vec<DiffLine> {
     review.and_then(|review| review.diff(id)).map_or_else(|| all.to_vec(), diff::below_sentence)
 }

@@ -15,8 +15,8 @@ use crate::{
     client::{
         ClientError, Options, Result, background,
         hooks::ClientHooks,
-        location::Source,
-        session::{LOCK_PAUSE, LOCK_TRIES, daemon_status, environment},
+        location::LocationSource,
+        session::{LOCK_RETRY_DELAY, LOCK_ATTEMPTS_MAX, daemon_status, read_env_var},
     },
     clock, compat,
     config::{
@@ -173,11 +173,11 @@ fn check_none_runs(data_dir: &Path) -> Result<()> {
 
 /// Waits for a data directory whose disk is not mounted yet. A service that failed at once would soon be given up.
 fn wait_for_disk(context: &Context, data_dir: &Path) {
-    let Err(gone) = context.check_not_gone(data_dir) else { return };
+    let Err(gone) = context.check_data_dir_mounted(data_dir) else { return };
     tracing::warn!("{gone}\nThe daemon waits for it for {} s", DISK_WAIT.as_secs());
 
     let deadline = clock::tick() + DISK_WAIT;
-    while clock::tick() < deadline && context.check_not_gone(data_dir).is_err() {
+    while clock::tick() < deadline && context.check_data_dir_mounted(data_dir).is_err() {
         clock::pause(DISK_PAUSE);
     }
 }
@@ -187,8 +187,8 @@ fn start_in_background(context: &Context, data_dir: &Path) -> Result<()> {
     let mut command = process::without_terminal(beginning::program()?);
     command.args(env::args_os().skip(1).filter(|word| word != "--background"));
 
-    let process = background::start(command, data_dir)?;
-    context.note(format!("the daemon runs as process {process}. `djdns status` shows its state"));
+    let process = background::start_daemon(command, data_dir)?;
+    context.show_note(format!("the daemon runs as process {process}. `djdns status` shows its state"));
     Ok(())
 }
 
@@ -220,7 +220,7 @@ impl Serve {
     pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
         if self.stop {
             context.stop_daemon()?;
-            context.note("the daemon has stopped");
+            context.show_note("the daemon has stopped");
             warn_if_nameserver(context);
             return Ok(());
         }
@@ -248,13 +248,13 @@ impl Serve {
         log_output::redirect_to_file(log);
         let result = self
             .serve_unless_served(context)
-            .inspect_err(|error| tracing::error!("{}{error}", background::START_FAILED));
+            .inspect_err(|error| tracing::error!("{}{error}", background::START_FAILED_LOG_PREFIX));
         log_output::flush();
         result
     }
 
     fn serve_unless_served(self, context: &mut Context) -> Result<()> {
-        if context.options().data_dir.is_none() && context.location()?.source == Source::Service {
+        if context.options().data_dir.is_none() && context.location()?.source == LocationSource::Service {
             return self.serve_unless_served(&mut beside_service(context)?);
         }
 
@@ -266,12 +266,12 @@ impl Serve {
             && Platform::CURRENT != Platform::Windows
             && !context.daemon_runs()?
         {
-            context.note(
+            context.show_note(
                 "starting the service, which serves this data directory with its own options",
             );
             let program = env::current_exe().map_err(ClientError::refused)?;
             Features::restart_service(context, &program)?;
-            context.note("the service runs");
+            context.show_note("the service runs");
             return Ok(());
         }
 
@@ -282,7 +282,7 @@ impl Serve {
         if !is_login {
             return Err(refusal);
         }
-        context.note(refusal);
+        context.show_note(refusal);
         notify::report_ready("the system service serves this data directory");
         notify::flush();
         Ok(())
@@ -290,7 +290,7 @@ impl Serve {
 
     /// The addresses that the options or else the configuration give.
     fn listeners(&self, config: &Config) -> Result<ListenerAddresses> {
-        let configured = ListenerAddresses::new(config, &environment);
+        let configured = ListenerAddresses::new(config, &read_env_var);
         let peers = match &self.listen[..] {
             [] => configured.peers,
             given => Some(PeerListen::of(given).map_err(ClientError::invalid)?),
@@ -324,16 +324,16 @@ impl Serve {
 
     fn serve(self, context: &Context) -> Result<()> {
         let data_dir = data_dir(context)?;
-        let is_service = self.service.is_some() || last_good::has_service_manager(&environment);
+        let is_service = self.service.is_some() || last_good::has_service_manager(&read_env_var);
         if is_service || autostart::is_launch_agent() {
             wait_for_disk(context, &data_dir);
         }
-        context.check_not_gone(&data_dir)?;
+        context.check_data_dir_mounted(&data_dir)?;
         check_none_runs(&data_dir)?;
 
         let mut config = if is_service {
             let file = context.options().config_file.as_deref();
-            last_good::load(file, &data_dir, &environment).map_err(ClientError::refused)?
+            last_good::load(file, &data_dir, &read_env_var).map_err(ClientError::refused)?
         } else {
             context.config()?
         };
@@ -375,21 +375,21 @@ impl Serve {
         let _log = log_output::start_thread().map_err(anyhow::Error::from)?;
         let ground = Startup::begin()?;
         let node = {
-            let mut progress = context.progress();
+            let mut progress = context.start_progress();
             let mut tries = 0;
             loop {
                 let opened = Node::open_to_serve(&data_dir, HOLDER, &mut |label, done, total| {
                     progress.update(label, done, total);
                 });
                 // A command has the lock only briefly, so that waiting helps; a daemon keeps it.
-                if tries == LOCK_TRIES || !opened.as_ref().is_err_and(is_held_by_a_command) {
+                if tries == LOCK_ATTEMPTS_MAX || !opened.as_ref().is_err_and(is_held_by_a_command) {
                     break opened.map_err(sockets::about_rights)?;
                 }
                 tries += 1;
-                clock::pause(LOCK_PAUSE);
+                clock::pause(LOCK_RETRY_DELAY);
             }
         };
-        context.note_in_use(&data_dir);
+        context.record_data_dir_in_use(&data_dir);
         ports.save(&node.store);
         for notice in node.notices() {
             tracing::warn!("{notice}");

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ProposeOptions, Result, SetOptions, Submitted, participant, propose::plan::Plan,
+        Client, ProposeOptions, Result, SetOptions, Submitted, participant, propose::plan::EditPlan,
     },
     page::name::Name,
     text::bare,
@@ -45,7 +45,7 @@ pub(crate) struct Add {
 #[derive(Args)]
 struct NewValue {
     /// The whole name, such as nas.ourclub
-    #[arg(value_parser = args::name)]
+    #[arg(value_parser = args::parse_name)]
     name: Name,
     /// Addresses, or a name, or a record type with its data. To change only the TTL, repeat the present value
     #[arg(required = true, value_parser = args::data_word)]
@@ -64,7 +64,7 @@ struct NewValue {
 )]
 pub(crate) struct Delete {
     /// The whole name, such as nas.ourclub
-    #[arg(value_parser = args::name)]
+    #[arg(value_parser = args::parse_name)]
     name: Name,
     /// Only these addresses, or the records of a type, or one record with its type
     #[arg(value_parser = args::data_word)]
@@ -92,7 +92,7 @@ impl Delete {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let Delete { name, value, below, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };
-        let (page, owner) = context.place_of(&name, &options)?;
+        let (page, owner) = context.find_page_for_name(&name, &options)?;
         if below || value.is_empty() && has_vote(context, &page.selector, &options)? {
             let whole = owner.at(&page.name).unwrap_or(name).to_string();
             return propose::removal::run(context, &page.selector, whole, below, &options);
@@ -103,7 +103,7 @@ impl Delete {
         // A second name is read as the target of an alias.
         let ending = format!(".{}", bare(&page.name));
         if submitted.is_err() && value.first().is_some_and(|word| bare(word).ends_with(&ending)) {
-            context.hint(
+            context.show_hint(
                 "`djdns delete` takes one name, and then its values. Run it once for each name",
             );
         }
@@ -113,10 +113,10 @@ impl Delete {
 
 /// Whether the user signs as a member. A machine with a member's key may also have a key that can only request.
 fn has_vote(context: &mut Context, page: &str, options: &ProposeOptions) -> Result<bool> {
-    if participant::members(context, page)?.is_empty() {
+    if participant::own_participant_keys(context, page)?.is_empty() {
         return Ok(false);
     }
-    Ok(options.key.is_none() || Plan::dry_run(context, page, options)?.page.takes_part)
+    Ok(options.key.is_none() || EditPlan::dry_run(context, page, options)?.page.takes_part)
 }
 
 /// [`Client::set`] or [`Client::add`].
@@ -125,7 +125,7 @@ type Edit = fn(&mut Client, &Name, &[&str], &SetOptions) -> Result<Submitted>;
 impl NewValue {
     fn submit(self, context: &mut Context, edit: Edit) -> Result<()> {
         let options = SetOptions { propose: self.casting.options(), ttl: self.ttl };
-        let (page, _) = context.place_of(&self.name, &options.propose)?;
+        let (page, _) = context.find_page_for_name(&self.name, &options.propose)?;
         let submitted = edit(context, &self.name, &words(&self.value), &options)?;
         show(context, &page.selector, submitted)
     }

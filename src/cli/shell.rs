@@ -63,7 +63,7 @@ impl Man {
             let mut command = Cli::command().disable_help_subcommand(true);
             command.build();
             let written = written.and_then(|()| write_pages(command, "djdns".to_owned(), &dir));
-            return written.map_err(|error| ClientError::file("written", &dir, &error));
+            return written.map_err(|error| ClientError::from_file_error("written", &dir, &error));
         }
         let mut text = Vec::new();
         let rendered = clap_mangen::Man::new(Cli::command()).render(&mut text);

@@ -9,7 +9,7 @@ use super::{
     table::{Table, number, text},
 };
 use crate::{
-    client::{ClientError, Result, input::Limit, session::environment},
+    client::{ClientError, Result, input::InputLimit, session::read_env_var},
     config::paths,
     limits::TEXT_FILE_BYTES_MAX,
     simulation::{
@@ -168,8 +168,8 @@ fn read(name: &str) -> Result<Scenario> {
         return Scenario::embedded(name).map_err(ClientError::refused);
     }
     let remedy = "Check that it is the right file";
-    let limit = Limit { bytes: TEXT_FILE_BYTES_MAX, of: "a scenario", remedy };
-    let path = paths::resolve("".as_ref(), name.as_ref(), &environment);
+    let limit = InputLimit { bytes: TEXT_FILE_BYTES_MAX, of: "a scenario", remedy };
+    let path = paths::resolve("".as_ref(), name.as_ref(), &read_env_var);
     let text = text_file::read(&input::read(&path, limit)?)
         .map_err(|fault| ClientError::refused(format!("{name}: {fault}")))?;
     Scenario::read(name, &text).map_err(ClientError::refused)

@@ -15,15 +15,15 @@ use super::{
 };
 use crate::{
     api::{
-        light::LightReport,
+        light::LightCopyReport,
         problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
-        report::{self, connections::Connections, machines::PageMachines, running::EncryptedDoors},
-        status::{NodeStatus, Upstreams, WAITING_MAX},
+        report::{self, connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors},
+        status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX},
     },
     client::{
         Attendance, Client, ClientError, ErrorKind, NodeContact, Options, Result, UserStatus,
-        attendance::Listing, location::service_dir, notices::Objected, participant,
-        session::environment, signing::Acquaintances, status::older,
+        attendance::MemberListLength, location::service_dir, notices::ObjectedProposal, participant,
+        session::read_env_var, signing::KeyNames, status::older,
     },
     clock,
     config::{self, paths},
@@ -67,7 +67,7 @@ pub(crate) struct Status {
 
 impl Status {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        context.offer_restart(None);
+        context.set_restart_offer(None);
         if let Some(client) = client_of_last_good_settings(context) {
             **context = client.with_ui(Terminal::new(context.quiet));
         }
@@ -80,22 +80,22 @@ impl Status {
             status => status?,
         };
 
-        let light = context.light_reports(None)?;
+        let light = context.light_copy_reports(None)?;
         if context.json {
             return json::status(status, light);
         }
-        let mut losses = context.name_notices(None).or_else(|error| match error.kind() {
+        let mut losses = context.name_decision_notices(None).or_else(|error| match error.kind() {
             ErrorKind::Unreachable => Err(error),
             // Keys that cannot be read are among the problems.
             _ => Ok(Vec::new()),
         })?;
         losses.retain(Notice::is_loss);
 
-        let known = if context.details { known } else { known.shortened() };
-        let attendance = context.attendance_with(Some(&known), Listing::Short)?;
+        let known = if context.details { known } else { known.without_key_suffixes() };
+        let attendance = context.attendance_with_names(Some(&known), MemberListLength::Short)?;
 
         // Keys that cannot be read are among the problems.
-        let keys = context.reader_keys(None).unwrap_or_default();
+        let keys = context.selected_or_own_keys(None).unwrap_or_default();
         let claims =
             if context.details { Vec::new() } else { context.claimed_names().unwrap_or_default() };
         let claimed: Vec<Id> = claims.iter().map(|claim| claim.page).collect();
@@ -126,7 +126,7 @@ impl Status {
             let connections = connections.named(|key| known.name(key).map(str::to_owned));
             let mut rows = Features::status_rows(&status);
             rows.extend(space.disk.map(|disk| ("disk", disk.line())));
-            if context.validates()? {
+            if context.is_dnssec_enabled()? {
                 rows.push(("DNSSEC", "validation is on".to_owned()));
             }
             status.node.open_operations =
@@ -152,7 +152,7 @@ fn details_hint(style: Style) -> String {
 /// If the configuration has an error: a client for the daemon that runs with the last good settings instead, and reports the error.
 fn client_of_last_good_settings(context: &Context) -> Option<Client> {
     let is_last_good = |problem: &Problem| {
-        matches!(problem.internal(), Some(InternalProblem::LastGoodSettings { .. }))
+        matches!(problem.as_internal(), Some(InternalProblem::LastGoodSettings { .. }))
     };
 
     let mut client = client_despite_config_error(context)?;
@@ -164,13 +164,13 @@ pub(super) fn client_despite_config_error(context: &Context) -> Option<Client> {
     context.data_dir().err()?;
 
     let options = context.options();
-    let of_variable = environment("DJDNS_DATA_DIR").filter(|dir| !dir.is_empty());
+    let of_variable = read_env_var("DJDNS_DATA_DIR").filter(|dir| !dir.is_empty());
     let chosen = options
         .data_dir
         .clone()
-        .or(of_variable.map(|dir| paths::resolve(Path::new(""), Path::new(&dir), &environment)))
-        .or_else(|| config::data_dir_despite_errors(options.config_file.as_deref(), &environment));
-    let own = || config::default_data_dir(&environment).ok().filter(|dir| !node::is_new(dir));
+        .or(of_variable.map(|dir| paths::resolve(Path::new(""), Path::new(&dir), &read_env_var)))
+        .or_else(|| config::data_dir_despite_errors(options.config_file.as_deref(), &read_env_var));
+    let own = || config::default_data_dir(&read_env_var).ok().filter(|dir| !node::is_new(dir));
     let dir = chosen.or_else(own).or_else(|| service_dir().map(Path::to_owned))?;
 
     let mut client = Client::new(Options { config_file: None, ..options.clone() }.data_dir(dir));
@@ -213,10 +213,10 @@ fn check(context: &mut Context) -> Result<()> {
 /// The main facts about an older daemon, with its own sentences.
 fn show_older_daemon(context: &mut Context) -> Result<()> {
     let report = context.status_of_any_version()?;
-    let status = older::read(&report)?;
+    let status = older::convert_old_status(&report)?;
     if context.json {
         let mut report = report;
-        report.notices.insert(0, older::problem(&report).to_string());
+        report.notices.insert(0, older::outdated_daemon_problem(&report).to_string());
         report.health = summary(&status.problems);
         return output::print_json(&report);
     }
@@ -333,11 +333,11 @@ pub(super) fn contact(contact: NodeContact, now: Timestamp) -> Cell {
     }
 }
 
-fn light_copies(light: &[LightReport], style: Style) -> String {
+fn light_copies(light: &[LightCopyReport], style: Style) -> String {
     let mut table = Table::new(["", ""]);
     let mut row = |value: String| table.row([label("light copy"), text(value)]);
 
-    for LightReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
+    for LightCopyReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
         row(format!("{} {}", bare(&summary.name), super::page::light::stored(summary, light)));
     }
     if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
@@ -375,7 +375,7 @@ fn notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
 
 /// The sentences about answers that failed validation.
 fn refused_answers(status: &NodeStatus) -> impl Iterator<Item = String> {
-    let facts = status.problems.iter().filter_map(Problem::of_public_names);
+    let facts = status.problems.iter().filter_map(Problem::as_public_names);
     facts.filter(|problem| problem.is_harmless()).map(|problem| problem.advice().fact)
 }
 
@@ -383,7 +383,7 @@ fn refused_answers(status: &NodeStatus) -> impl Iterator<Item = String> {
 fn machine(
     style: Style,
     status: &NodeStatus,
-    connections: &Connections,
+    connections: &ConnectionsReport,
     of_features: Vec<(&str, String)>,
 ) -> String {
     let mut table = Table::new(["", ""]);
@@ -466,8 +466,8 @@ fn attention(
     context: &mut Context,
     attendance: &Attendance,
     UserStatus { node: status, removed, left, .. }: &UserStatus,
-    objected: &[Objected],
-    known: &Acquaintances,
+    objected: &[ObjectedProposal],
+    known: &KeyNames,
 ) -> Result<String> {
     let style = context.style;
     let problems = &status.problems;
@@ -476,7 +476,7 @@ fn attention(
     let mut pages = Vec::new();
     if !context.details && problems.iter().any(|problem| problem.area() == ProblemArea::Sealing) {
         for page in &attendance.pages {
-            pages.push(context.machines_of(&page.id.to_string())?);
+            pages.push(context.fetch_page_seal_status(&page.id.to_string())?);
         }
     }
     for problem in details(problems) {
@@ -494,7 +494,7 @@ fn attention(
     }
 
     let cards = Cards::new(known, style);
-    let (objected, more) = objected.split_at(objected.len().min(WAITING_MAX));
+    let (objected, more) = objected.split_at(objected.len().min(WAITING_PROPOSALS_MAX));
     out.extend(objected.iter().map(|own| cards.objected(own)));
     if !more.is_empty() {
         let have = agree(more.len(), "has an objection", "have objections");
@@ -539,7 +539,7 @@ fn attention(
 }
 
 /// A problem with the next seal of one of these pages, in everyday words.
-fn unsealed(problem: &Problem, pages: &[PageMachines], known: &Acquaintances) -> Option<String> {
+fn unsealed(problem: &Problem, pages: &[PageMachines], known: &KeyNames) -> Option<String> {
     let reader = known.reader();
     pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
         ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
@@ -585,14 +585,14 @@ fn is_only_followed(context: &mut Context, attendance: &Attendance, selector: &s
         .flat_map(|page| &page.participants)
         .any(|participant| participant.contact == NodeContact::ThisNode);
 
-    !signs_here && participant::members(context, selector).is_ok_and(|keys| keys.is_empty())
+    !signs_here && participant::own_participant_keys(context, selector).is_ok_and(|keys| keys.is_empty())
 }
 
 /// Secondaries that are listed by address (choice: a line).
 const SECONDARIES_SHOWN: usize = 3;
 
 /// The resolvers for names outside the pages, and the file that names them.
-fn default_upstreams(forwarding: &Upstreams) -> String {
+fn default_upstreams(forwarding: &UpstreamStatus) -> String {
     match &forwarding.defaults[..] {
         [] => "not resolved: no upstream resolver is known".to_owned(),
         upstreams => format!("sent to {} (from {})", listed(upstreams), forwarding.from),
@@ -607,13 +607,13 @@ fn listed(upstreams: &[String]) -> String {
 fn waiting_for(
     context: &mut Context,
     waiting: &report::Waiting,
-    known: &Acquaintances,
+    known: &KeyNames,
 ) -> Result<String> {
-    let keys = context.reader_keys(None).unwrap_or_default();
+    let keys = context.selected_or_own_keys(None).unwrap_or_default();
     let viewers: Vec<_> = keys.iter().map(crate::key::PublicKey::raw).collect();
     if !context.details
         && let Some(id) = Id::from_hex(&waiting.id)
-        && let Some(review) = context.reviews_for(&waiting.page, &[id], &viewers)?.get(id)
+        && let Some(review) = context.fetch_reviews_for_viewers(&waiting.page, &[id], &viewers)?.get(id)
     {
         return Ok(Cards::new(known, context.style)
             .waiting(&member_batch::without_long_list(review, &waiting.page)));
@@ -633,7 +633,7 @@ fn waiting_for(
 mod tests {
     use super::*;
     use crate::{
-        api::peers::{Dht, DhtState, PeerSummary, PortMapping, Router},
+        api::peers::{DhtStatus, DhtState, PeerSummary, PortMapping, RouterPorts},
         client::{Attendee, Id, Name, PageAttendance},
         key::SecretKey,
     };
@@ -699,7 +699,7 @@ ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
                 dns: vec![dns.parse().unwrap()],
                 ..Default::default()
             };
-            machine(Style::plain(), &status, &Connections::default(), Vec::new())
+            machine(Style::plain(), &status, &ConnectionsReport::default(), Vec::new())
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");
@@ -712,8 +712,8 @@ ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
         let status = |connected, state| {
             let mut peers = PeerSummary { connected, ..PeerSummary::default() };
             let ipv4 = PortMapping::Failed { cause: "it refuses".to_owned() };
-            peers.network.router = Some(Router { ipv4, pinhole: None });
-            peers.network.dht = Some(Dht { state, serves_at: None });
+            peers.network.router = Some(RouterPorts { ipv4, pinhole: None });
+            peers.network.dht = Some(DhtStatus { state, serves_at: None });
             NodeStatus { daemon: Some(7), peers: Some(peers), ..NodeStatus::default() }
         };
 

@@ -17,7 +17,7 @@ pub(crate) struct SubpageArgs {
 }
 
 fn subpage(text: &str) -> Result<String, String> {
-    match parse::prefix(text) {
+    match parse::parse_id_prefix(text) {
         Err(_) if is_invitation(text) || Name::parse(text).is_ok() => Ok(text.to_owned()),
         digits => digits,
     }

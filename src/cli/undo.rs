@@ -12,10 +12,10 @@ use super::{
     proposals::cards::Cards,
 };
 use crate::{
-    api::{request::PageSelector, sentence::Review},
+    api::{request::PageSelector, sentence::ChangeReview},
     client::{
-        ClientError, Id, Question, Result,
-        signing::Acquaintances,
+        ClientError, Id, QuestionKind, Result,
+        signing::KeyNames,
         undo::{UndoPlan, UndoRequest},
     },
 };
@@ -36,10 +36,10 @@ use crate::{
 )]
 pub(crate) struct Undo {
     /// The club, or the id of a proposal [default: the club of your latest proposal]
-    #[arg(value_name = "CLUB", value_parser = args::page)]
+    #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
     page: Option<PageSelector>,
     /// The proposal in that club: its id, or its first six or more digits [default: your latest proposal]
-    #[arg(value_name = "ID", value_parser = args::prefix)]
+    #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
     id: Option<String>,
     /// A reason, for the other members
     #[arg(long, value_name = "TEXT")]
@@ -68,7 +68,7 @@ impl Undo {
         };
         let UndoPlan { undo, is_own } = context.plan_undo(request)?;
 
-        let people = Acquaintances::of(context);
+        let people = KeyNames::load(context);
         let reader = people.reader();
         let subject = if place.is_some() { undo.subject_by_id() } else { undo.subject() };
         let subject = subject.line(reader);
@@ -83,27 +83,27 @@ impl Undo {
             return Err(ClientError::refused(lines.join("\n")));
         };
 
-        let card = Cards::new(&people, Style::plain()).body(&Review::of(undo.proposal.clone()));
+        let card = Cards::new(&people, Style::plain()).body(&ChangeReview::of(undo.proposal.clone()));
         let description = format!("{subject}\n{card}{plan}");
         if !self.yes && !self.dry_run {
             // A question needs its subject, also with --quiet.
             output::note(&description);
-            if !context.may_ask(Question::Consent) {
+            if !context.may_ask(QuestionKind::Consent) {
                 return Err(ClientError::refused("nothing was undone\nTo do it, add --yes"));
             }
             if !context.confirm(&format!("{action}?"))? {
                 return Err(ClientError::refused("nothing was undone"));
             }
         } else {
-            context.note(description);
+            context.show_note(description);
         }
         let page = undo.page.to_string();
         let id = undo.proposal.id;
         let step = undo.step.word();
         let mut proposals = Vec::new();
         if !self.dry_run {
-            let undone = context.undo((id, step), UndoRequest { page: Some(&page), ..request })?;
-            context.note(undone.message);
+            let undone = context.execute_undo((id, step), UndoRequest { page: Some(&page), ..request })?;
+            context.show_note(undone.message);
             proposals = undone.proposals.iter().map(Id::to_string).collect();
         }
         if context.json {

@@ -6,8 +6,8 @@ use clap::Args;
 
 use super::{context::Context, output};
 use crate::{
-    api::uninstall::{Deleting, Installation, Item, ItemKind},
-    client::{ClientError, Question, Result, SystemOptions},
+    api::uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind},
+    client::{ClientError, QuestionKind, Result, SystemOptions},
     text::{
         shell_word::typed,
         uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
@@ -42,9 +42,9 @@ pub(crate) struct Uninstall {
 
 impl Uninstall {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let deleting = Deleting { data: self.delete_data, keys: self.delete_keys };
+        let deleting = DeletionScope { data: self.delete_data, keys: self.delete_keys };
         let system = SystemOptions { root: self.root, ..SystemOptions::default() };
-        let installation = context.installation(&system)?;
+        let installation = context.inspect_installation(&system)?;
         if !context.json {
             output::print(&plan(&installation, deleting))?;
         } else if !self.yes {
@@ -54,7 +54,7 @@ impl Uninstall {
             return Ok(());
         }
         if !self.yes && !installation.needs_root_first() {
-            if !context.may_ask(Question::Dialogue) {
+            if !context.may_ask(QuestionKind::Dialogue) {
                 return Err(ClientError::refused(
                     "nothing was removed\nTo remove djdns, add --yes",
                 ));
@@ -71,20 +71,20 @@ impl Uninstall {
     }
 }
 
-fn plan(installation: &Installation, deleting: Deleting) -> String {
-    let is_set_up = |item: &Item| matches!(item.kind, ItemKind::Nameserver | ItemKind::HttpsRoot);
-    let (removed, kept): (Vec<&Item>, Vec<&Item>) =
-        installation.items.iter().partition(|item| item.is_removed(deleting) || is_set_up(item));
+fn plan(installation: &Installation, deleting: DeletionScope) -> String {
+    let is_set_up = |item: &InstalledItem| matches!(item.kind, InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot);
+    let (removed, kept): (Vec<&InstalledItem>, Vec<&InstalledItem>) =
+        installation.items.iter().partition(|item| item.will_be_removed(deleting) || is_set_up(item));
     let mut lines = Vec::new();
     lines.extend((!removed.is_empty()).then(|| "This removes:".to_owned()));
     lines.extend(removed.iter().map(|item| format!("  {}", item.line())));
     lines.extend((!kept.is_empty()).then(|| "This keeps:".to_owned()));
     for item in kept {
-        let option = if item.kind == ItemKind::Keys { "--delete-keys" } else { "--delete-data" };
+        let option = if item.kind == InstalledItemKind::Keys { "--delete-keys" } else { "--delete-data" };
         let remedy = item.remedy().unwrap_or_else(|| format!("To delete this too, add {option}"));
         lines.push(format!("  {}\n    {remedy}", item.line()));
     }
-    for (kind, warning) in [(ItemKind::Data, DATA_WARNING), (ItemKind::Keys, KEYS_WARNING)] {
+    for (kind, warning) in [(InstalledItemKind::Data, DATA_WARNING), (InstalledItemKind::Keys, KEYS_WARNING)] {
         lines.extend(removed.iter().find(|item| item.kind == kind).map(|_| warning.to_owned()));
     }
     lines.extend((!installation.clubs.is_empty()).then(|| LEAVE_FIRST.to_owned()));

@@ -15,12 +15,12 @@ use crate::{
     api::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
-        sentence::Review,
-        vote::{NameScope, Overview, Reviewed},
+        sentence::ChangeReview,
+        vote::{NameScope, TallyOverview, ReviewPayload},
     },
     client::{
-        ClientError, ErrorKind, Result, SignOptions, Tally, input::Limit, signing::Acquaintances,
-        vote::Voting,
+        ClientError, ErrorKind, Result, SignOptions, Tally, input::InputLimit, signing::KeyNames,
+        vote::VoteMode,
     },
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
@@ -55,7 +55,7 @@ use crate::{
 )]
 pub(crate) struct Vote {
     /// The page: its name, or the first digits of its id; or the id of a proposal
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// Id of an operation or batch, or its first six or more digits; `-` reads ids from standard input [default: list
     /// the open proposals]
@@ -96,7 +96,7 @@ impl Vote {
         if self.operations.is_empty() {
             let listed = Proposals::open(self.page).run(context);
             if listed.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-                context.hint("the page's name comes first: `djdns vote PAGE PROPOSAL`");
+                context.show_hint("the page's name comes first: `djdns vote PAGE PROPOSAL`");
             }
             listed?;
             return Err(ClientError::invalid("name the proposal to vote on, by its id"));
@@ -105,7 +105,7 @@ impl Vote {
         let mut prefixes = prefixes(self.operations)?;
         let options = SignOptions { key: self.author.key, reason: Some(self.reason) };
         let names = if context.details { NameScope::All } else { NameScope::Mentioned };
-        let voting = Voting { names: (!context.json).then_some(names), asks: !self.yes };
+        let voting = VoteMode { names: (!context.json).then_some(names), asks: !self.yes };
 
         let mut voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting);
         if !is_searched
@@ -137,7 +137,7 @@ fn page_of_proposal(context: &mut Context, word: &str) -> Result<Option<String>>
         Ok(place) => Ok(place.map(|place| place.selector)),
         Err(error) if error.kind() == ErrorKind::NotFound => Err(error),
         // A daemon before 0.9 cannot search the pages. For a request, the vote names the command that decides it.
-        Err(error) => context.club(None).map(Some).map_err(|_| error),
+        Err(error) => context.resolve_club(None).map(Some).map_err(|_| error),
     }
 }
 
@@ -160,7 +160,7 @@ fn print_json(tally: &Tally) -> Result<()> {
     }
 }
 
-fn show(context: &mut Context, page: &str, tally: &Tally, overviews: Vec<Overview>) -> Result<()> {
+fn show(context: &mut Context, page: &str, tally: &Tally, overviews: Vec<TallyOverview>) -> Result<()> {
     let descriptions = descriptions(context, overviews);
     if context.details {
         for operation in &tally.proposals {
@@ -173,30 +173,30 @@ fn show(context: &mut Context, page: &str, tally: &Tally, overviews: Vec<Overvie
 }
 
 /// Joins the overviews of the parts of a tally.
-fn descriptions(context: &mut Context, overviews: Vec<Overview>) -> Descriptions {
+fn descriptions(context: &mut Context, overviews: Vec<TallyOverview>) -> Descriptions {
     let mut names = BTreeSet::new();
     let mut reviews = Vec::new();
     let mut next_seal = None;
     for overview in overviews {
         if overview.has_all_names {
-            context.follow_replaced_keys(&overview.names);
+            context.move_names_to_new_keys(&overview.names);
         }
         names.extend(overview.names);
         next_seal = next_seal.or(overview.machines);
         reviews.extend(match overview.reviews {
-            Reviewed::Data(changes) => Review::all(changes),
-            Reviewed::Sentences(sentences) => sentences,
+            ReviewPayload::Data(changes) => ChangeReview::all(changes),
+            ReviewPayload::Sentences(sentences) => sentences,
         });
     }
 
-    let known = Acquaintances::with(context, names.into_iter().collect());
-    let known = if context.details { known } else { known.shortened() };
+    let known = KeyNames::from_chosen_names(context, names.into_iter().collect());
+    let known = if context.details { known } else { known.without_key_suffixes() };
     Descriptions { known, reviews: reviews.into(), next_seal }
 }
 
 /// The ids or prefixes from the arguments or standard input, without repetitions.
 fn prefixes(typed: Vec<String>) -> Result<Vec<String>> {
-    let limit = Limit {
+    let limit = InputLimit {
         bytes: VOTE_INPUT_BYTES_MAX,
         of: "a list of operation ids",
         remedy: "Give only the ids, separated by spaces or line breaks",
@@ -205,7 +205,7 @@ fn prefixes(typed: Vec<String>) -> Result<Vec<String>> {
     let mut add = |word: &str| {
         // An id is shorter, so this only cuts the word in the error message.
         let word = shortened(word.to_owned(), 80);
-        args::prefix(&word).map(|prefix| prefixes.push(prefix)).map_err(ClientError::invalid)
+        args::parse_id_prefix(&word).map(|prefix| prefixes.push(prefix)).map_err(ClientError::invalid)
     };
     for word in typed {
         match word.as_str() {

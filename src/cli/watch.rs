@@ -13,7 +13,7 @@ use crate::{
     client::{
         Client, ClientError, Result,
         notices::{
-            approver::Approver, channel::Channel, settings::NoticeSettings, watcher::Watcher,
+            approver::AutoApprover, channel::NoticeChannel, settings::NoticeSettings, watcher::NoticeWatcher,
         },
     },
     os::autostart,
@@ -48,7 +48,7 @@ pub(crate) struct Watch {
     #[arg(long)]
     once: bool,
     /// Approve the requests to this page by which owners change their own names
-    #[arg(long, value_name = "PAGE", value_parser = args::page, conflicts_with = "login")]
+    #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector, conflicts_with = "login")]
     approve_owners: Option<String>,
     /// The key that approves [default: your only key that is a participant]
     #[arg(long = "as", value_name = "KEY", requires = "approve_owners")]
@@ -119,7 +119,7 @@ impl Watch {
         if let Some(keys) = self.login {
             let ui = super::terminal::Terminal::new(context.quiet);
             let mut client = Client::new(context.options().clone().key_dir(keys)).with_ui(ui);
-            let Some(mut watcher) = Watcher::at_login(&mut client)? else { return Ok(()) };
+            let Some(mut watcher) = NoticeWatcher::for_login(&mut client)? else { return Ok(()) };
             return watcher.run(&mut |_| Ok(()));
         }
         let is_json = context.json;
@@ -130,17 +130,17 @@ impl Watch {
                 output::print(&(notice.line() + "\n"))
             }
         };
-        let mut channels = vec![Channel::Output];
-        channels.extend((!self.no_desktop).then_some(Channel::Desktop));
+        let mut channels = vec![NoticeChannel::Output];
+        channels.extend((!self.no_desktop).then_some(NoticeChannel::Desktop));
         let settings = self.targets.applied_to(NoticeSettings::default())?;
         let approver =
-            self.approve_owners.map(|page| Approver::new(context, &page, self.key.as_deref()));
+            self.approve_owners.map(|page| AutoApprover::new(context, &page, self.key.as_deref()));
         let approver = approver.transpose()?;
         if self.once {
-            let watcher = Watcher::new(context, settings, channels)?;
+            let watcher = NoticeWatcher::new(context, settings, channels)?;
             return watcher.with_approver(approver).run_once(&mut show);
         }
-        context.note("waiting for news of your clubs. Press Ctrl-C to stop");
-        Watcher::new(context, settings, channels)?.with_approver(approver).run(&mut show)
+        context.show_note("waiting for news of your clubs. Press Ctrl-C to stop");
+        NoticeWatcher::new(context, settings, channels)?.with_approver(approver).run(&mut show)
     }
 }

@@ -69,7 +69,7 @@ fn of_new_user(context: &mut Context) -> (String, Vec<Step>) {
 
 /// The steps for a user who participates in a page or has requested to join.
 fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
-    let (keys, _) = Keyring::open(context)?.all()?;
+    let (keys, _) = Keyring::open(context)?.load_all()?;
     if keys.is_empty() {
         return Ok(None);
     }
@@ -78,13 +78,13 @@ fn of_member(context: &mut Context) -> Result<Option<(String, Vec<Step>)>> {
         steps.push(step("djdns autostart", "start the daemon, which is not running"));
     }
     context.finish_admissions();
-    let pages = lookup::current(context)?;
+    let pages = lookup::list_current_pages(context)?;
     let mut own = Vec::new();
     for page in pages.iter().filter(|page| !page.demonstration && page.damaged.is_none()) {
-        let members = participant::members(context, &page.page_id)?;
+        let members = participant::own_participant_keys(context, &page.page_id)?;
         let name = typed_page(&page.name);
         if members.is_empty() {
-            if pending_join::waiting(context, report_fields::id(&page.page_id)?, None)?.is_some() {
+            if pending_join::find_pending_join(context, report_fields::parse_id(&page.page_id)?, None)?.is_some() {
                 steps
                     .push(step("djdns request status", format!("see your request to join {name}")));
                 own.push(format!("{name} (requested)"));

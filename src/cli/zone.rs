@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use super::input;
-use crate::client::{Result, input::Input, pages::zone::LIMIT};
+use crate::client::{Result, input::InputSource, pages::zone::FILE_SIZE_LIMIT};
 
 /// Reads a zone file or a bundle; `-` is standard input.
 ///
 /// # Errors
 /// When it cannot be read, or is too large.
 pub(crate) fn read(file: &Path) -> Result<Vec<u8>> {
-    input::read(file, LIMIT)
+    input::read(file, FILE_SIZE_LIMIT)
 }
 
 /// Reads a file if its first bytes are right; otherwise stops there and returns `None`.
@@ -18,10 +18,10 @@ pub(crate) fn read(file: &Path) -> Result<Vec<u8>> {
 /// # Errors
 /// When it cannot be read, or is too large.
 pub(crate) fn read_if(file: &Path, is_right: impl Fn(&[u8]) -> bool) -> Result<Option<Vec<u8>>> {
-    let mut input = Input::open(file)?;
+    let mut input = InputSource::open(file)?;
     let mut head = Vec::new();
-    input.append(&mut head, HEAD_BYTES)?;
-    is_right(&head).then(|| input.finish(head, LIMIT)).transpose()
+    input.read_next(&mut head, HEAD_BYTES)?;
+    is_right(&head).then(|| input.read_to_end(head, FILE_SIZE_LIMIT)).transpose()
 }
 
 /// The first bytes of a file, which show its format.

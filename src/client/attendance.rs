@@ -2,12 +2,12 @@
 
 use super::{
     error::Result, keys::ring::Keyring, report_fields as field, session::Client,
-    signing::Acquaintances,
+    signing::KeyNames,
 };
 use crate::{
     api::{
-        excerpt::{ExcerptOf, Subject},
-        report::{self, Kept, PageReport, PageSummary, connections::Connections},
+        excerpt::{ExcerptQuery, ExcerptSubject},
+        report::{self, Kept, PageReport, PageSummary, connections::ConnectionsReport},
     },
     id::Id,
     key::PublicKey,
@@ -99,16 +99,16 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn attendance(&mut self) -> Result<Attendance> {
-        self.attendance_with(None, Listing::All)
+        self.attendance_with_names(None, MemberListLength::All)
     }
 
     /// [`Client::attendance`] with the names that the caller has loaded.
-    pub(crate) fn attendance_with(
+    pub(crate) fn attendance_with_names(
         &mut self,
-        known: Option<&Acquaintances>,
-        listing: Listing,
+        known: Option<&KeyNames>,
+        listing: MemberListLength,
     ) -> Result<Attendance> {
-        let all = super::pages::lookup::current(self)?;
+        let all = super::pages::lookup::list_current_pages(self)?;
         let demonstration_pages = all.iter().filter(|page| page.demonstration).count();
         let mut chosen: Vec<PageSummary> = all.into_iter().filter(is_users_page).collect();
         let count = chosen.len();
@@ -118,12 +118,12 @@ impl Client {
         let mut pages = Vec::new();
         if !chosen.is_empty() {
             let mut loaded = None;
-            let known = known.unwrap_or_else(|| loaded.insert(Acquaintances::of(self)));
-            let observer = Observer::new(self, known)?;
+            let known = known.unwrap_or_else(|| loaded.insert(KeyNames::load(self)));
+            let observer = AttendanceBuilder::new(self, known)?;
             for page in chosen {
                 // The page may have been removed meanwhile.
-                if let Ok(report) = self.listed_members(&page.page_id, listing) {
-                    pages.push(observer.page(self, &report)?);
+                if let Ok(report) = self.page_report_with_members(&page.page_id, listing) {
+                    pages.push(observer.build_page_attendance(self, &report)?);
                 }
             }
         }
@@ -134,21 +134,21 @@ impl Client {
     pub(crate) fn page_attendance(
         &mut self,
         page: &str,
-        listing: Listing,
+        listing: MemberListLength,
     ) -> Result<PageAttendance> {
-        let report = self.listed_members(page, listing)?;
-        let known = Acquaintances::of(self);
-        Observer::new(self, &known)?.page(self, &report)
+        let report = self.page_report_with_members(page, listing)?;
+        let known = KeyNames::load(self);
+        AttendanceBuilder::new(self, &known)?.build_page_attendance(self, &report)
     }
 
     /// The report on a page, with all its participants or with a short list.
-    pub(crate) fn listed_members(&mut self, page: &str, listing: Listing) -> Result<PageReport> {
-        if listing == Listing::Short {
-            let of = ExcerptOf {
+    pub(crate) fn page_report_with_members(&mut self, page: &str, listing: MemberListLength) -> Result<PageReport> {
+        if listing == MemberListLength::Short {
+            let of = ExcerptQuery {
                 participants: LARGE_PAGE_MEMBERS,
-                ..ExcerptOf::only(page, Subject::Overview)
+                ..ExcerptQuery::only(page, ExcerptSubject::Overview)
             };
-            if let Some(mut report) = self.excerpt(of)?.page {
+            if let Some(mut report) = self.fetch_page_excerpt(of)?.page {
                 if report.summary.participants > LARGE_PAGE_MEMBERS {
                     report.roster.truncate(SHORT_LIST_ROWS);
                 }
@@ -161,7 +161,7 @@ impl Client {
 
 /// Which members of a large page are listed. Other pages list all their members.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Listing {
+pub(crate) enum MemberListLength {
     All,
     /// The members who carry the most power, the strongest first.
     Short,
@@ -173,18 +173,18 @@ pub(super) fn is_users_page(page: &PageSummary) -> bool {
 }
 
 /// This machine's view of keys and nodes.
-struct Observer<'k> {
+struct AttendanceBuilder<'k> {
     node: Option<String>,
     own_keys: Vec<PublicKey>,
-    known: &'k Acquaintances,
-    connections: Connections,
+    known: &'k KeyNames,
+    connections: ConnectionsReport,
 }
 
-impl<'k> Observer<'k> {
-    fn new(client: &mut Client, known: &'k Acquaintances) -> Result<Observer<'k>> {
-        let (own, _) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
+impl<'k> AttendanceBuilder<'k> {
+    fn new(client: &mut Client, known: &'k KeyNames) -> Result<AttendanceBuilder<'k>> {
+        let (own, _) = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
 
-        Ok(Observer {
+        Ok(AttendanceBuilder {
             connections: client.connections(known.people())?.unwrap_or_default(),
             node: client.node_key(),
             own_keys: own.iter().map(|key| key.file.public()).collect(),
@@ -192,16 +192,16 @@ impl<'k> Observer<'k> {
         })
     }
 
-    fn page(&self, client: &mut Client, report: &PageReport) -> Result<PageAttendance> {
+    fn build_page_attendance(&self, client: &mut Client, report: &PageReport) -> Result<PageAttendance> {
         let is_ending = client.is_founding_ending(report)?;
         let seats = client.seat_overview(&report.summary.page_id)?;
 
         let attendee = |participant: &report::Participant| {
-            let key = field::key(&participant.key)?;
-            let name = self.known.short(&participant.key);
+            let key = field::parse_key(&participant.key)?;
+            let name = self.known.name_or_abbreviation(&participant.key);
             let is_own = self.own_keys.contains(&key);
             let is_lender = seats.is_lender(participant);
-            let contact = match (self.contact(participant), seats.last_heard(participant)) {
+            let contact = match (self.node_contact(participant), seats.last_seen(participant)) {
                 _ if is_lender => NodeContact::SeatLent,
                 (NodeContact::LastHeard(_) | NodeContact::NotHeard, Some(time)) => {
                     NodeContact::LastHeard(time.0)
@@ -219,22 +219,22 @@ impl<'k> Observer<'k> {
 
         Ok(PageAttendance {
             founding: crate::text::founding::founding_notice(report, is_ending, |key| {
-                self.known.short(key)
+                self.known.name_or_abbreviation(key)
             }),
             seats: crate::text::seats::status_lines(&seats, self.known.people()),
-            name: field::name(&page.name)?,
-            id: field::id(&page.page_id)?,
+            name: field::parse_name(&page.name)?,
+            id: field::parse_id(&page.page_id)?,
             is_linked: page.linked,
             entries: page.entries,
             members: page.participants,
             not_final: page.soft_entries,
-            undecided: client.undecided_count(page),
+            undecided: client.count_undecided_proposals(page),
             open_proposals: page.open_operations,
             participants,
         })
     }
 
-    fn contact(&self, participant: &report::Participant) -> NodeContact {
+    fn node_contact(&self, participant: &report::Participant) -> NodeContact {
         // While a seat moves, the node that still signs may be a lost machine, or a delegate's.
         let Some(node) = participant.node.as_ref().or(participant.voting_node.as_ref()) else {
             return NodeContact::NoNode;
@@ -252,20 +252,20 @@ impl<'k> Observer<'k> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{api::report::connections::Route, key::SecretKey};
+    use crate::{api::report::connections::PeerRoute, key::SecretKey};
 
     #[test]
     fn only_a_connected_node_is_online() {
         let key = SecretKey::from_seed(&[1; 32]).public();
-        let routes = vec![Route { key: "near".to_owned(), ..Route::default() }];
-        let observer = Observer {
+        let routes = vec![PeerRoute { key: "near".to_owned(), ..PeerRoute::default() }];
+        let observer = AttendanceBuilder {
             node: Some("here".to_owned()),
             own_keys: Vec::new(),
-            known: &Acquaintances::just(key, "ann"),
-            connections: Connections { routes, ..Connections::default() },
+            known: &KeyNames::just(key, "ann"),
+            connections: ConnectionsReport { routes, ..ConnectionsReport::default() },
         };
         let contact = |node: Option<&str>, there, last_met| {
-            observer.contact(&report::Participant {
+            observer.node_contact(&report::Participant {
                 key: key.to_string(),
                 name: None,
                 power: 1,

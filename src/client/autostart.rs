@@ -8,9 +8,9 @@ use std::{
 
 use super::{
     Client, ClientError, Result,
-    background::{self, START_FAILED, not_started},
+    background::{self, START_FAILED_LOG_PREFIX, start_failed_error},
     hooks::ClientHooks,
-    location::{Source, service_dir},
+    location::{LocationSource, service_dir},
 };
 use crate::{
     clock,
@@ -47,26 +47,26 @@ impl Client {
     /// daemon does not start. The error then has the daemon's own message.
     pub fn start_daemon(&mut self, program: &Path) -> Result<StartedDaemon> {
         let location = self.location()?;
-        if location.source == Source::Service || location.is_foreign_service() {
+        if location.source == LocationSource::Service || location.is_foreign_service() {
             return Err(match self.daemon_runs()? {
-                true => not_started("The system service already runs"),
+                true => start_failed_error("The system service already runs"),
                 false => ClientError::NoDaemon { data_dir: location.data_dir },
             });
         }
         Features::check_may_serve(&location.data_dir)?;
-        let command = self.login_command(program, "serve", true).map_err(not_started)?;
+        let command = self.login_command(program, "serve", true).map_err(start_failed_error)?;
 
         // The daemon needs the lock of the data directory.
         self.disconnect();
-        let log_start = launch_agent_log().len();
-        let entry = self.enable_entry(Program::Daemon, &command, true).map_err(not_started)?;
+        let log_start = read_launch_agent_log().len();
+        let entry = self.enable_login_entry(Program::Daemon, &command, true).map_err(start_failed_error)?;
 
         if entry.start == Start::Begun {
-            self.wait_for_manager(&entry.file, log_start)?;
+            self.wait_for_managed_daemon(&entry.file, log_start)?;
         } else {
             // If systemd has failed, this start shows why.
-            let command = autostart::detached(&command).map_err(not_started)?;
-            background::start(command, &location.data_dir)?;
+            let command = autostart::detached(&command).map_err(start_failed_error)?;
+            background::start_daemon(command, &location.data_dir)?;
         }
         if let Start::Failed { cause } = &entry.start {
             self.warn(format!("the daemon runs, but it may not start at the next login\n{cause}"));
@@ -74,28 +74,28 @@ impl Client {
 
         // Only the configured directory is remembered.
         let is_configured = self.data_dir_marker().is_some_and(|marker| marker.is_for(&location.data_dir));
-        if location.source == Source::Option && !is_configured {
-            self.hint(late_disk_advice(&absolute(&location.data_dir)?));
+        if location.source == LocationSource::Option && !is_configured {
+            self.show_hint(late_disk_advice(&to_absolute_path(&location.data_dir)?));
         }
 
         Ok(StartedDaemon { file: entry.file, disable_command: entry.disable_command })
     }
 
     /// Waits for the daemon that a service manager starts. launchd reports no failure, so the log after `log_start` is watched.
-    fn wait_for_manager(&mut self, entry: &Path, log_start: usize) -> Result<()> {
+    fn wait_for_managed_daemon(&mut self, entry: &Path, log_start: usize) -> Result<()> {
         for _ in 0..START_POLLS {
             if self.daemon_runs()? {
                 return Ok(());
             }
-            if let Some(cause) = logged_failure(&launch_agent_log(), log_start) {
-                return Err(not_started(cause));
+            if let Some(cause) = find_logged_failure(&read_launch_agent_log(), log_start) {
+                return Err(start_failed_error(cause));
             }
             clock::pause(START_POLL_INTERVAL);
         }
 
         let log =
             autostart::launch_agent_log().map(|log| format!(". Its log is {}", log.display()));
-        Err(not_started(format!(
+        Err(start_failed_error(format!(
             "It did not respond. {} starts it again at the next login{}",
             entry.display(),
             log.unwrap_or_default()
@@ -114,7 +114,7 @@ impl Client {
     }
 
     /// Whether the login starts `program` exactly as [`Client::start_daemon`] would, so that this loses no option.
-    pub(super) fn login_starts(&self, program: &Path) -> bool {
+    pub(super) fn is_started_at_login(&self, program: &Path) -> bool {
         let Ok(command) = self.login_command(program, "serve", true) else { return false };
         let has_entry =
             command.iter().all(|word| !autostart::entries(Program::Daemon, word).is_empty());
@@ -135,15 +135,15 @@ impl Client {
             self.start_daemon(program)?;
         } else if has_own_daemon {
             let command = self.login_command(program, "serve", true)?;
-            self.enable_entry(Program::Daemon, &command, false).map_err(failed)?;
+            self.enable_login_entry(Program::Daemon, &command, false).map_err(failed)?;
         }
 
         // Without a directory, the watcher follows the user from the service to a later node of her own.
-        let has_dir = self.location()?.source != Source::Service;
+        let has_dir = self.location()?.source != LocationSource::Service;
         let mut command = self.login_command(program, "watch", has_dir)?;
-        command.extend(["--login".to_owned(), self.login_argument(Program::Watcher)?]);
+        command.extend(["--login".to_owned(), self.login_entry_argument(Program::Watcher)?]);
         self.stop_faulty_watcher()?;
-        let entry = self.enable_entry(Program::Watcher, &command, true).map_err(failed)?;
+        let entry = self.enable_login_entry(Program::Watcher, &command, true).map_err(failed)?;
         match entry.start {
             Start::Begun => {}
             Start::Left => autostart::start_detached(&command).map_err(failed)?,
@@ -167,14 +167,14 @@ impl Client {
     }
 
     /// Adds an entry. It replaces this client's entry for another copy of djdns, which the user may have moved or deleted.
-    fn enable_entry(
+    fn enable_login_entry(
         &self,
         program: Program,
         command: &[String],
         now: bool,
     ) -> io::Result<Autostart> {
         if command.first().is_some_and(|path| autostart::entries(program, path).is_empty()) {
-            autostart::disable(program, &self.login_argument(program).map_err(io::Error::other)?)?;
+            autostart::disable(program, &self.login_entry_argument(program).map_err(io::Error::other)?)?;
         }
         autostart::enable(program, command, now)
     }
@@ -188,7 +188,7 @@ impl Client {
     /// Whether the running daemon was started by hand, so that nothing starts it after a reboot.
     pub(crate) fn is_started_by_hand(&self) -> Result<bool> {
         let has_entry =
-            !autostart::entries(Program::Daemon, &self.login_argument(Program::Daemon)?).is_empty();
+            !autostart::entries(Program::Daemon, &self.login_entry_argument(Program::Daemon)?).is_empty();
         if has_entry || self.uses_system_service()? {
             return Ok(false);
         }
@@ -199,7 +199,7 @@ impl Client {
 
     /// Whether `djdns watch` starts at login.
     pub(crate) fn watches_at_login(&self) -> bool {
-        let argument = self.login_argument(Program::Watcher);
+        let argument = self.login_entry_argument(Program::Watcher);
         argument.is_ok_and(|keys| !autostart::entries(Program::Watcher, &keys).is_empty())
     }
 
@@ -210,7 +210,7 @@ impl Client {
     pub fn login_entries(&self) -> Result<Vec<PathBuf>> {
         let mut entries = Vec::new();
         for program in [Program::Daemon, Program::Watcher] {
-            entries.extend(autostart::entries(program, &self.login_argument(program)?));
+            entries.extend(autostart::entries(program, &self.login_entry_argument(program)?));
         }
         Ok(entries)
     }
@@ -224,7 +224,7 @@ impl Client {
     pub fn remove_login_entries(&self) -> Result<Vec<PathBuf>> {
         let mut removed = Vec::new();
         for program in [Program::Daemon, Program::Watcher] {
-            let entries = autostart::disable(program, &self.login_argument(program)?);
+            let entries = autostart::disable(program, &self.login_entry_argument(program)?);
             removed.extend(entries.map_err(|error| {
                 ClientError::refused(format!("cannot end the start at login: {error}"))
             })?);
@@ -233,8 +233,8 @@ impl Client {
     }
 
     /// The argument by which this client knows its own entry.
-    fn login_argument(&self, program: Program) -> Result<String> {
-        absolute(&match program {
+    fn login_entry_argument(&self, program: Program) -> Result<String> {
+        to_absolute_path(&match program {
             Program::Daemon => self.own_data_dir()?,
             Program::Watcher => self.key_dir()?,
         })
@@ -247,29 +247,29 @@ impl Client {
         name: &str,
         has_dir: bool,
     ) -> Result<Vec<String>> {
-        let mut command = vec![absolute(program)?, name.to_owned()];
+        let mut command = vec![to_absolute_path(program)?, name.to_owned()];
         if has_dir {
-            command.extend(["--data-dir".to_owned(), absolute(&self.data_dir()?)?]);
+            command.extend(["--data-dir".to_owned(), to_absolute_path(&self.data_dir()?)?]);
         }
         if let Some(file) = &self.options().config_file {
-            command.extend(["--config".to_owned(), absolute(file)?]);
+            command.extend(["--config".to_owned(), to_absolute_path(file)?]);
         }
         Ok(command)
     }
 }
 
 /// The log of the daemon's launch agent on macOS. Elsewhere it is empty.
-fn launch_agent_log() -> Vec<u8> {
+fn read_launch_agent_log() -> Vec<u8> {
     autostart::launch_agent_log().and_then(|log| fs::read(log).ok()).unwrap_or_default()
 }
 
 /// The failure that a daemon has logged after the first `start` bytes. A log that is shorter than that has been rotated.
-fn logged_failure(log: &[u8], start: usize) -> Option<String> {
+fn find_logged_failure(log: &[u8], start: usize) -> Option<String> {
     let new = String::from_utf8_lossy(log.get(start..).unwrap_or(log));
-    new.lines().find_map(|line| Some(line.split_once(START_FAILED)?.1.to_owned()))
+    new.lines().find_map(|line| Some(line.split_once(START_FAILED_LOG_PREFIX)?.1.to_owned()))
 }
 
-pub(super) fn absolute(path: &Path) -> Result<String> {
+pub(super) fn to_absolute_path(path: &Path) -> Result<String> {
     let path = path::absolute(path).map_err(ClientError::refused)?;
     path.into_os_string().into_string().map_err(|_| {
         ClientError::refused("the path of djdns or of one of its files is not valid UTF-8")
@@ -282,11 +282,11 @@ mod tests {
 
     #[test]
     fn only_a_new_failure_in_the_log_counts() {
-        let old = format!("ERROR {START_FAILED}old\n");
-        let log = format!("{old}WARN slow\nERROR {START_FAILED}new\n");
+        let old = format!("ERROR {START_FAILED_LOG_PREFIX}old\n");
+        let log = format!("{old}WARN slow\nERROR {START_FAILED_LOG_PREFIX}new\n");
 
-        assert_eq!(logged_failure(old.as_bytes(), old.len()), None);
-        assert_eq!(logged_failure(log.as_bytes(), old.len()).unwrap(), "new");
-        assert_eq!(logged_failure(old.as_bytes(), log.len()).unwrap(), "old");
+        assert_eq!(find_logged_failure(old.as_bytes(), old.len()), None);
+        assert_eq!(find_logged_failure(log.as_bytes(), old.len()).unwrap(), "new");
+        assert_eq!(find_logged_failure(old.as_bytes(), log.len()).unwrap(), "old");
     }
 }

@@ -10,7 +10,7 @@ use std::{
 
 use super::{
     ClientError, Result,
-    session::{LOCK_PAUSE, daemon_status},
+    session::{LOCK_RETRY_DELAY, daemon_status},
 };
 use crate::{
     api::{error::action::ActionError, request::FailureKind},
@@ -21,9 +21,9 @@ use crate::{
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
 /// Precedes the cause in the log of a daemon that launchd has started. launchd keeps no message.
-pub(crate) const START_FAILED: &str = "the daemon has failed: ";
+pub(crate) const START_FAILED_LOG_PREFIX: &str = "the daemon has failed: ";
 
-pub(super) fn not_started(cause: impl Display) -> ClientError {
+pub(super) fn start_failed_error(cause: impl Display) -> ClientError {
     ActionError::DaemonNotStarted { cause: cause.to_string() }.into()
 }
 
@@ -31,10 +31,10 @@ pub(super) fn not_started(cause: impl Display) -> ClientError {
 ///
 /// # Errors
 /// The daemon's own message, as soon as it ends.
-pub(crate) fn start(mut command: Command, data_dir: &Path) -> Result<u32> {
+pub(crate) fn start_daemon(mut command: Command, data_dir: &Path) -> Result<u32> {
     // Once the pipe is closed, the daemon's writes to it fail, which it ignores.
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
-    let mut daemon = command.spawn().map_err(not_started)?;
+    let mut daemon = command.spawn().map_err(start_failed_error)?;
     let errors = daemon.stderr.take();
     let output = thread::spawn(move || {
         let mut bytes = Vec::new();
@@ -43,17 +43,17 @@ pub(crate) fn start(mut command: Command, data_dir: &Path) -> Result<u32> {
     });
 
     // A large page can take minutes to load, so the wait has no deadline.
-    while !is_ready(data_dir) {
-        if let Some(status) = daemon.try_wait().map_err(not_started)? {
+    while !is_daemon_ready(data_dir) {
+        if let Some(status) = daemon.try_wait().map_err(start_failed_error)? {
             let output = output.join().unwrap_or_default();
             let lines: Vec<&str> =
                 output.lines().map(|line| line.trim_start_matches("djdns: ")).collect();
             return Err(match lines.is_empty() {
-                true => not_started(format!("It ended with {status}")),
-                false => not_started(lines.join("\n")),
+                true => start_failed_error(format!("It ended with {status}")),
+                false => start_failed_error(lines.join("\n")),
             });
         }
-        clock::pause(LOCK_PAUSE);
+        clock::pause(LOCK_RETRY_DELAY);
     }
 
     let process = daemon.id();
@@ -62,7 +62,7 @@ pub(crate) fn start(mut command: Command, data_dir: &Path) -> Result<u32> {
 }
 
 /// Whether a daemon responds. Its control socket accepts connections earlier, when its start can still fail.
-fn is_ready(data_dir: &Path) -> bool {
+fn is_daemon_ready(data_dir: &Path) -> bool {
     let Some(response) = daemon_status(data_dir) else { return false };
     !response.is_err_and(|failure| failure.kind == FailureKind::Unreachable)
 }

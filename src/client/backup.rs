@@ -15,20 +15,20 @@ use std::{
 };
 
 use self::{
-    archive::{About, Unwritten, Writer},
-    target::Target,
+    archive::{BackupHeader, ArchiveWriteError, ArchiveWriter},
+    target::BackupDestination,
 };
 use super::hooks::ClientHooks;
 use crate::{
     api::{
         error::action::ActionError,
-        files::{OldMachine, is_nameserver},
+        files::{OldMachineSetup, is_system_nameserver},
         missing_key::MissingKey,
         user_files::UserFile,
     },
     client::{
-        Client, ClientError, Progress, Result,
-        keys::{copies, known::KnownKeys, people::People, ring::Keyring},
+        Client, ClientError, ProgressReporter, Result,
+        keys::{copies, known::KnownKeys, people::AddressBook, ring::Keyring},
     },
     clock,
     config::file,
@@ -92,28 +92,28 @@ impl Client {
     /// If the data directory is empty or unreadable, or the file exists or cannot be written. A backup of damaged data,
     /// or one that lacks an identity key of the earlier backup, replaces no file: it is written to `FILE.incomplete`, which is an error too.
     pub fn backup(&mut self, file: &Path, options: &BackupOptions) -> Result<BackupContents> {
-        let selection = Selection::of(self, options)?;
-        let mut target = Target::open(file, options.force)?;
-        let written = selection.write(self, &mut target).map_err(|failed| failed.at(file))?;
+        let selection = BackupSelection::new(self, options)?;
+        let mut target = BackupDestination::open(file, options.force)?;
+        let written = selection.write(self, &mut target).map_err(|failed| failed.to_client_error(file))?;
 
-        let known = KnownKeys::update(&self.key_dir()?);
-        let unsaved_key = |path: &Path| earlier::unsaved_key(path, &written.keys, &known);
+        let known = KnownKeys::load_and_update(&self.key_dir()?);
+        let unsaved_key = |path: &Path| earlier::find_unsaved_key(path, &written.keys, &known);
         let unsaved = unsaved_key(file);
         let beside = match written.is_damaged || unsaved.is_some() {
-            true => target.finish_beside(&|path| {
-                earlier::is_free_or_backup(path) && unsaved_key(path).is_none()
+            true => target.finish_keeping_earlier(&|path| {
+                earlier::is_absent_or_backup(path) && unsaved_key(path).is_none()
             })?,
             false => target.finish().map(|()| None)?,
         };
-        written.notes.iter().for_each(|note| self.note(note));
+        written.notes.iter().for_each(|note| self.show_note(note));
 
         match (beside, unsaved) {
             (None, _) => {
-                self.note_backup_of(&written.contents.keys);
+                self.record_key_backup(&written.contents.keys);
                 Ok(written.contents)
             }
             (Some(beside), Some(MissingKey { name, key })) => {
-                let is_left_out = !options.keys && known.has(&key);
+                let is_left_out = !options.keys && known.has_file_for(&key);
                 Err(ClientError::refused(missing_key::backup_kept(
                     file,
                     &beside,
@@ -138,16 +138,16 @@ impl Client {
         options: &BackupOptions,
     ) -> Result<BackupContents> {
         let written =
-            Selection::of(self, options)?.write(self, out).map_err(|failed| failed.at(name))?;
-        out.flush().map_err(|error| target::unwritten(name, &error))?;
-        written.notes.iter().for_each(|note| self.note(note));
-        self.note_backup_of(&written.contents.keys);
+            BackupSelection::new(self, options)?.write(self, out).map_err(|failed| failed.to_client_error(name))?;
+        out.flush().map_err(|error| target::write_error(name, &error))?;
+        written.notes.iter().for_each(|note| self.show_note(note));
+        self.record_key_backup(&written.contents.keys);
         Ok(written.contents)
     }
 }
 
 /// A backup that was written.
-struct Written {
+struct BackupSummary {
     contents: BackupContents,
     /// Notes about further contents, and about files that are left out, damaged or missing.
     notes: Vec<String>,
@@ -157,22 +157,22 @@ struct Written {
 }
 
 /// The files that go into a backup.
-struct Selection {
+struct BackupSelection {
     dir: PathBuf,
     survey: Survey,
     files: Vec<SavedFile>,
     /// `None` if the music is left out.
     music: Option<Vec<PinnedContent>>,
     keys: bool,
-    machine: OldMachine,
+    machine: OldMachineSetup,
 }
 
-impl Selection {
-    fn of(client: &mut Client, options: &BackupOptions) -> Result<Selection> {
-        let dir = client.dir_with_pages()?;
+impl BackupSelection {
+    fn new(client: &mut Client, options: &BackupOptions) -> Result<BackupSelection> {
+        let dir = client.existing_data_dir()?;
         let mut machine = describe_machine(client, &dir);
         let survey = Survey::of(&dir).map_err(ClientError::refused)?;
-        let files = survey.files().map_err(|(path, error)| unreadable(&path, &error))?;
+        let files = survey.files().map_err(|(path, error)| read_error(&path, &error))?;
         let is_kept =
             |file: &SavedFile| options.keys || !matches!(file.part, Part::Secret | Part::Node);
         let (files, left_out): (Vec<SavedFile>, Vec<SavedFile>) =
@@ -186,47 +186,47 @@ impl Selection {
         machine.left_out = left_out.into_iter().filter(is_missed).map(|file| file.name).collect();
         let music = (!options.no_music).then(|| content::pinned(&dir));
         let music = music.transpose().map_err(ClientError::refused)?;
-        Ok(Selection { dir, survey, files, music, keys: options.keys, machine })
+        Ok(BackupSelection { dir, survey, files, music, keys: options.keys, machine })
     }
 
-    fn write(&self, client: &Client, out: &mut dyn Write) -> Result<Written, Failed> {
-        let Selection { dir, survey, files, music, machine, .. } = self;
+    fn write(&self, client: &Client, out: &mut dyn Write) -> Result<BackupSummary, BackupError> {
+        let BackupSelection { dir, survey, files, music, machine, .. } = self;
         let sizes =
             files.iter().map(|file| fs::metadata(dir.join(&file.path)).map_or(0, |m| m.len()));
         let total = sizes.chain(music.iter().flatten().map(|music| music.bytes)).sum();
-        let about = About::new(clock::now(), machine.node.clone(), self.keys);
-        let mut saving = Saving {
-            writer: Writer::new(out, &about)?,
+        let about = BackupHeader::new(clock::now(), machine.node.clone(), self.keys);
+        let mut saving = BackupBuilder {
+            writer: ArchiveWriter::new(out, &about)?,
             contents: BackupContents::default(),
             also: Vec::new(),
             left_out: Vec::new(),
             damage: Vec::new(),
-            progress: client.progress(),
+            progress: client.start_progress(),
             done: 0,
             total,
         };
-        let keys = saving.personal(client, self.keys)?;
-        saving.text(
-            archive::MACHINE,
+        let keys = saving.add_user_data(client, self.keys)?;
+        saving.add_text(
+            archive::MACHINE_FILE,
             &serde_json::to_string(machine).map_err(ClientError::refused)?,
         )?;
-        saving.data(survey, dir, files)?;
+        saving.add_data_files(survey, dir, files)?;
         if let Some(music) = music {
-            saving.music(dir, music)?;
+            saving.add_music(dir, music)?;
         }
         saving.writer.finish()?;
-        let Saving { contents, also, mut left_out, mut damage, .. } = saving;
-        left_out.extend(self.left_out());
+        let BackupBuilder { contents, also, mut left_out, mut damage, .. } = saving;
+        left_out.extend(self.omitted_parts());
         let also = (!also.is_empty()).then(|| format!("the backup also has: {}", also.join("; ")));
         let left_out = format!("the backup leaves out: {}", left_out.join("; "));
         damage.dedup();
         let warnings = damage.iter().map(|damage| format!("warning: {damage}"));
         let notes = also.into_iter().chain([left_out]).chain(warnings).collect();
-        Ok(Written { contents, notes, is_damaged: !damage.is_empty(), keys })
+        Ok(BackupSummary { contents, notes, is_damaged: !damage.is_empty(), keys })
     }
 
     /// The parts of the data directory that the backup lacks.
-    fn left_out(&self) -> Vec<String> {
+    fn omitted_parts(&self) -> Vec<String> {
         let is_left_out = |file: &&Declared| {
             !self.keys && file.class == Class::Secret && self.dir.join(file.name).exists()
         };
@@ -242,7 +242,7 @@ impl Selection {
 }
 
 /// Describes the set-up of this machine that is not in its files. A daemon first mends its files from memory.
-fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
+fn describe_machine(client: &mut Client, dir: &Path) -> OldMachineSetup {
     let had_daemon = client.daemon_runs().unwrap_or(false);
     let mut had_https = false;
     if had_daemon {
@@ -256,51 +256,51 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachine {
     }
 
     let store = Store::open_read_only(Arc::new(RealDisk), dir);
-    OldMachine {
+    OldMachineSetup {
         node: node::key::read_existing_public_key(dir).map(|key| key.to_string()),
-        earlier_nodes: store.map(|store| OldMachine::replaced_nodes(&store)).unwrap_or_default(),
+        earlier_nodes: store.map(|store| OldMachineSetup::replaced_nodes(&store)).unwrap_or_default(),
         had_daemon,
-        was_nameserver: is_nameserver(),
+        was_nameserver: is_system_nameserver(),
         had_https,
         left_out: Vec::new(),
     }
 }
 
 /// Why there is no backup.
-enum Failed {
+enum BackupError {
     /// The destination cannot be written.
     Out(io::Error),
     Other(ClientError),
 }
 
-impl Failed {
+impl BackupError {
     /// The error of a backup to this destination.
-    fn at(self, destination: &Path) -> ClientError {
+    fn to_client_error(self, destination: &Path) -> ClientError {
         match self {
-            Failed::Out(error) => target::unwritten(destination, &error),
-            Failed::Other(error) => error,
+            BackupError::Out(error) => target::write_error(destination, &error),
+            BackupError::Other(error) => error,
         }
     }
 }
 
-impl From<ClientError> for Failed {
-    fn from(error: ClientError) -> Failed {
-        Failed::Other(error)
+impl From<ClientError> for BackupError {
+    fn from(error: ClientError) -> BackupError {
+        BackupError::Other(error)
     }
 }
 
-impl From<Unwritten> for Failed {
-    fn from(unwritten: Unwritten) -> Failed {
+impl From<ArchiveWriteError> for BackupError {
+    fn from(unwritten: ArchiveWriteError) -> BackupError {
         match unwritten {
-            Unwritten::Out(error) => Failed::Out(error),
-            Unwritten::From(error) => Failed::Other(ClientError::refused(error)),
+            ArchiveWriteError::Out(error) => BackupError::Out(error),
+            ArchiveWriteError::From(error) => BackupError::Other(ClientError::refused(error)),
         }
     }
 }
 
 /// A backup that is being written.
-struct Saving<'a> {
-    writer: Writer<'a>,
+struct BackupBuilder<'a> {
+    writer: ArchiveWriter<'a>,
     contents: BackupContents,
     /// The contents beside the [`BackupContents`].
     also: Vec<&'static str>,
@@ -308,66 +308,66 @@ struct Saving<'a> {
     left_out: Vec<String>,
     /// A message for everything that is damaged or missing.
     damage: Vec<String>,
-    progress: Progress,
+    progress: ProgressReporter,
     done: u64,
     total: u64,
 }
 
-impl Saving<'_> {
-    fn text(&mut self, name: &str, text: &str) -> Result<(), Failed> {
+impl BackupBuilder<'_> {
+    fn add_text(&mut self, name: &str, text: &str) -> Result<(), BackupError> {
         self.writer.add(name, text.len() as u64, &mut text.as_bytes(), &mut |_| {})?;
         Ok(())
     }
 
     /// Adds the first bytes of an open file, and returns their hash.
-    fn file(&mut self, name: &str, path: &Path, file: &mut File, size: u64) -> Result<Id, Failed> {
+    fn add_file(&mut self, name: &str, path: &Path, file: &mut File, size: u64) -> Result<Id, BackupError> {
         let on_progress = &mut |bytes| {
             self.done += bytes;
             self.progress.update("writing the backup", self.done, self.total);
         };
         self.writer.add(name, size, file, on_progress).map_err(|unwritten| match unwritten {
-            Unwritten::From(error) if error.kind() == ErrorKind::UnexpectedEof => {
-                Failed::Other(ClientError::refused(format!(
+            ArchiveWriteError::From(error) if error.kind() == ErrorKind::UnexpectedEof => {
+                BackupError::Other(ClientError::refused(format!(
                     "no backup was written: {} became shorter while it was read\nRun the command again",
                     path.display()
                 )))
             }
-            Unwritten::From(error) => Failed::Other(unreadable(path, &error)),
+            ArchiveWriteError::From(error) => BackupError::Other(read_error(path, &error)),
             unwritten => unwritten.into(),
         })
     }
 
     /// Adds what belongs to the user rather than to the node. Returns the identity keys that were added.
-    fn personal(&mut self, client: &Client, with_keys: bool) -> Result<Vec<PublicKey>, Failed> {
+    fn add_user_data(&mut self, client: &Client, with_keys: bool) -> Result<Vec<PublicKey>, BackupError> {
         let config = client.config()?;
         if let Some(path) = &config.file {
-            let settings = file::read_text(path).map_err(|error| unreadable(path, &error))?;
-            self.text(archive::SETTINGS, &settings)?;
+            let settings = file::read_text(path).map_err(|error| read_error(path, &error))?;
+            self.add_text(archive::SETTINGS_FILE, &settings)?;
             self.contents.settings = Some(path.clone());
             let certificate = config.tls_files().map(|files| [files.certificate, files.key]);
             let named =
                 certificate.into_iter().flatten().chain(config.transfer.secret_file.clone());
             for path in named {
-                client.note(format!(
+                client.show_note(format!(
                     "the settings refer to {}, which is not in the backup\nKeep a separate copy of that file",
                     path.display()
                 ));
             }
         }
-        for file in UserFile::all(&client.key_dir()?).into_iter().filter(|file| file.is_saved()) {
-            self.user_file(client, file, with_keys)?;
+        for file in UserFile::list_all(&client.key_dir()?).into_iter().filter(|file| file.is_backed_up()) {
+            self.add_user_file(client, file, with_keys)?;
         }
         let mut saved = Vec::new();
         if with_keys {
             let ring = Keyring::open(client)?;
-            let (keys, errors) = ring.all()?;
+            let (keys, errors) = ring.load_all()?;
             self.damage.extend(client.missing_keys().iter().map(missing_key::title));
             for error in errors {
                 self.damage.push(format!("this key is not in the backup: {error}"));
             }
             for key in keys {
-                let name = format!("{}{}{}", archive::KEYS, key.name, archive::KEY_ENDING);
-                self.text(&name, &key.file.to_text())?;
+                let name = format!("{}{}{}", archive::KEYS_DIR, key.name, archive::KEY_EXTENSION);
+                self.add_text(&name, &key.file.to_text())?;
                 copies::stop_reminding(client, key.file.public());
                 saved.push(key.file.public());
                 self.contents.keys.push(key.name);
@@ -375,31 +375,31 @@ impl Saving<'_> {
 
             // An old key still has to be replaced on the pages that are added later.
             let retired = client.retired_keys().keys;
-            for key in retired.iter().filter_map(|key| ring.set_aside_key(&key.old)) {
+            for key in retired.iter().filter_map(|key| ring.find_archived_key(&key.old)) {
                 let public = key.file.public().stub();
-                let name = format!("{}{}.{public}", archive::REPLACED_KEYS, key.name);
-                self.text(&name, &key.file.to_text())?;
+                let name = format!("{}{}.{public}", archive::REPLACED_KEYS_DIR, key.name);
+                self.add_text(&name, &key.file.to_text())?;
             }
         }
         Ok(saved)
     }
 
     /// Adds a file that is beside the keys, unless it is missing, damaged, or a secret that was not requested.
-    fn user_file(
+    fn add_user_file(
         &mut self,
         client: &Client,
         file: UserFile,
         with_keys: bool,
-    ) -> Result<(), Failed> {
+    ) -> Result<(), BackupError> {
         let dir = client.key_dir()?;
         let bytes = if file == UserFile::People {
             // The user may edit this file, so its usable lines count.
-            let people = People::open(client)?;
+            let people = AddressBook::open(client)?;
             self.contents.people = people.rows.len();
-            people.text().into_bytes()
+            people.to_text().into_bytes()
         } else if file.is_secret() && !with_keys {
             self.left_out
-                .extend(file.path(&dir).exists().then(|| file.declared().holds.to_owned()));
+                .extend(file.path(&dir).exists().then(|| file.file_spec().holds.to_owned()));
             Vec::new()
         } else if file.is_damaged(&dir) {
             let path = file.path(&dir).display().to_string();
@@ -407,24 +407,24 @@ impl Saving<'_> {
             Vec::new()
         } else {
             file.try_read(&dir)
-                .map_err(|error| unreadable(&file.path(&dir), &error))?
+                .map_err(|error| read_error(&file.path(&dir), &error))?
                 .unwrap_or_default()
         };
         if !bytes.is_empty() {
             self.writer.add(&file.name(), bytes.len() as u64, &mut &bytes[..], &mut |_| {})?;
-            self.also.extend(file.is_secret().then(|| file.declared().holds));
+            self.also.extend(file.is_secret().then(|| file.file_spec().holds));
         }
         Ok(())
     }
 
     /// Verifies and adds the files of the data directory. Skips files that were removed meanwhile.
-    fn data(&mut self, survey: &Survey, dir: &Path, files: &[SavedFile]) -> Result<(), Failed> {
+    fn add_data_files(&mut self, survey: &Survey, dir: &Path, files: &[SavedFile]) -> Result<(), BackupError> {
         let node = node::key::read_existing_public_key(dir);
-        self.damage.extend(pages::missing(&survey.store, node));
+        self.damage.extend(pages::describe_missing_pages(&survey.store, node));
         for saved in files {
             let path = dir.join(&saved.path);
-            let name = format!("{}{}", archive::DATA, saved.name);
-            let verdict = survey.verdict(saved).map_err(|error| unreadable(&path, &error))?;
+            let name = format!("{}{}", archive::DATA_DIR, saved.name);
+            let verdict = survey.verdict(saved).map_err(|error| read_error(&path, &error))?;
             let recorded = survey.recorded_loss(saved).map(LostFile::title);
             let bytes = match verdict {
                 Verdict::Nothing => {
@@ -436,22 +436,22 @@ impl Saving<'_> {
                     continue;
                 }
                 Verdict::Log(page) => {
-                    let Some((mut file, size)) = open(&path)? else {
+                    let Some((mut file, size)) = open_with_size(&path)? else {
                         let is_gone = path.parent().is_none_or(|folder| !folder.exists());
                         self.damage.extend(
                             (!is_gone).then(|| format!("the log of the page {page} is missing")),
                         );
                         continue;
                     };
-                    let (size, damage) = pages::check(&survey.store, &page, node, &mut file, size);
+                    let (size, damage) = pages::verify_page_log(&survey.store, &page, node, &mut file, size);
                     self.damage.extend(damage);
                     self.contents.pages += 1;
-                    self.file(&name, &path, &mut file, size)?;
+                    self.add_file(&name, &path, &mut file, size)?;
                     continue;
                 }
                 Verdict::Prefix(verified) => {
-                    let Some((mut file, size)) = open(&path)? else { continue };
-                    self.file(&name, &path, &mut file, size.min(verified))?;
+                    let Some((mut file, size)) = open_with_size(&path)? else { continue };
+                    self.add_file(&name, &path, &mut file, size.min(verified))?;
                     None
                 }
                 Verdict::DamagedVotes(bytes, damage) => {
@@ -474,7 +474,7 @@ impl Saving<'_> {
         Ok(())
     }
 
-    fn music(&mut self, dir: &Path, music: &[PinnedContent]) -> Result<(), Failed> {
+    fn add_music(&mut self, dir: &Path, music: &[PinnedContent]) -> Result<(), BackupError> {
         let missing = content::lost_pinned(dir);
         if missing > 0 {
             self.damage
@@ -482,9 +482,9 @@ impl Saving<'_> {
         }
         let mut damaged = 0;
         for PinnedContent { content, path, bytes } in music {
-            let Some((mut file, _)) = open(path)? else { continue };
-            let name = format!("{}{content}", archive::MUSIC);
-            damaged += usize::from(self.file(&name, path, &mut file, *bytes)? != *content);
+            let Some((mut file, _)) = open_with_size(path)? else { continue };
+            let name = format!("{}{content}", archive::MUSIC_DIR);
+            damaged += usize::from(self.add_file(&name, path, &mut file, *bytes)? != *content);
             self.contents.music += 1;
             self.contents.music_bytes += bytes;
         }
@@ -496,24 +496,24 @@ impl Saving<'_> {
 }
 
 /// Opens a file, and returns its size. `None` if it does not exist any more.
-fn open(path: &Path) -> Result<Option<(File, u64)>> {
+fn open_with_size(path: &Path) -> Result<Option<(File, u64)>> {
     let opened = File::open(path).and_then(|file| {
         let size = file.metadata()?.len();
         Ok((file, size))
     });
     match opened {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        opened => opened.map(Some).map_err(|error| unreadable(path, &error)),
+        opened => opened.map(Some).map_err(|error| read_error(path, &error)),
     }
 }
 
-fn unreadable(path: &Path, error: &io::Error) -> ClientError {
+fn read_error(path: &Path, error: &io::Error) -> ClientError {
     match error.kind() {
         ErrorKind::PermissionDenied => ClientError::refused(format!(
             "you may not read {}\nRun the command as the user that runs djdns, or {}",
             path.display(),
             if Platform::CURRENT == Platform::Windows { "as administrator" } else { "with sudo" }
         )),
-        _ => ClientError::file("read", path, error),
+        _ => ClientError::from_file_error("read", path, error),
     }
 }

@@ -7,12 +7,12 @@ use super::{
     error::{ClientError, Result},
     propose::entry,
     report_fields as field,
-    session::{Client, environment},
+    session::{Client, read_env_var},
 };
 use crate::{
     api::{error::action::ActionError, report::BeaconReport},
     beacon::{Code, Short},
-    client::propose::plan::Plan,
+    client::propose::plan::EditPlan,
     clock,
     control::calls,
     daemon::ports::{self, ListenerAddresses, FallbackPorts},
@@ -58,10 +58,10 @@ pub struct DecodedBeacon {
 }
 
 impl Beacon {
-    fn of((report, peers_are_off): (BeaconReport, bool)) -> Result<Beacon> {
+    fn from_report((report, peers_are_off): (BeaconReport, bool)) -> Result<Beacon> {
         let BeaconReport { key, short, long, addresses, expires, .. } = report;
-        let key = field::key(&key)?;
-        let addresses = field::addresses(&addresses);
+        let key = field::parse_key(&key)?;
+        let addresses = field::parse_addresses(&addresses);
         Ok(Beacon { key, short, long, addresses, expires, peers_are_off })
     }
 }
@@ -105,12 +105,12 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Proposal> {
         let (node, code) = self.beacon_to_publish()?;
-        let plan = Plan::on_page(self, page, options)?;
-        let owner = entry::owner(self, &plan.page.name, name)?;
-        plan.change(self, &owner, &|sets| {
-            let data = entry::data(RecordType::BEACON, &[format!("\"{code}\"")], &plan.page.name)?;
-            forget(sets, &node);
-            entry::add(sets, RecordType::BEACON, None, data)
+        let plan = EditPlan::for_page(self, page, options)?;
+        let owner = entry::parse_owner_with_hint(self, &plan.page.name, name)?;
+        plan.change_name(self, &owner, &|sets| {
+            let data = entry::parse_rdata(RecordType::BEACON, &[format!("\"{code}\"")], &plan.page.name)?;
+            remove_beacon_records(sets, &node);
+            entry::add_record(sets, RecordType::BEACON, None, data)
         })
     }
 
@@ -119,16 +119,16 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or has no usable key.
     pub fn beacon(&mut self) -> Result<Beacon> {
-        self.beacon_report(false).and_then(Beacon::of)
+        self.beacon_report(false).and_then(Beacon::from_report)
     }
 
     /// The node's report, and whether the daemon runs without peers.
     pub(crate) fn beacon_report(&mut self, needs_long: bool) -> Result<(BeaconReport, bool)> {
-        let report = own(self, PRESENCE_BEACON_BYTES_MAX)?;
+        let report = fetch_own_beacon(self, PRESENCE_BEACON_BYTES_MAX)?;
         if needs_long && report.long.is_none() {
-            return Err(no_address(self, &report)?);
+            return Err(no_address_error(self, &report)?);
         }
-        has_no_peers(self, &report).map(|peers_are_off| (report, peers_are_off))
+        are_peers_disabled(self, &report).map(|peers_are_off| (report, peers_are_off))
     }
 
     /// Returns this node's beacon, and requires its long form.
@@ -136,32 +136,32 @@ impl Client {
     /// # Errors
     /// As [`Client::beacon`], and with the cause if no address of this node is known.
     pub fn long_beacon(&mut self) -> Result<Beacon> {
-        self.beacon_report(true).and_then(Beacon::of)
+        self.beacon_report(true).and_then(Beacon::from_report)
     }
 
     /// This node's beacon in the size of a record: the long form, if an address is known.
     pub(crate) fn beacon_for_record(&mut self) -> Result<String> {
-        let report = own(self, BEACON_RECORD_LETTERS)?;
+        let report = fetch_own_beacon(self, BEACON_RECORD_LETTERS)?;
         Ok(report.long.unwrap_or(report.short))
     }
 
     /// The node key and the long form for a BEACON record. Warns about loopback addresses.
     pub(crate) fn beacon_to_publish(&mut self) -> Result<(PublicKey, String)> {
-        let report = own(self, BEACON_RECORD_LETTERS)?;
-        let Some(code) = report.long.clone() else { return Err(no_address(self, &report)?) };
-        for address in field::addresses(&report.addresses) {
+        let report = fetch_own_beacon(self, BEACON_RECORD_LETTERS)?;
+        let Some(code) = report.long.clone() else { return Err(no_address_error(self, &report)?) };
+        for address in field::parse_addresses(&report.addresses) {
             if address.ip().is_loopback() {
                 self.warn(format!("other machines cannot reach {address}"));
             }
         }
-        Ok((field::key(&report.key)?, code))
+        Ok((field::parse_key(&report.key)?, code))
     }
 }
 
 /// This node's beacon.
-fn own(client: &mut Client, letters: usize) -> Result<BeaconReport> {
+fn fetch_own_beacon(client: &mut Client, letters: usize) -> Result<BeaconReport> {
     let data_dir = client.data_dir()?;
-    let port = match ListenerAddresses::new(&client.config()?, &environment).peers {
+    let port = match ListenerAddresses::new(&client.config()?, &read_env_var).peers {
         Some(listen) => listen.addresses().first().map(SocketAddr::port),
         None => FallbackPorts::load(&data_dir).get(ports::PEERS_LISTENER),
     };
@@ -170,7 +170,7 @@ fn own(client: &mut Client, letters: usize) -> Result<BeaconReport> {
 }
 
 /// Whether a daemon runs without peers.
-fn has_no_peers(client: &mut Client, report: &BeaconReport) -> Result<bool> {
+fn are_peers_disabled(client: &mut Client, report: &BeaconReport) -> Result<bool> {
     // The addresses in the long form come from the peers.
     if !report.daemon || report.long.is_some() {
         return Ok(false);
@@ -179,26 +179,26 @@ fn has_no_peers(client: &mut Client, report: &BeaconReport) -> Result<bool> {
 }
 
 /// Why there is no long form.
-fn no_address(client: &mut Client, report: &BeaconReport) -> Result<ClientError> {
+fn no_address_error(client: &mut Client, report: &BeaconReport) -> Result<ClientError> {
     if !report.daemon {
         return Ok(ActionError::NoDaemonForBeacon.into());
     }
-    Ok(ActionError::NoAddress { are_peers_off: has_no_peers(client, report)? }.into())
+    Ok(ActionError::NoAddress { are_peers_off: are_peers_disabled(client, report)? }.into())
 }
 
 /// Removes the BEACON records of this node from the record sets.
-fn forget(sets: &mut Vec<RecordSet>, key: &PublicKey) {
+fn remove_beacon_records(sets: &mut Vec<RecordSet>, key: &PublicKey) {
     for set in sets.iter_mut().filter(|set| set.rtype == RecordType::BEACON) {
         set.rdata.retain(|rdata| {
             let codes = crate::beacon::texts_of_record(&rdata.0);
-            codes.is_empty() || !codes.iter().all(|code| is_of(code, key))
+            codes.is_empty() || !codes.iter().all(|code| is_beacon_of_node(code, key))
         });
     }
     sets.retain(|set| !set.rdata.is_empty());
 }
 
 /// Whether a text is a beacon of the node with this key, in either form.
-fn is_of(code: &str, key: &PublicKey) -> bool {
+fn is_beacon_of_node(code: &str, key: &PublicKey) -> bool {
     let short: Option<Short> = code.split('/').next().and_then(|short| short.parse().ok());
     short.is_some_and(|short| short.matches(key))
 }
@@ -231,7 +231,7 @@ mod tests {
                 rdata: rdata.to_vec(),
             };
             let mut sets = vec![set(records)];
-            forget(&mut sets, &key);
+            remove_beacon_records(&mut sets, &key);
             let left: Vec<RecordSet> = if expect.is_empty() { vec![] } else { vec![set(expect)] };
             assert_eq!(sets, left);
         };

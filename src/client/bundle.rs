@@ -4,10 +4,10 @@ use super::{Client, ClientError, Result, input, pages::stage, parse, report_fiel
 use crate::{
     api::{
         error::{action::ActionError, increment::IncrementError},
-        increment::VisitReport,
+        increment::IncrementReport,
         problem::InternalProblem,
         report::{Carried, states::CarryOutcome},
-        trust::{HoleCause, TrustFault},
+        trust::{HistoryGapCause, TrustFault},
     },
     control::calls::{self, transfer},
     governance::increment::IncrementalBundle,
@@ -48,7 +48,7 @@ pub enum ImportOutcome {
 }
 
 impl ImportOutcome {
-    pub(crate) fn of(word: &str) -> ImportOutcome {
+    pub(crate) fn parse(word: &str) -> ImportOutcome {
         match CarryOutcome::parse(word) {
             Some(CarryOutcome::New) => ImportOutcome::New,
             Some(CarryOutcome::Newer) => ImportOutcome::Newer,
@@ -69,7 +69,7 @@ impl Client {
     /// If the bundle is invalid, or has another page.
     pub fn import_bundle(&mut self, bundle: &[u8], page: Option<&str>) -> Result<ImportedBundle> {
         if IncrementalBundle::matches_file_header(bundle) {
-            let report = carry_increment(self, bundle, page)?;
+            let report = import_incremental_bundle(self, bundle, page)?;
             let received = report.received.unwrap_or_default();
             let is_new = received.seals + received.statements + received.signatures > 0;
             return Ok(ImportedBundle {
@@ -80,18 +80,18 @@ impl Client {
             });
         }
 
-        let report = self.import_report(bundle, page)?;
+        let report = self.import_with_report(bundle, page)?;
         Ok(ImportedBundle {
-            page_id: field::id(&report.page.page_id)?,
-            outcome: ImportOutcome::of(&report.outcome),
+            page_id: field::parse_id(&report.page.page_id)?,
+            outcome: ImportOutcome::parse(&report.outcome),
             statements: report.statements,
             seals: report.seals,
         })
     }
 
-    pub(crate) fn import_report(&mut self, bundle: &[u8], page: Option<&str>) -> Result<Carried> {
-        self.allow_creating();
-        carry(self, bundle, |genesis| page.map_or(Ok(()), |page| check_named(page, genesis)))
+    pub(crate) fn import_with_report(&mut self, bundle: &[u8], page: Option<&str>) -> Result<Carried> {
+        self.allow_creating_data_dir();
+        import_bundle(self, bundle, |genesis| page.map_or(Ok(()), |page| check_page_matches(page, genesis)))
     }
 }
 
@@ -99,19 +99,19 @@ impl Client {
 ///
 /// # Errors
 /// The first error of the bundle.
-pub(crate) fn carry(
+pub(crate) fn import_bundle(
     client: &mut Client,
     bytes: &[u8],
     check: impl FnOnce(&[u8]) -> Result<()>,
 ) -> Result<Carried> {
-    let parts = Parts::of(bundle::records(bytes).map_err(ClientError::refused)?)?;
+    let parts = BundleParts::from_records(bundle::records(bytes).map_err(ClientError::refused)?)?;
     check(parts.genesis)?;
     let own = |bytes: &[u8]| Rdata(bytes.into());
     let said = parts.said.into_iter().map(|(kind, bytes)| (kind, own(bytes)));
-    let carried = stage::carry(client, own(parts.genesis), parts.entries, said)?;
+    let carried = stage::upload_and_import(client, own(parts.genesis), parts.entries, said)?;
 
     if CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Newer) {
-        warn_of_unstored_history(client, field::id(&carried.page.page_id)?);
+        warn_of_unstored_history(client, field::parse_id(&carried.page.page_id)?);
     }
     Ok(carried)
 }
@@ -121,9 +121,9 @@ fn warn_of_unstored_history(client: &mut Client, page: Id) {
     let Some(status) = client.call_if_possible(calls::status()) else { return };
 
     for problem in status.problems {
-        if let Some(InternalProblem::Trust(trust)) = problem.internal()
+        if let Some(InternalProblem::Trust(trust)) = problem.as_internal()
             && trust.page == page
-            && matches!(trust.fault, TrustFault::Holes { cause: HoleCause::NoSpace, .. })
+            && matches!(trust.fault, TrustFault::Holes { cause: HistoryGapCause::NoSpace, .. })
         {
             client.warn(&problem);
         }
@@ -132,17 +132,17 @@ fn warn_of_unstored_history(client: &mut Client, page: Id) {
 
 /// Sends an incremental bundle to the node (S10). With `page`, a name or the first digits of an id, a file of any other page is
 /// refused.
-pub(crate) fn carry_increment(
+pub(crate) fn import_incremental_bundle(
     client: &mut Client,
     file: &[u8],
     page: Option<&str>,
-) -> Result<VisitReport> {
+) -> Result<IncrementReport> {
     // A damaged file is refused before the data directory is opened.
-    let found = page_in(file)?;
+    let found = read_page_id(file)?;
     if let Some(page) = page {
-        check_id(file, field::id(&client.page_report(page)?.summary.page_id)?)?;
+        check_page_id(file, field::parse_id(&client.page_report(page)?.summary.page_id)?)?;
     }
-    client.check_not_gone(&client.data_dir()?)?;
+    client.check_data_dir_mounted(&client.data_dir()?)?;
     if !client.daemon_runs()? && crate::node::is_new(&client.data_dir()?) {
         return Err(ClientError::refused(IncrementError::NoPage { page: found }));
     }
@@ -154,14 +154,14 @@ pub(crate) fn export_increment(
     client: &mut Client,
     page: &str,
     since: u64,
-) -> Result<(Vec<u8>, VisitReport)> {
+) -> Result<(Vec<u8>, IncrementReport)> {
     let (file, report) = client.call(transfer::export_increment(page, since))?;
     Ok((file.0.into_vec(), report))
 }
 
 /// Refuses a file whose page, or whose first page, has another id.
-pub(crate) fn check_id(file: &[u8], expected: Id) -> Result<()> {
-    let found = page_in(file)?;
+pub(crate) fn check_page_id(file: &[u8], expected: Id) -> Result<()> {
+    let found = read_page_id(file)?;
     if found != expected {
         return Err(ClientError::refused(IncrementError::OtherPage { expected, found }));
     }
@@ -169,7 +169,7 @@ pub(crate) fn check_id(file: &[u8], expected: Id) -> Result<()> {
 }
 
 /// The id of the page in a bundle, or of the first page in the file of a tree.
-fn page_in(file: &[u8]) -> Result<Id> {
+fn read_page_id(file: &[u8]) -> Result<Id> {
     if IncrementalBundle::matches_file_header(file) {
         let increment = IncrementalBundle::decode(file).map_err(IncrementError::from);
         return Ok(increment.map_err(ClientError::refused)?.page());
@@ -182,20 +182,20 @@ fn page_in(file: &[u8]) -> Result<Id> {
 }
 
 /// The contents of a bundle.
-struct Parts<'b> {
+struct BundleParts<'b> {
     genesis: &'b [u8],
     entries: Vec<Rdata>,
     said: Vec<(u8, &'b [u8])>,
 }
 
-impl<'b> Parts<'b> {
-    fn of(records: impl IntoIterator<Item = bundle::Record<'b>>) -> Result<Parts<'b>> {
+impl<'b> BundleParts<'b> {
+    fn from_records(records: impl IntoIterator<Item = bundle::Record<'b>>) -> Result<BundleParts<'b>> {
         let mut genesis = None;
         let mut entries = Vec::new();
         let mut said = Vec::new();
         let bad_entries =
             |refusal| ClientError::refused(format!("the bundle's entries are invalid: {refusal}"));
-        let out_of_memory = |_| input::out_of_memory("the bundle");
+        let out_of_memory = |_| input::out_of_memory_error("the bundle");
         let mut count = 0;
         for (kind, bytes) in records {
             if kind == bundle::ENTRIES {
@@ -231,16 +231,16 @@ impl<'b> Parts<'b> {
                 "the bundle is incomplete: the page's founding statement is missing",
             )
         })?;
-        Ok(Parts { genesis, entries, said })
+        Ok(BundleParts { genesis, entries, said })
     }
 }
 
 /// Refuses a bundle with another page than the command names.
-fn check_named(page: &str, genesis: &[u8]) -> Result<()> {
+fn check_page_matches(page: &str, genesis: &[u8]) -> Result<()> {
     let genesis = Genesis::decode(genesis).map_err(ClientError::refused)?;
     let id: Id = genesis.id();
     let by_name = Name::parse(page).is_ok_and(|name| name == genesis.raw().name);
-    let by_id = parse::prefix(page).is_ok_and(|prefix| id.has_hex_prefix(&prefix));
+    let by_id = parse::parse_id_prefix(page).is_ok_and(|prefix| id.has_hex_prefix(&prefix));
     if by_name || by_id {
         return Ok(());
     }
@@ -276,7 +276,7 @@ mod tests {
         let bytes = genesis();
         let id = Genesis::decode(&bytes).unwrap().id().to_string();
         let check = |page: &str, expect: bool| {
-            assert_eq!(check_named(page, &bytes).is_ok(), expect, "{page}");
+            assert_eq!(check_page_matches(page, &bytes).is_ok(), expect, "{page}");
         };
         check("ct", true);
         check("CT.", true);
@@ -289,10 +289,10 @@ mod tests {
     fn records_of_a_bundle_are_sorted_by_kind() {
         let entries = bundle::write_entries(&[Rdata((*b"entry").into())]);
         let whole = vec![(1, &b"genesis"[..]), (0, &entries[..]), (2, b"operation"), (0, &entries)];
-        let parts = Parts::of(whole).unwrap();
+        let parts = BundleParts::from_records(whole).unwrap();
         assert_eq!((parts.genesis, parts.entries.len()), (&b"genesis"[..], 2));
         assert_eq!(parts.said, [(2, &b"operation"[..])]);
-        let refused = |records: Vec<bundle::Record>| assert!(Parts::of(records).is_err());
+        let refused = |records: Vec<bundle::Record>| assert!(BundleParts::from_records(records).is_err());
         refused(vec![]);
         refused(vec![(2, b"operation")]);
         refused(vec![(1, b"a"), (1, b"b")]);

@@ -9,8 +9,8 @@ use serde::Serialize;
 
 use super::{
     error::{ClientError, Result},
-    location::{Location, Source},
-    session::{Client, environment},
+    location::{NodeLocation, LocationSource},
+    session::{Client, read_env_var},
 };
 use crate::{
     clock,
@@ -79,19 +79,19 @@ impl Client {
     /// The first error in the file, or the settings that would have no effect.
     pub fn check_config(&self, file: Option<&Path>) -> Result<ConfigCheck> {
         let read = match file {
-            Some(_) => config::Config::load(file, &environment).map_err(ClientError::refused)?,
+            Some(_) => config::Config::load(file, &read_env_var).map_err(ClientError::refused)?,
             None => self.config()?,
         };
         if file.is_none() {
-            self.ignored_file(&read).inspect(|note| self.warn(note));
+            self.describe_ignored_config(&read).inspect(|note| self.warn(note));
         }
         read.check_reach().map_err(ClientError::refused)?;
-        let mut unused = texts(read.unused(&environment));
-        unused.extend(texts(read.overlooked_files(&environment)));
+        let mut unused = texts(read.unused(&read_env_var));
+        unused.extend(texts(read.overlooked_files(&read_env_var)));
         let dns = [&read.dns, &read.dot, &read.doh, &read.doq].map(Vec::as_slice).concat();
         unused.extend(texts(read.open_resolver(&dns)));
         // systemd sets this for the check before a reload, which a file that older versions accepted has to pass.
-        let is_reload = environment("MAINPID").is_some();
+        let is_reload = read_env_var("MAINPID").is_some();
         if !unused.is_empty() && !is_reload {
             return Err(ClientError::refused(unused.join("\n")));
         }
@@ -99,7 +99,7 @@ impl Client {
             self.warn(line);
         }
         read.transfer_rules().map_err(ClientError::refused)?;
-        config::dnssec::load(&read, &environment).map_err(ClientError::refused)?;
+        config::dnssec::load(&read, &read_env_var).map_err(ClientError::refused)?;
         let files = read.tls_files();
         let note = files.map(|files| certificate::look(&files, clock::now())).transpose();
         let note = note.map_err(ClientError::refused)?.flatten();
@@ -112,19 +112,19 @@ impl Client {
     /// If the configuration is invalid.
     pub fn effective_config(&self) -> Result<EffectiveConfig> {
         let config = self.config()?;
-        let Location { data_dir, source } = self.location()?;
+        let NodeLocation { data_dir, source } = self.location()?;
         // The user's file may name the service's directory, and the service reads another file.
         let data_from = match source {
-            Source::Configuration => {
-                let own = config::Config::load(self.options().config_file.as_deref(), &environment);
+            LocationSource::Configuration => {
+                let own = config::Config::load(self.options().config_file.as_deref(), &read_env_var);
                 own.map_err(ClientError::refused)?.origin().to_string()
             }
             source => source.label().to_owned(),
         };
 
-        let mut report = report(&config, (&data_dir, &data_from), Path::new("/"));
-        show_moved_ports(&mut report.settings, &config, &data_dir);
-        report.notes.extend(self.ignored_file(&config));
+        let mut report = build_effective_config(&config, (&data_dir, &data_from), Path::new("/"));
+        apply_moved_ports(&mut report.settings, &config, &data_dir);
+        report.notes.extend(self.describe_ignored_config(&config));
         Ok(report)
     }
 
@@ -134,13 +134,13 @@ impl Client {
         if named.is_none() && self.location().is_ok_and(|location| location.is_foreign_service()) {
             return Ok(config::SYSTEM_FILE.into());
         }
-        config::find_file(named, &environment)
-            .map_or_else(|| config::own_file(&environment).map_err(ClientError::refused), Ok)
+        config::find_file(named, &read_env_var)
+            .map_or_else(|| config::own_file(&read_env_var).map_err(ClientError::refused), Ok)
     }
 
     /// Says that the user's own file has no effect, if this client means the system's service.
-    fn ignored_file(&self, in_force: &config::Config) -> Option<String> {
-        let own = config::own_file(&environment).ok().filter(|file| file.is_file())?;
+    fn describe_ignored_config(&self, in_force: &config::Config) -> Option<String> {
+        let own = config::own_file(&read_env_var).ok().filter(|file| file.is_file())?;
         let is_ignored =
             self.options().config_file.is_none() && in_force.file.as_ref() != Some(&own);
 
@@ -151,9 +151,9 @@ impl Client {
 }
 
 /// Replaces the default ports that the daemon has left to another program.
-fn show_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir: &Path) {
+fn apply_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir: &Path) {
     let ports = FallbackPorts::load(data_dir);
-    let configured = ListenerAddresses::new(config, &environment);
+    let configured = ListenerAddresses::new(config, &read_env_var);
     let default = Origin::Default.to_string();
 
     for setting in settings {
@@ -174,7 +174,7 @@ fn show_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir:
     }
 }
 
-fn report(
+fn build_effective_config(
     config: &config::Config,
     (data_dir, data_from): (&Path, &str),
     root: &Path,
@@ -190,7 +190,7 @@ fn report(
     let mut rows = Vec::new();
     let mut row = |setting: &str, value: Vec<String>, from: &dyn std::fmt::Display| {
         let value = if value.is_empty() { vec!["none".to_owned()] } else { value };
-        let variable = config::variables::origin(setting, &environment);
+        let variable = config::variables::origin(setting, &read_env_var);
         let source = variable.filter(|_| setting != "data-dir").unwrap_or_else(|| from.to_string());
         rows.push(Setting { name: setting.to_owned(), value, source });
     };
@@ -327,7 +327,7 @@ fn report(
     notes.extend(texts(settings.files_left_out(root)));
     let errors = settings.hosts_faults.iter().filter(|(line, _)| *line > 0);
     notes.extend(errors.map(|(line, why)| format!("{hosts_file}, line {line}: {why}")));
-    notes.extend(texts(config.unused(&environment)));
+    notes.extend(texts(config.unused(&read_env_var)));
     EffectiveConfig { settings: rows, notes }
 }
 
@@ -355,7 +355,7 @@ mod tests {
     #[test]
     fn no_setting_of_the_example_file_is_left_out() {
         let config = config::Config::parse("").unwrap();
-        let report = report(&config, (Path::new("/d"), "--data-dir"), Path::new("/none"));
+        let report = build_effective_config(&config, (Path::new("/d"), "--data-dir"), Path::new("/none"));
         let shown: Vec<&str> = report.settings.iter().map(|row| &*row.name).collect();
         let explained = explained();
         assert!(explained.len() > 25, "{explained:?}");
@@ -374,7 +374,7 @@ mod tests {
         std::fs::write(root.path().join("etc/resolv.conf"), "nameserver 192.0.2.1\n").unwrap();
         std::fs::write(root.path().join("etc/hosts"), "x y\n").unwrap();
         let config = config::Config::load(Some(&file), &|_| None).unwrap();
-        let report = report(&config, (Path::new("/d"), "--data-dir"), root.path());
+        let report = build_effective_config(&config, (Path::new("/d"), "--data-dir"), root.path());
         let from = |setting: &str| {
             let row = report.settings.iter().find(|row| row.name == setting).unwrap();
             (row.value.join(" "), row.source.clone())

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::{AddMachineOptions, Client, MemberMachines, Result};
 use crate::{
-    api::copied_home::{CopyAnswer, CopyRequest, CopyStage},
+    api::copied_home::{CopiedHomeAnswer, CopiedHomeRequest, CopiedHomeStage},
     control::calls::copied_home::answer_copy,
     text::copied_home as text,
 };
@@ -12,16 +12,16 @@ use crate::{
 impl Client {
     /// Records that the old machine never runs djdns again. This node keeps its key.
     pub(crate) fn confirm_old_machine_gone(&mut self) -> Result<()> {
-        self.call(answer_copy(CopyRequest::OldMachineGone)).map(drop)
+        self.call(answer_copy(CopiedHomeRequest::OldMachineGone)).map(drop)
     }
 
     /// Gives this node a key of its own, and lists it as a further machine in the user's clubs, which it returns. A running
     /// daemon is restarted as `program`. After a failure, a second call continues.
-    pub(crate) fn become_further_machine(&mut self, program: &Path) -> Result<Vec<MemberMachines>> {
-        let CopyAnswer(stage) = self.call(answer_copy(CopyRequest::OldMachineStays))?;
-        if stage == Some(CopyStage::AwaitsRestart) {
+    pub(crate) fn become_additional_machine(&mut self, program: &Path) -> Result<Vec<MemberMachines>> {
+        let CopiedHomeAnswer(stage) = self.call(answer_copy(CopiedHomeRequest::OldMachineStays))?;
+        if stage == Some(CopiedHomeStage::AwaitsRestart) {
             if self.daemon_runs()? {
-                self.restart_daemon(program).inspect_err(|_| self.note(text::RESTART_BY_HAND))?;
+                self.restart_daemon(program).inspect_err(|_| self.show_note(text::RESTART_BY_HAND))?;
             } else {
                 // The next request opens the data directory again.
                 self.disconnect();
@@ -44,7 +44,7 @@ impl Client {
         }
 
         if !has_failed {
-            self.call(answer_copy(CopyRequest::Listed))?;
+            self.call(answer_copy(CopiedHomeRequest::Listed))?;
         }
         Ok(lists)
     }

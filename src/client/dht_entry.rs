@@ -6,10 +6,10 @@ use crate::{client::NoteKind, control::calls, id::Id};
 /// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined, or about to be.
 ///
 /// `is_shared`: the page is announced there. A failure does not stop the command, which can do without the DHT.
-pub(crate) fn permit(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
+pub(crate) fn permit_dht(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
     match client.call(calls::enter_dht(page, is_shared)) {
         Ok((notice, is_joined)) => {
-            notice.into_iter().for_each(|notice| client.note_of_kind(NoteKind::PublicDht, notice));
+            notice.into_iter().for_each(|notice| client.show_note_of_kind(NoteKind::PublicDht, notice));
             is_joined
         }
         Err(error) => {
@@ -20,6 +20,6 @@ pub(crate) fn permit(client: &mut Client, page: Option<Id>, is_shared: bool) -> 
 }
 
 /// Announces a page in the DHT for an invitation. Returns the notice for the user, if this is the first use of the DHT.
-pub(crate) fn announce(client: &mut Client, page: Option<Id>) -> Result<Option<String>> {
+pub(crate) fn announce_page(client: &mut Client, page: Option<Id>) -> Result<Option<String>> {
     Ok(client.call(calls::enter_dht(page, true))?.0)
 }

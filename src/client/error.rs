@@ -9,7 +9,7 @@ use crate::{api::error::action::ActionError, os::path_error, store::StoreError};
 pub type Result<T, E = ClientError> = std::result::Result<T, E>;
 
 impl ClientError {
-    pub(crate) fn file(action: &str, path: &Path, error: &io::Error) -> ClientError {
+    pub(crate) fn from_file_error(action: &str, path: &Path, error: &io::Error) -> ClientError {
         let cause = path_error::cause(path, error).unwrap_or_else(|| error.to_string());
         let action = action.to_owned();
         let path = path.to_owned();
@@ -19,12 +19,12 @@ impl ClientError {
 
 impl From<anyhow::Error> for ClientError {
     fn from(error: anyhow::Error) -> ClientError {
-        ClientError::refused(about_data_dir(&error).unwrap_or_else(|| format!("{error:#}")))
+        ClientError::refused(explain_data_dir_error(&error).unwrap_or_else(|| format!("{error:#}")))
     }
 }
 
 /// Explains an error about a path in the data directory, if its cause can be found. Added context is advice.
-fn about_data_dir(error: &anyhow::Error) -> Option<String> {
+fn explain_data_dir_error(error: &anyhow::Error) -> Option<String> {
     let (path, source, advice) = match error.downcast_ref::<StoreError>()? {
         StoreError::Io { path, source, .. } => {
             (path, source, "Correct that, or choose another --data-dir")

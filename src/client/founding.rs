@@ -9,16 +9,16 @@ use super::{
     Client, ClientError, HostOptions, Invitation, NewPage, Result, ZoneFile,
     pages::{anchor::check_name, join},
     participant,
-    propose::hosts::{self, Ending},
+    propose::hosts::{self, SuffixPolicy},
     report_fields as field,
-    signing::Acquaintances,
+    signing::KeyNames,
 };
 use crate::{
     api::{
-        admissions::{self, Admissions},
+        admissions::{self, OpenAdmissions},
         error::{action::ActionError, link::LinkError},
-        excerpt::{ExcerptOf, Subject},
-        links::Parent,
+        excerpt::{ExcerptQuery, ExcerptSubject},
+        links::ParentPage,
         report::PageReport,
     },
     control::calls,
@@ -39,13 +39,13 @@ pub struct FoundOptions {
 }
 
 /// A page for [`Client::found_page`].
-pub(crate) struct Founding {
+pub(crate) struct FoundingSpec {
     pub name: Name,
     /// `None` if the founder stays alone.
     pub friends: Option<u32>,
     /// The first records.
     pub zone: Option<ZoneFile>,
-    pub ending: Ending,
+    pub ending: SuffixPolicy,
     /// Whether the page may hide the records that a page above has for the name, without asking.
     pub replace: bool,
     /// Whether a link will be requested, so that a parent page is needed.
@@ -93,11 +93,11 @@ impl Client {
         friends: u32,
         options: &FoundOptions,
     ) -> Result<FoundedPage> {
-        let founding = Founding {
+        let founding = FoundingSpec {
             name: name.clone(),
             friends: Some(friends),
             zone: None,
-            ending: Ending::Ask,
+            ending: SuffixPolicy::Ask,
             replace: false,
             needs_parent: false,
         };
@@ -107,16 +107,16 @@ impl Client {
     /// [`Client::found`] with all choices. Also returns the founder's unlocked key.
     pub(crate) fn found_page(
         &mut self,
-        founding: Founding,
+        founding: FoundingSpec,
         options: &FoundOptions,
     ) -> Result<(FoundedPage, SecretKey)> {
-        self.allow_creating();
+        self.allow_creating_data_dir();
         self.check_founding(&founding)?;
 
-        let earlier = self.earlier_founding(&founding)?;
+        let earlier = self.find_earlier_founding(&founding)?;
         let key_name =
             earlier.as_ref().map(|(_, founder, _)| founder.as_str()).or(options.key.as_deref());
-        let (key, _) = join::signer_or_new_key(self, key_name, options.name.as_deref())?;
+        let (key, _) = join::load_or_create_signer(self, key_name, options.name.as_deref())?;
 
         let is_new = earlier.is_none();
         let (page, friends) = if let Some((page, _, friends)) = earlier {
@@ -129,7 +129,7 @@ impl Client {
 
         if self.page_report(&page)?.roster.iter().all(|seat| seat.node.is_none()) {
             let host = HostOptions { name: options.name.clone(), ..HostOptions::default() };
-            self.host_with(&page, &host, &key)?;
+            self.host_with_key(&page, &host, &key)?;
         }
 
         let invitation = self.invite(&page)?;
@@ -137,7 +137,7 @@ impl Client {
     }
 
     /// The refusals that need neither a key nor a page.
-    fn check_founding(&mut self, founding: &Founding) -> Result<()> {
+    fn check_founding(&mut self, founding: &FoundingSpec) -> Result<()> {
         if let Some(friends) = founding.friends.filter(|count| !(1..=FRIENDS_MAX).contains(count)) {
             return Err(ActionError::FriendsOutOfRange { friends }.into());
         }
@@ -148,25 +148,25 @@ impl Client {
             return Ok(());
         }
 
-        match self.parent_of(&name)? {
-            Parent::None => Err(LinkError::NoParent { name }.into()),
-            Parent::Unavailable => Err(LinkError::ParentUnavailable { name }.into()),
-            Parent::Stored { .. } => Ok(()),
+        match self.find_parent_page(&name)? {
+            ParentPage::None => Err(LinkError::NoParent { name }.into()),
+            ParentPage::Unavailable => Err(LinkError::ParentUnavailable { name }.into()),
+            ParentPage::Stored { .. } => Ok(()),
         }
     }
 
     /// Continues with the page of an earlier call, which may have been interrupted.
-    fn resume_founding(&mut self, founding: &Founding, page: &str, friends: u32) -> Result<()> {
+    fn resume_founding(&mut self, founding: &FoundingSpec, page: &str, friends: u32) -> Result<()> {
         let name = bare(&founding.name);
         if founding.friends.unwrap_or(0) != friends {
-            self.hint(format!("{name} was founded for {friends} friends, and that number stays"));
+            self.show_hint(format!("{name} was founded for {friends} friends, and that number stays"));
         }
         if founding.zone.is_some() {
             self.warn(format!("{name} exists already, so the zone file is not read"));
         }
 
         if !self.page_report(page)?.summary.linked {
-            self.trust_page(&founding.name, field::id(page)?, founding.replace)?;
+            self.trust_page(&founding.name, field::parse_id(page)?, founding.replace)?;
         }
         Ok(())
     }
@@ -174,45 +174,45 @@ impl Client {
     /// Says who decides alone while a page is being founded, and what has to happen next.
     pub(crate) fn founding_notice(&mut self, page: &str) -> Result<Option<String>> {
         // The two most powerful participants show it, however large the page is.
-        let strongest = ExcerptOf { participants: 2, ..ExcerptOf::only(page, Subject::Overview) };
+        let strongest = ExcerptQuery { participants: 2, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
         let excerpt = match self.call(calls::excerpt(strongest)) {
             // The page has not arrived yet, or is a light copy.
             Err(error) if error.is_refusal() => return Ok(None),
             excerpt => excerpt?,
         };
-        if excerpt.page.as_ref().and_then(admissions::founder).is_none() {
+        if excerpt.page.as_ref().and_then(admissions::find_founder).is_none() {
             return Ok(None);
         }
 
         let report = self.page_report(page)?;
         let is_ending = self.is_founding_ending(&report)?;
-        let known = Acquaintances::of(self);
-        Ok(crate::text::founding::founding_notice(&report, is_ending, |key| known.short(key)))
+        let known = KeyNames::load(self);
+        Ok(crate::text::founding::founding_notice(&report, is_ending, |key| known.name_or_abbreviation(key)))
     }
 
     /// Whether the founder has proposed the end of the founding.
     pub(super) fn is_founding_ending(&mut self, page: &PageReport) -> Result<bool> {
-        if admissions::founder(page).is_none() {
+        if admissions::find_founder(page).is_none() {
             return Ok(false);
         }
-        Ok(self.admissions(&page.summary.page_id)?.handover.is_some())
+        Ok(self.open_admissions(&page.summary.page_id)?.handover.is_some())
     }
 
     /// Shows [`Client::founding_notice`] as a note.
-    pub(crate) fn note_founding(&mut self, page: &str) -> Result<()> {
+    pub(crate) fn show_founding_notice(&mut self, page: &str) -> Result<()> {
         if let Some(notice) = self.founding_notice(page)? {
-            self.note(notice);
+            self.show_note(notice);
         }
         Ok(())
     }
 
     /// The open operations that admit participants or end the founding.
-    pub(crate) fn admissions(&mut self, page: &str) -> Result<Admissions> {
+    pub(crate) fn open_admissions(&mut self, page: &str) -> Result<OpenAdmissions> {
         self.call(calls::admissions(page))
     }
 
     /// The page of this name that the user is founding, or has founded alone: its id, the founder's key and the number of friends.
-    fn earlier_founding(&mut self, founding: &Founding) -> Result<Option<(String, String, u32)>> {
+    fn find_earlier_founding(&mut self, founding: &FoundingSpec) -> Result<Option<(String, String, u32)>> {
         let name = &founding.name;
         let pages = self.call(calls::pages())?;
         let mut in_use = None;
@@ -224,8 +224,8 @@ impl Client {
                 [only] if founding.friends.is_none() && page.linked => Some((only.key.as_str(), 0)),
                 _ => None,
             };
-            if let Some((founder, friends)) = admissions::founder(&report).or(alone) {
-                let own = participant::members(self, &page.page_id)?;
+            if let Some((founder, friends)) = admissions::find_founder(&report).or(alone) {
+                let own = participant::own_participant_keys(self, &page.page_id)?;
                 if own.iter().any(|key| key.file.public().to_string() == founder) {
                     return Ok(Some((page.page_id, founder.to_owned(), friends)));
                 }
@@ -238,7 +238,7 @@ impl Client {
     /// Warns of a page that one lost key would lock (G12).
     fn warn_of_few_friends(&self, friends: u32) {
         if friends < 3 {
-            self.advise(advice!(
+            self.warn_with_remedy(advice!(
                 "with {} members, all of them are needed to change the members and to make changes final", friends + 1;
                 "Ask every member to save their recovery code, because one lost key would lock the list of members"
             ));
@@ -246,10 +246,10 @@ impl Client {
     }
 
     /// Creates and trusts the page, and returns its id. A page that cannot be trusted is removed again.
-    fn create_and_trust(&mut self, founding: Founding, key: &SecretKey) -> Result<String> {
-        let Founding { name, friends, mut zone, ending, replace, .. } = founding;
+    fn create_and_trust(&mut self, founding: FoundingSpec, key: &SecretKey) -> Result<String> {
+        let FoundingSpec { name, friends, mut zone, ending, replace, .. } = founding;
         if let Some(file) = &mut zone
-            && let Some(text) = hosts::to_zone(self, &file.path, &file.text, &name, &ending)?
+            && let Some(text) = hosts::convert_to_zone_file(self, &file.path, &file.text, &name, &ending)?
         {
             file.text = text.into_bytes();
         }

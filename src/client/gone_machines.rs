@@ -13,7 +13,7 @@ use super::{
     signing,
 };
 use crate::{
-    api::{seats::SeatProblem, tree::Storage},
+    api::{seats::SeatProblem, tree::PageStorageState},
     clock,
     control::calls,
     id::Id,
@@ -29,20 +29,20 @@ const PAGES_MAX: usize = 256;
 /// How far the clocks of two machines may differ (choice).
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 /// How long a new machine waits for the subpages of its club (choice: small pages take a few seconds).
-const SUBPAGE_PATIENCE: Duration = Duration::from_secs(10);
+const SUBPAGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between two looks for these subpages (choice).
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A page that still lists a machine which is gone.
-struct Leftover {
+struct GoneMachineListing {
     list: MemberMachines,
     machine: MemberMachine,
     is_in_sync: bool,
 }
 
-impl Leftover {
+impl GoneMachineListing {
     fn problem(self) -> Option<SeatProblem> {
-        let Leftover { list, machine, .. } = self;
+        let GoneMachineListing { list, machine, .. } = self;
         machine
             .seals
             .then_some(SeatProblem::OnGoneMachine { page: list.page, machine: machine.name })
@@ -52,10 +52,10 @@ impl Leftover {
 /// Removes the gone machines from the user's pages. Without `may_ask`, no passphrase is requested.
 ///
 /// Returns whether a page is left for later.
-pub(crate) fn replace(client: &mut Client, may_ask: bool) -> Result<bool> {
+pub(crate) fn replace_gone_machines(client: &mut Client, may_ask: bool) -> Result<bool> {
     let mut is_any_left = false;
-    for leftover in leftovers(client)? {
-        let is_replaced = replace_in(client, &leftover, may_ask).unwrap_or_else(|error| {
+    for leftover in find_gone_listings(client)? {
+        let is_replaced = replace_in_page(client, &leftover, may_ask).unwrap_or_else(|error| {
             tracing::debug!(%error, page = %leftover.list.page, "a lost machine is not replaced yet");
             false
         });
@@ -64,29 +64,29 @@ pub(crate) fn replace(client: &mut Client, may_ask: bool) -> Result<bool> {
     Ok(is_any_left)
 }
 
-/// [`replace`] on a new machine, to which the subpages of its club are still on their way.
-pub(super) fn replace_below(client: &mut Client, club: &Name) -> Result<()> {
-    let gives_up_at = clock::tick() + SUBPAGE_PATIENCE;
+/// [`replace_gone_machines`] on a new machine, to which the subpages of its club are still on their way.
+pub(super) fn replace_in_subpages(client: &mut Client, club: &Name) -> Result<()> {
+    let gives_up_at = clock::tick() + SUBPAGE_TIMEOUT;
     loop {
-        let mut rows = client.hierarchy()?.pages.into_iter();
+        let mut rows = client.fetch_page_hierarchy()?.pages.into_iter();
         let is_waiting =
-            rows.any(|row| row.storage == Storage::Missing && row.name.is_at_or_below(club));
-        let is_any_left = replace(client, false)?;
+            rows.any(|row| row.storage == PageStorageState::Missing && row.name.is_at_or_below(club));
+        let is_any_left = replace_gone_machines(client, false)?;
         if !(is_waiting || is_any_left) || clock::tick() >= gives_up_at {
             break;
         }
         clock::pause(POLL_INTERVAL);
     }
 
-    for problem in problems(client) {
-        client.advise(problem.advice(&People::unnamed()));
+    for problem in find_seat_problems(client) {
+        client.warn_with_remedy(problem.advice(&People::unnamed()));
     }
     Ok(())
 }
 
 /// The pages that a gone machine still seals for the user.
-pub(super) fn problems(client: &mut Client) -> Vec<SeatProblem> {
-    leftovers(client).unwrap_or_default().into_iter().filter_map(Leftover::problem).collect()
+pub(super) fn find_seat_problems(client: &mut Client) -> Vec<SeatProblem> {
+    find_gone_listings(client).unwrap_or_default().into_iter().filter_map(GoneMachineListing::problem).collect()
 }
 
 /// Whether the user has said on this machine that a machine is gone for good.
@@ -94,47 +94,47 @@ pub(crate) fn is_gone(client: &Client, node: &PublicKey) -> bool {
     client.retired_keys().gone.iter().any(|gone| gone.node == *node)
 }
 
-/// The pages in which [`replace`] has removed a machine.
-pub(crate) fn replaced_in(client: &Client) -> Vec<Id> {
+/// The pages in which [`replace_gone_machines`] has removed a machine.
+pub(crate) fn pages_with_replacement(client: &Client) -> Vec<Id> {
     client.retired_keys().gone.into_iter().flat_map(|gone| gone.replaced_in).collect()
 }
 
-fn replace_in(client: &mut Client, leftover: &Leftover, may_ask: bool) -> Result<bool> {
-    let Leftover { list, machine, is_in_sync } = leftover;
+fn replace_in_page(client: &mut Client, leftover: &GoneMachineListing, may_ask: bool) -> Result<bool> {
+    let GoneMachineListing { list, machine, is_in_sync } = leftover;
     // A machine that lacks the newest seal would sign a rival of that seal.
     if !is_in_sync {
         return Ok(false);
     }
-    let Some(stored) = Keyring::open(client)?.of(&list.member)? else { return Ok(false) };
+    let Some(stored) = Keyring::open(client)?.find_by_public_key(&list.member)? else { return Ok(false) };
     if stored.file.secret().is_none() && !may_ask {
         return Ok(false);
     }
 
-    let key = signing::signer(client, Some(&stored.name))?;
+    let key = signing::unlock_signer(client, Some(&stored.name))?;
     let page = list.page_id.to_string();
-    let removal = client.remove_machine_with(&page, machine.node, true, &key)?;
-    client.change_gone_machines(|all| {
+    let removal = client.remove_machine_with_key(&page, machine.node, true, &key)?;
+    client.update_gone_machines(|all| {
         for gone in all.iter_mut().filter(|gone| gone.node == machine.node) {
             gone.replaced_in.push(list.page_id);
             gone.replaced_in.drain(..gone.replaced_in.len().saturating_sub(PAGES_MAX));
         }
     });
-    client.note(text::replaced(&removal));
+    client.show_note(text::replaced(&removal));
 
     if removal.remaining.this_machine().is_none() {
-        client.add_this_machine_with(&page, None, &key)?;
+        client.add_this_machine_with_key(&page, None, &key)?;
     }
     Ok(true)
 }
 
 /// Also forgets each machine that turns out to run.
-fn leftovers(client: &mut Client) -> Result<Vec<Leftover>> {
+fn find_gone_listings(client: &mut Client) -> Result<Vec<GoneMachineListing>> {
     let gone = client.retired_keys().gone;
     if gone.is_empty() {
         return Ok(Vec::new());
     }
 
-    let mut pages = lookup::current(client)?;
+    let mut pages = lookup::list_current_pages(client)?;
     pages.retain(|page| !page.demonstration && page.damaged.is_none());
     pages.order_by_key(|page| !is_users_page(page));
     pages.truncate(PAGES_MAX);
@@ -144,7 +144,7 @@ fn leftovers(client: &mut Client) -> Result<Vec<Leftover>> {
     returned.retain(|node| connections.route(&node.to_string()).is_some());
 
     let mut leftovers = Vec::new();
-    for own in Keyring::open(client)?.all()?.0 {
+    for own in Keyring::open(client)?.load_all()?.0 {
         let member = own.file.public();
         let authors = pages.iter().map(|page| (page.page_id.clone(), member.raw())).collect();
 
@@ -154,7 +154,7 @@ fn leftovers(client: &mut Client) -> Result<Vec<Leftover>> {
                 continue;
             };
 
-            let list = MemberMachines::of(&draft, member);
+            let list = MemberMachines::from_draft(&draft, member);
             for machine in &list.machines {
                 let Some(gone) = gone.iter().find(|gone| gone.node == machine.node) else {
                     continue;
@@ -165,7 +165,7 @@ fn leftovers(client: &mut Client) -> Result<Vec<Leftover>> {
                     returned.push(machine.node);
                 }
                 let is_in_sync = page.alongside.as_ref().is_some_and(is_in_sync);
-                leftovers.push(Leftover {
+                leftovers.push(GoneMachineListing {
                     list: list.clone(),
                     machine: machine.clone(),
                     is_in_sync,
@@ -176,7 +176,7 @@ fn leftovers(client: &mut Client) -> Result<Vec<Leftover>> {
 
     // Two running machines must not seal for one member.
     if !returned.is_empty() {
-        client.change_gone_machines(|all| all.retain(|gone| !returned.contains(&gone.node)));
+        client.update_gone_machines(|all| all.retain(|gone| !returned.contains(&gone.node)));
         leftovers.retain(|leftover| !returned.contains(&leftover.machine.node));
     }
     Ok(leftovers)

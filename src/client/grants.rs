@@ -5,14 +5,14 @@ pub(crate) mod pending;
 use self::pending::PendingRemoval;
 use super::{
     Change, Client, ClientError, ErrorKind, ProposeOptions, Result, hooks::ClientHooks,
-    keys::ring::Keyring, participant, propose::entry::Sets, signing, user_files::lock::FilesLock,
+    keys::ring::Keyring, participant, propose::entry::EntryRecordSets, signing, user_files::lock::UserFilesLock,
 };
 use crate::{
     api::{
-        grants::{Grant, Grants, GrantsOf, Holder, Holdings, LeftGrants, Right},
+        grants::{AccessGrant, GrantList, GrantFilter, GrantHolder, MemberGrants, RemovedMemberGrants, GrantedRight},
         user_files::UserFile,
     },
-    client::propose::plan::Plan,
+    client::propose::plan::EditPlan,
     control::calls,
     hooks::Features,
     id::Id,
@@ -21,41 +21,41 @@ use crate::{
 };
 
 /// The most removals that wait to become final (choice: more than a page has open).
-const PENDING_MAX: usize = 64;
+const PENDING_REMOVALS_MAX: usize = 64;
 
 /// The reason that voters read if the user gives none.
 const DEFAULT_REASON: &str = "its holder is no longer a member";
 
 /// What was done about one grant.
-pub(crate) struct EndedGrant {
-    pub grant: Grant,
+pub(crate) struct RevocationResult {
+    pub grant: AccessGrant,
     /// The proposal that ends it. `None` if this machine has ended it.
     pub outcome: Result<Option<Id>>,
 }
 
 impl Client {
     /// The grants that this machine knows of. The settings of other machines are known only there.
-    pub(crate) fn grants(&mut self, of: GrantsOf) -> Result<Grants> {
+    pub(crate) fn list_grants(&mut self, of: GrantFilter) -> Result<GrantList> {
         self.call(calls::grants::list(of))
     }
 
     /// What a person holds in a page and below it. `name` may also mean a former member, or be a key.
-    pub(crate) fn holdings(&mut self, page: &str, name: &str) -> Result<Holdings> {
-        let member = match self.member_called(page, name) {
+    pub(crate) fn list_member_grants(&mut self, page: &str, name: &str) -> Result<MemberGrants> {
+        let member = match self.find_member_by_name(page, name) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                self.other_person_called(name).ok_or(error)?
+                self.find_other_person_by_name(name).ok_or(error)?
             }
             member => member?,
         };
         self.call(calls::grants::holdings(page, member))
     }
 
-    fn other_person_called(&mut self, name: &str) -> Option<PublicKey> {
-        if let Ok(key) = signing::key_named(self, name) {
+    fn find_other_person_by_name(&mut self, name: &str) -> Option<PublicKey> {
+        if let Ok(key) = signing::resolve_public_key(self, name) {
             return Some(key);
         }
 
-        let mut people = signing::names(self);
+        let mut people = signing::fetch_self_chosen_names(self);
         people.retain(|(_, chosen)| chosen.to_lowercase() == name.to_lowercase());
         match &people[..] {
             [(key, _)] => PublicKey::parse(key).ok(),
@@ -64,28 +64,28 @@ impl Client {
     }
 
     /// What the members who were removed from a page lately still hold.
-    pub(crate) fn left_grants(&mut self, page: &str) -> Result<Vec<LeftGrants>> {
+    pub(crate) fn list_removed_member_grants(&mut self, page: &str) -> Result<Vec<RemovedMemberGrants>> {
         self.call(calls::grants::left(page))
     }
 
     /// Ends grants of this machine, and proposes to end the others. One failure does not stop the rest.
-    pub(crate) fn end_grants(
+    pub(crate) fn revoke_grants(
         &mut self,
-        grants: &[Grant],
+        grants: &[AccessGrant],
         options: &ProposeOptions,
-    ) -> Vec<EndedGrant> {
+    ) -> Vec<RevocationResult> {
         let reason = options.reason.clone().unwrap_or_else(|| DEFAULT_REASON.to_owned());
         let options = ProposeOptions { reason: Some(reason), ..options.clone() };
 
-        let end = |grant: &Grant| EndedGrant {
+        let end = |grant: &AccessGrant| RevocationResult {
             grant: grant.clone(),
-            outcome: self.end_grant(grant, &options),
+            outcome: self.revoke_grant(grant, &options),
         };
         grants.iter().map(end).collect()
     }
 
-    fn end_grant(&mut self, grant: &Grant, options: &ProposeOptions) -> Result<Option<Id>> {
-        if Features::end_local_grant(self, grant)? {
+    fn revoke_grant(&mut self, grant: &AccessGrant, options: &ProposeOptions) -> Result<Option<Id>> {
+        if Features::revoke_local_grant(self, grant)? {
             return Ok(None);
         }
 
@@ -94,22 +94,22 @@ impl Client {
         let selector = page.id.to_string();
 
         let change = match (&grant.right, grant.holder) {
-            (Right::Vote { .. }, Holder::Key(key)) => Change::RemoveParticipant { key: key.into() },
-            (Right::ClaimedName { name, .. }, _) => Change::Unlink { label: name.to_string() },
-            (Right::Service { name } | Right::Agent { name }, _) => {
+            (GrantedRight::Vote { .. }, GrantHolder::Key(key)) => Change::RemoveParticipant { key: key.into() },
+            (GrantedRight::ClaimedName { name, .. }, _) => Change::Unlink { label: name.to_string() },
+            (GrantedRight::Service { name } | GrantedRight::Agent { name }, _) => {
                 // The name may lead to other people's machines too.
-                let remove = |sets: &mut Sets| {
+                let remove = |sets: &mut EntryRecordSets| {
                     remove_records(sets, grant);
                     Ok(())
                 };
                 let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
                 let proposal =
-                    Plan::on_page(self, &selector, options)?.change(self, &owner, &remove)?;
+                    EditPlan::for_page(self, &selector, options)?.change_name(self, &owner, &remove)?;
                 return Ok(Some(proposal.id));
             }
-            (Right::OwnedName { name }, _) => {
+            (GrantedRight::OwnedName { name }, _) => {
                 let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
-                let batch = self.remove_with_below(&selector, &owner, options)?;
+                let batch = self.remove_name_recursively(&selector, &owner, options)?;
                 let full = || ClientError::refused("you have too many open proposals");
                 return batch.vote_on.first().map(|id| Some(*id)).ok_or_else(full);
             }
@@ -121,30 +121,30 @@ impl Client {
 
     /// Notes that a member's grants are to end once her removal is final. A change of records needs fewer votes than a
     /// removal, so it would otherwise take effect alone.
-    pub(crate) fn end_grants_after(
+    pub(crate) fn schedule_revocation(
         &mut self,
-        holdings: &Holdings,
+        holdings: &MemberGrants,
         proposal: Id,
         options: &ProposeOptions,
     ) -> Result<()> {
         let page = holdings.page.id;
         let signer = match &options.key {
-            Some(name) => signing::identity(self, Some(name))?,
+            Some(name) => signing::signer_public_key(self, Some(name))?,
             None => {
-                let members = participant::members(self, &page.to_string())?;
+                let members = participant::own_participant_keys(self, &page.to_string())?;
                 members.first().ok_or(ClientError::UnexpectedResponse)?.file.public()
             }
         };
 
-        self.change_removals(|rows| {
+        self.update_pending_removals(|rows| {
             rows.retain(|row| (row.page, row.member) != (page, holdings.member));
             rows.insert(0, PendingRemoval { page, proposal, member: holdings.member, signer });
-            rows.truncate(PENDING_MAX);
+            rows.truncate(PENDING_REMOVALS_MAX);
         })
     }
 
-    /// [`Client::end_grants_after`] for several members, each with her own removal.
-    pub(crate) fn end_grants_of_all(
+    /// [`Client::schedule_revocation`] for several members, each with her own removal.
+    pub(crate) fn schedule_revocations(
         &mut self,
         page: &str,
         members: &[PublicKey],
@@ -153,7 +153,7 @@ impl Client {
     ) -> Result<()> {
         for (member, removal) in members.iter().zip(removals) {
             let holdings = self.call(calls::grants::holdings(page, *member))?;
-            self.end_grants_after(&holdings, *removal, options)?;
+            self.schedule_revocation(&holdings, *removal, options)?;
         }
         Ok(())
     }
@@ -161,13 +161,13 @@ impl Client {
     /// Ends the certain grants of the members whose removal has become final. Without such a wish, this sends no request.
     ///
     /// This runs without a person, so unsure grants, and grants that need a passphrase, are left to `status`.
-    pub(crate) fn finish_removals(&mut self) -> Result<Vec<EndedGrant>> {
+    pub(crate) fn run_due_revocations(&mut self) -> Result<Vec<RevocationResult>> {
         let mut ended = Vec::new();
 
         for row in self.pending_removals() {
             let page = row.page.to_string();
             // The list below has a batch in place of its operations.
-            let state = self.proposal(&page, row.proposal).map(|proposal| proposal.state);
+            let state = self.fetch_proposal(&page, row.proposal).map(|proposal| proposal.state);
             if matches!(state, Ok(super::ProposalState::Open | super::ProposalState::Passed)) {
                 continue;
             }
@@ -180,17 +180,17 @@ impl Client {
                 continue;
             }
 
-            let key = Keyring::open(self)?.of(&row.signer)?;
+            let key = Keyring::open(self)?.find_by_public_key(&row.signer)?;
             if let Some(key) = key.filter(|key| open.is_some() && !key.file.is_encrypted()) {
                 let holdings = self.call(calls::grants::holdings(&page, row.member))?;
-                let mut grants = holdings.endable();
+                let mut grants = holdings.revocable_grants();
                 grants.retain(|grant| grant.is_sure && !holdings.takes_part);
 
                 let options = ProposeOptions { key: Some(key.name), ..ProposeOptions::default() };
-                ended.extend(self.end_grants(&grants, &options));
+                ended.extend(self.revoke_grants(&grants, &options));
             }
 
-            self.change_removals(|rows| rows.retain(|other| *other != row))?;
+            self.update_pending_removals(|rows| rows.retain(|other| *other != row))?;
         }
 
         Ok(ended)
@@ -199,11 +199,11 @@ impl Client {
     fn pending_removals(&self) -> Vec<PendingRemoval> {
         let bytes = self.read_user_file(UserFile::Removals);
         let text = String::from_utf8_lossy(&bytes);
-        text.lines().filter_map(PendingRemoval::parse).take(PENDING_MAX).collect()
+        text.lines().filter_map(PendingRemoval::parse).take(PENDING_REMOVALS_MAX).collect()
     }
 
-    fn change_removals(&self, edit: impl FnOnce(&mut Vec<PendingRemoval>)) -> Result<()> {
-        let _lock = FilesLock::require(&self.key_dir()?)?;
+    fn update_pending_removals(&self, edit: impl FnOnce(&mut Vec<PendingRemoval>)) -> Result<()> {
+        let _lock = UserFilesLock::acquire_or_explain(&self.key_dir()?)?;
         let mut rows = self.pending_removals();
         edit(&mut rows);
 
@@ -213,11 +213,11 @@ impl Client {
 }
 
 /// Removes the records by which a service or an agent leads to the grant's machine.
-pub(crate) fn remove_records(sets: &mut Sets, grant: &Grant) {
-    let is_agent = matches!(grant.right, Right::Agent { .. });
+pub(crate) fn remove_records(sets: &mut EntryRecordSets, grant: &AccessGrant) {
+    let is_agent = matches!(grant.right, GrantedRight::Agent { .. });
     let leads_there = |data: &[u8]| {
         let node = ServiceRecord::read(data).and_then(|record| PublicKey::admit(record.node).ok());
-        node.map(Holder::Node) == Some(grant.holder)
+        node.map(GrantHolder::Node) == Some(grant.holder)
     };
 
     for set in sets.iter_mut() {

@@ -7,7 +7,7 @@ use std::{
 
 use super::Client;
 use crate::{
-    api::{grants::Grant, problem::Problem, uninstall::ItemKind},
+    api::{grants::AccessGrant, problem::Problem, uninstall::InstalledItemKind},
     client::{Result, SystemOptions},
     id::Id,
     page::name::Name,
@@ -31,31 +31,31 @@ pub(crate) trait ClientHooks {
     fn is_nameserver(data_dir: &Path) -> bool;
 
     /// Why programs on this machine do not ask the node for a name.
-    fn machine_obstacle(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem>;
+    fn find_resolver_problem(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem>;
 
     /// Ends a grant that a setting of this machine gives to a key or a node. Returns false for any other grant.
-    fn end_local_grant(client: &mut Client, grant: &Grant) -> Result<bool>;
+    fn revoke_local_grant(client: &mut Client, grant: &AccessGrant) -> Result<bool>;
 
     /// A function that returns the address to which notices about a club link.
-    fn club_links(client: &mut Client) -> Result<ClubLinks>;
+    fn club_links(client: &mut Client) -> Result<ClubUrlFn>;
 
     /// Whether the daemon is set up to serve names by https, even if it lacks the ports.
     fn has_https(client: &mut Client) -> Result<bool>;
 
     /// What features have installed outside the user's directories.
-    fn system_items(client: &Client, options: &SystemOptions) -> Result<Vec<SystemItem>>;
+    fn system_items(client: &Client, options: &SystemOptions) -> Result<Vec<SystemInstalledItem>>;
 
     /// Removes all of [`Self::system_items`].
     fn remove_system_items(client: &Client, options: &SystemOptions) -> Result<()>;
 }
 
 /// Something that a feature has installed outside the user's directories.
-pub(crate) struct SystemItem {
-    pub kind: ItemKind,
+pub(crate) struct SystemInstalledItem {
+    pub kind: InstalledItemKind,
     /// The data directory of the daemon on which it depends, if that is recorded.
     pub data_dir: Option<PathBuf>,
     /// The addresses at which it expects that daemon to answer DNS.
     pub dns: Vec<SocketAddr>,
 }
 
-pub(crate) type ClubLinks = Box<dyn Fn(&Id) -> Option<String>>;
+pub(crate) type ClubUrlFn = Box<dyn Fn(&Id) -> Option<String>>;

@@ -11,11 +11,11 @@ use crate::{
 };
 
 /// The problem of a page on which no node seals for a participant yet.
-pub(crate) fn unhosted(page: &str) -> Problem {
+pub(crate) fn unhosted_problem(page: &str) -> Problem {
     let selector =
         page.strip_suffix('.').filter(|name| !name.is_empty()).unwrap_or(page).to_owned();
     Problem::new(ProblemKind::KeyNotHosted { selector: page.to_owned() })
-        .with(Remedy::Host { selector })
+        .with_remedy(Remedy::Host { selector })
 }
 
 impl Client {
@@ -27,16 +27,16 @@ impl Client {
     /// If the key is unknown, or the user has no key.
     pub fn inbox(&mut self, key: Option<&str>) -> Result<Vec<Inbox>> {
         let keys = match key {
-            None => Keyring::open(self)?.all()?.0,
+            None => Keyring::open(self)?.load_all()?.0,
             Some(_) => Vec::new(),
         };
         let keys = match &keys[..] {
-            [] | [_] => vec![signing::identity(self, key)?],
+            [] | [_] => vec![signing::signer_public_key(self, key)?],
             several => several.iter().map(|key| key.file.public()).collect(),
         };
         let mut inboxes = Vec::new();
         for key in &keys {
-            inboxes.push(self.inbox_of(key.raw())?);
+            inboxes.push(self.inbox_for_key(key.raw())?);
         }
         for page in self.offered_pages(keys.iter().map(PublicKey::raw).collect())? {
             let inbox =
@@ -52,7 +52,7 @@ impl Client {
     }
 
     /// The inbox of one key on the pages of this machine. Queries no peer.
-    pub(crate) fn inbox_of(&mut self, key: RawKey) -> Result<Inbox> {
+    pub(crate) fn inbox_for_key(&mut self, key: RawKey) -> Result<Inbox> {
         self.call(calls::inbox(key))
     }
 

@@ -17,7 +17,7 @@ use crate::{
 
 /// The size limit for one kind of input.
 #[derive(Clone, Copy)]
-pub(crate) struct Limit<'a> {
+pub(crate) struct InputLimit<'a> {
     pub bytes: u64,
     /// The kind of input, as in "the limit for a message".
     pub of: &'a str,
@@ -26,7 +26,7 @@ pub(crate) struct Limit<'a> {
 }
 
 /// An open file or pipe.
-pub(crate) struct Input {
+pub(crate) struct InputSource {
     file: File,
     /// Its name in messages.
     name: String,
@@ -34,38 +34,38 @@ pub(crate) struct Input {
     length: Option<u64>,
 }
 
-impl Input {
+impl InputSource {
     /// Opens a file.
     ///
     /// # Errors
     /// If the file cannot be opened.
-    pub(crate) fn file(path: &Path) -> Result<Input> {
+    pub(crate) fn open_file(path: &Path) -> Result<InputSource> {
         let file = File::open(path).map_err(|error| path_error::explained(path, error));
-        Input::opened(file, path.display().to_string())
+        InputSource::from_open_result(file, path.display().to_string())
     }
 
     /// Wraps the result of opening a file or pipe. `name` stands for the input in messages.
     ///
     /// # Errors
     /// The error in `file`, with that name.
-    pub(crate) fn opened(file: io::Result<File>, name: String) -> Result<Input> {
-        let mut file = file.map_err(|error| unreadable(&name, &error))?;
+    pub(crate) fn from_open_result(file: io::Result<File>, name: String) -> Result<InputSource> {
+        let mut file = file.map_err(|error| read_error(&name, &error))?;
         let regular = file.metadata().ok().filter(std::fs::Metadata::is_file);
         // Windows describes a pipe as a file whose length is the bytes that wait in it. `finish` reads on after any length.
         let length =
             regular.map(|meta| meta.len().saturating_sub(file.stream_position().unwrap_or(0)));
-        Ok(Input { file, name, length })
+        Ok(InputSource { file, name, length })
     }
 
     /// Refuses a regular file that is longer than the limit, and any input of which more has been read.
     ///
     /// # Errors
     /// The limit and its remedy.
-    pub(crate) fn check(&self, bytes_read: u64, limit: Limit<'_>) -> Result<()> {
+    pub(crate) fn check_size(&self, bytes_read: u64, limit: InputLimit<'_>) -> Result<()> {
         if self.length.unwrap_or(0).max(bytes_read) <= limit.bytes {
             return Ok(());
         }
-        let Limit { bytes, of, remedy } = limit;
+        let InputLimit { bytes, of, remedy } = limit;
         let name = &self.name;
         let size = exact_size(bytes);
         Err(ClientError::refused(format!(
@@ -77,28 +77,28 @@ impl Input {
     ///
     /// # Errors
     /// When they cannot be read, or do not fit in memory.
-    pub(crate) fn append(&mut self, bytes: &mut Vec<u8>, count: u64) -> Result<u64> {
-        if !reserve(bytes, count) {
-            return Err(out_of_memory(&self.name));
+    pub(crate) fn read_next(&mut self, bytes: &mut Vec<u8>, count: u64) -> Result<u64> {
+        if !try_reserve(bytes, count) {
+            return Err(out_of_memory_error(&self.name));
         }
         let read = (&mut self.file).take(count).read_to_end(bytes);
-        read.map(|count| count as u64).map_err(|error| unreadable(&self.name, &error))
+        read.map(|count| count as u64).map_err(|error| read_error(&self.name, &error))
     }
 
     /// Reads everything after `bytes`, which were read from this input before, and returns the whole.
     ///
     /// # Errors
-    /// As [`Input::check`] and [`Input::append`].
-    pub(crate) fn finish(mut self, mut bytes: Vec<u8>, limit: Limit<'_>) -> Result<Vec<u8>> {
+    /// As [`InputSource::check_size`] and [`InputSource::read_next`].
+    pub(crate) fn read_to_end(mut self, mut bytes: Vec<u8>, limit: InputLimit<'_>) -> Result<Vec<u8>> {
         loop {
             let read = bytes.len() as u64;
-            self.check(read, limit)?;
+            self.check_size(read, limit)?;
             // A regular file needs one allocation. Reaching one byte beyond the limit shows that it is exceeded.
             let count = match self.length.filter(|length| *length >= read) {
                 Some(length) => length - read + 1,
-                None => grow(&mut bytes, limit.bytes - read + 1),
+                None => grow_buffer(&mut bytes, limit.bytes - read + 1),
             };
-            if self.append(&mut bytes, count)? < count {
+            if self.read_next(&mut bytes, count)? < count {
                 if self.length.is_none() {
                     bytes.shrink_to_fit();
                 }
@@ -112,29 +112,29 @@ impl Input {
 ///
 /// Each step copies the buffer, and unused capacity costs only address space. So the buffer grows eightfold if it can,
 /// and at least twofold.
-fn grow(bytes: &mut Vec<u8>, most: u64) -> u64 {
+fn grow_buffer(bytes: &mut Vec<u8>, most: u64) -> u64 {
     let read = bytes.len() as u64;
-    let count = |times: u64| ((times * read).max(FIRST_BYTES) - read).min(most);
-    [8, 4].map(count).into_iter().find(|count| reserve(bytes, *count)).unwrap_or(count(2))
+    let count = |times: u64| ((times * read).max(INITIAL_BUFFER_BYTES) - read).min(most);
+    [8, 4].map(count).into_iter().find(|count| try_reserve(bytes, *count)).unwrap_or(count(2))
 }
 
-fn reserve(bytes: &mut Vec<u8>, count: u64) -> bool {
+fn try_reserve(bytes: &mut Vec<u8>, count: u64) -> bool {
     usize::try_from(count).is_ok_and(|count| bytes.try_reserve_exact(count).is_ok())
 }
 
 /// The first buffer for a pipe (choice: twice the default capacity of a pipe).
-const FIRST_BYTES: u64 = 128 * 1024;
+const INITIAL_BUFFER_BYTES: u64 = 128 * 1024;
 
 /// Reads a whole file.
 ///
 /// # Errors
 /// If the file cannot be read, exceeds the limit, or does not fit in memory.
-pub(crate) fn read_file(path: &Path, limit: Limit<'_>) -> Result<Vec<u8>> {
-    Input::file(path)?.finish(Vec::new(), limit)
+pub(crate) fn read_file(path: &Path, limit: InputLimit<'_>) -> Result<Vec<u8>> {
+    InputSource::open_file(path)?.read_to_end(Vec::new(), limit)
 }
 
 /// The refusal of an input for which this process cannot reserve memory.
-pub(crate) fn out_of_memory(name: &str) -> ClientError {
+pub(crate) fn out_of_memory_error(name: &str) -> ClientError {
     let raise = match Platform::CURRENT {
         Platform::Linux => " or raise the limit (`ulimit -v`)",
         Platform::MacOs | Platform::Windows => "",
@@ -145,7 +145,7 @@ pub(crate) fn out_of_memory(name: &str) -> ClientError {
     ))
 }
 
-fn unreadable(name: &str, error: &io::Error) -> ClientError {
+fn read_error(name: &str, error: &io::Error) -> ClientError {
     ClientError::refused(format!("{name} cannot be read: {error}"))
 }
 
@@ -155,25 +155,25 @@ mod tests {
 
     use super::*;
 
-    fn limit(bytes: u64) -> Limit<'static> {
-        Limit { bytes, of: "a test", remedy: "Shorten it" }
+    fn limit(bytes: u64) -> InputLimit<'static> {
+        InputLimit { bytes, of: "a test", remedy: "Shorten it" }
     }
 
-    fn read_pipe(bytes: Vec<u8>, limit: Limit<'_>) -> Result<Vec<u8>> {
+    fn read_pipe(bytes: Vec<u8>, limit: InputLimit<'_>) -> Result<Vec<u8>> {
         let (reader, mut writer) = io::pipe().unwrap();
         thread::spawn(move || writer.write_all(&bytes));
         #[cfg(unix)]
         let pipe = std::os::fd::OwnedFd::from(reader);
         #[cfg(windows)]
         let pipe = std::os::windows::io::OwnedHandle::from(reader);
-        Input::opened(Ok(pipe.into()), "a pipe".to_owned())?.finish(Vec::new(), limit)
+        InputSource::from_open_result(Ok(pipe.into()), "a pipe".to_owned())?.read_to_end(Vec::new(), limit)
     }
 
     #[test]
     fn files_and_pipes_are_read_up_to_the_limit() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("file");
-        for most in [0, 10, FIRST_BYTES, 2 * FIRST_BYTES, 3 * FIRST_BYTES + 7] {
+        for most in [0, 10, INITIAL_BUFFER_BYTES, 2 * INITIAL_BUFFER_BYTES, 3 * INITIAL_BUFFER_BYTES + 7] {
             for length in [0, most / 2, most, most + 1, 2 * most + 2] {
                 let bytes: Vec<u8> = (0..length).map(|n| (n % 251) as u8).collect();
                 fs::write(&path, &bytes).unwrap();

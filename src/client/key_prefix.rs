@@ -16,13 +16,13 @@ use crate::{
 };
 
 /// Keys that an ambiguous prefix lists in its refusal (choice: a line).
-const NAMED_MAX: usize = 5;
+const AMBIGUOUS_KEYS_LISTED_MAX: usize = 5;
 
 /// The typed text as a prefix of a key's short form, if it is one.
 ///
 /// A prefix has at least as many letters as tables show: a few letters can be chosen when a key is made,
 /// so that a shorter prefix could name a forged key.
-pub(crate) fn beginning(text: &str) -> Option<&str> {
+pub(crate) fn parse_key_prefix(text: &str) -> Option<&str> {
     let text = text.strip_prefix("did:key:").unwrap_or(text);
     let text = text.strip_suffix('…').unwrap_or(text);
     let is_word = text.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -30,7 +30,7 @@ pub(crate) fn beginning(text: &str) -> Option<&str> {
 }
 
 /// The refusal of a key prefix with too few letters; `None` for any other text.
-pub(crate) fn too_short(text: &str) -> Option<ClientError> {
+pub(crate) fn prefix_too_short_error(text: &str) -> Option<ClientError> {
     let letters = text.strip_prefix("did:key:").unwrap_or(text);
     let letters = letters.strip_suffix('…').unwrap_or(letters);
     let is_word = letters.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -48,10 +48,10 @@ pub(crate) fn too_short(text: &str) -> Option<ClientError> {
 ///
 /// # Errors
 /// When no known key has the prefix, or several have it.
-pub(crate) fn meant(client: &mut Client, text: &str) -> Result<Option<PublicKey>> {
-    let Some(prefix) = beginning(text) else { return Ok(None) };
+pub(crate) fn find_known_key(client: &mut Client, text: &str) -> Result<Option<PublicKey>> {
+    let Some(prefix) = parse_key_prefix(text) else { return Ok(None) };
     let node = client.call(calls::keys(prefix))?;
-    let own = Keyring::open(client)?.all()?.0.into_iter().map(|stored| stored.file.public());
+    let own = Keyring::open(client)?.load_all()?.0.into_iter().map(|stored| stored.file.public());
     let demo = demo::people().map(|(_, key)| key);
     let known = node.iter().filter_map(|key| PublicKey::parse(key).ok()).chain(own).chain(demo);
     let mut known: Vec<PublicKey> =
@@ -61,7 +61,7 @@ pub(crate) fn meant(client: &mut Client, text: &str) -> Result<Option<PublicKey>
     match &known[..] {
         [] => Err(ActionError::UnknownKeyPrefix { prefix: prefix.to_owned() }.into()),
         [one] => {
-            client.note(format!("`{prefix}` is {one}"));
+            client.show_note(format!("`{prefix}` is {one}"));
             Ok(Some(*one))
         }
         several => Err(ClientError::refused(format!(
@@ -69,7 +69,7 @@ pub(crate) fn meant(client: &mut Client, text: &str) -> Result<Option<PublicKey>
              They include {}\n\
              Give more letters",
             several.len(),
-            joined(several.iter().take(NAMED_MAX), ", ")
+            joined(several.iter().take(AMBIGUOUS_KEYS_LISTED_MAX), ", ")
         ))),
     }
 }
@@ -77,10 +77,10 @@ pub(crate) fn meant(client: &mut Client, text: &str) -> Result<Option<PublicKey>
 /// The one key of this user with the typed prefix.
 ///
 /// # Errors
-/// As [`Keyring::all`].
-pub(crate) fn own(ring: &Keyring, text: &str) -> Result<Option<StoredKey>> {
-    let Some(prefix) = beginning(text) else { return Ok(None) };
-    let mut keys = ring.all()?.0;
+/// As [`Keyring::load_all`].
+pub(crate) fn find_own_key(ring: &Keyring, text: &str) -> Result<Option<StoredKey>> {
+    let Some(prefix) = parse_key_prefix(text) else { return Ok(None) };
+    let mut keys = ring.load_all()?.0;
     keys.retain(|stored| stored.file.public().short_form().starts_with(prefix));
     Ok(keys.pop().filter(|_| keys.is_empty()))
 }
@@ -94,7 +94,7 @@ mod tests {
         let key = crate::key::SecretKey::from_seed(&[9; 32]).public();
         let whole = key.short_form();
         let check = |text: &str, expect: Option<usize>| {
-            assert_eq!(beginning(text), expect.map(|chars| &whole[..chars]), "{text}");
+            assert_eq!(parse_key_prefix(text), expect.map(|chars| &whole[..chars]), "{text}");
         };
         check(&key.stub(), Some(STUB_CHARS));
         check(&format!("did:key:{}", key.stub()), Some(STUB_CHARS));
@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn a_prefix_with_too_few_letters_is_refused() {
         let check = |text: &str, expect: bool| {
-            let said = too_short(text).map(|error| error.to_string());
+            let said = prefix_too_short_error(text).map(|error| error.to_string());
             assert_eq!(said.is_some(), expect, "{text}");
             assert!(said.is_none_or(|said| said.contains("Give at least 12")), "{text}");
         };

@@ -2,7 +2,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use super::{Client, Result, session::environment};
+use super::{Client, Result, session::read_env_var};
 use crate::{
     api::error::action::ActionError,
     config::in_use::{Marker, Usage},
@@ -14,15 +14,15 @@ use crate::{
 
 impl Client {
     pub(super) fn data_dir_marker(&self) -> Option<Marker> {
-        Marker::find(self.options().config_file.as_deref(), &environment)
+        Marker::find(self.options().config_file.as_deref(), &read_env_var)
     }
 
     /// Fails if `dir` is the configured data directory, and lacks both its node and its disk.
-    pub(crate) fn check_not_gone(&self, dir: &Path) -> Result<()> {
+    pub(crate) fn check_data_dir_mounted(&self, dir: &Path) -> Result<()> {
         let Some(marker) = self.data_dir_marker() else { return Ok(()) };
         let Some(usage) = marker.read(dir) else { return Ok(()) };
 
-        if !marker.is_disk_mounted() && (node::is_new(dir) || is_stray(dir, &usage)) {
+        if !marker.is_disk_mounted() && (node::is_new(dir) || is_stray_node(dir, &usage)) {
             return Err(
                 ActionError::DataDirGone { dir: dir.to_owned(), marker: marker.path }.into()
             );
@@ -31,14 +31,14 @@ impl Client {
     }
 
     /// Records the node in `dir`, if that is the configured data directory.
-    pub(crate) fn note_in_use(&self, dir: &Path) {
+    pub(crate) fn record_data_dir_in_use(&self, dir: &Path) {
         let Some(marker) = self.data_dir_marker() else { return };
         if node::is_new(dir) || !marker.is_for(dir) {
             return;
         }
 
         let known = marker.read(dir);
-        let key = node_key(dir);
+        let key = read_node_key(dir);
         if let Some(usage) = known.as_ref().filter(|usage| usage.node == key) {
             // The node may have moved to another disk.
             return marker.write(usage);
@@ -53,12 +53,12 @@ impl Client {
 }
 
 /// Whether `dir` has another node without pages. Version 0.7 made such a node below the mount point of a late disk.
-fn is_stray(dir: &Path, usage: &Usage) -> bool {
-    let keys = usage.node.as_ref().zip(node_key(dir));
+fn is_stray_node(dir: &Path, usage: &Usage) -> bool {
+    let keys = usage.node.as_ref().zip(read_node_key(dir));
     keys.is_some_and(|(known, found)| *known != found) && !has_own_pages(dir)
 }
 
-fn node_key(dir: &Path) -> Option<String> {
+fn read_node_key(dir: &Path) -> Option<String> {
     key::read_existing_public_key(dir).map(|key| key.to_string())
 }
 

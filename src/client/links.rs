@@ -4,15 +4,15 @@ use super::{
     Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,
     pages::{anchor::check_name, lookup},
     parse,
-    propose::entry::{self, Sets},
+    propose::entry::{self, EntryRecordSets},
 };
 use crate::{
     api::{
         error::{link::LinkError, note::ActionNote},
-        links::{CheckedLink, LinkCheck, LinkDefect, NewLink, Parent},
+        links::{CheckedLink, LinkCheck, LinkDefect, NewLink, ParentPage},
     },
     beacon::{Invitation, InvitationRefusal},
-    client::propose::plan::{Plan, Submitted},
+    client::propose::plan::{EditPlan, Submitted},
     control::calls::links,
     id::Id,
     key::SecretKey,
@@ -28,17 +28,17 @@ const WARNINGS_MAX: usize = 3;
 
 /// How a parent page was asked for a link.
 #[derive(Clone, Debug)]
-pub(crate) enum LinkRequest {
+pub(crate) enum LinkSubmission {
     /// The user is a participant of the parent page.
     Proposed(Box<Proposal>),
     Requested(Box<Petition>),
 }
 
-impl LinkRequest {
+impl LinkSubmission {
     pub(crate) fn id(&self) -> Id {
         match self {
-            LinkRequest::Proposed(proposal) => proposal.id,
-            LinkRequest::Requested(petition) => petition.id,
+            LinkSubmission::Proposed(proposal) => proposal.id,
+            LinkSubmission::Requested(petition) => petition.id,
         }
     }
 }
@@ -50,36 +50,36 @@ pub(crate) fn is_invitation(text: &str) -> bool {
 
 impl Client {
     /// The page that can link a name. Fetches it if trusted pages lead to it.
-    pub(crate) fn parent_of(&mut self, name: &Name) -> Result<Parent> {
-        self.allow_creating();
+    pub(crate) fn find_parent_page(&mut self, name: &Name) -> Result<ParentPage> {
+        self.allow_creating_data_dir();
         self.call(links::parent(name.clone()))
     }
 
     /// The link for `name` in the page `parent`, with beacons. `subpage` is an invitation, a page id, its first digits, or the name itself.
-    pub(crate) fn new_link(&mut self, parent: &str, name: Name, subpage: &str) -> Result<NewLink> {
+    pub(crate) fn build_link(&mut self, parent: &str, name: Name, subpage: &str) -> Result<NewLink> {
         let (page, invitation) = match subpage.parse::<Invitation>() {
             Ok(Invitation { name: actual, page, .. }) if actual != name => {
                 let defect = LinkDefect::OtherName(actual);
                 return Err(LinkError::Defective { name, page, defect }.into());
             }
             Ok(Invitation { page, .. }) => {
-                dht_entry::permit(self, Some(page), false);
+                dht_entry::permit_dht(self, Some(page), false);
                 (page, Some(subpage.to_owned()))
             }
             Err(InvitationRefusal::Foreign)
-                if parse::prefix(subpage).is_err()
+                if parse::parse_id_prefix(subpage).is_err()
                     && Name::parse(subpage).is_ok_and(|typed| typed == name) =>
             {
-                (lookup::named(self, &name)?, None)
+                (lookup::find_by_name(self, &name)?, None)
             }
             Err(InvitationRefusal::Foreign) => {
-                let digits = parse::prefix(subpage).map_err(|refusal| {
+                let digits = parse::parse_id_prefix(subpage).map_err(|refusal| {
                     ClientError::invalid(format!(
                         "{refusal}\nGive the subpage's id, or its name: {}",
                         bare(&name)
                     ))
                 })?;
-                (lookup::meant(self, &digits)?.id, None)
+                (lookup::find_by_id_prefix(self, &digits)?.id, None)
             }
             Err(damage) => return Err(ClientError::invalid(damage)),
         };
@@ -110,7 +110,7 @@ impl Client {
             }
         }
 
-        warnings.iter().take(WARNINGS_MAX).for_each(|warning| self.show(warning));
+        warnings.iter().take(WARNINGS_MAX).for_each(|warning| self.show_action_note(warning));
         Ok(())
     }
 
@@ -120,14 +120,14 @@ impl Client {
         name: &Name,
         page: Id,
         key: SecretKey,
-    ) -> Result<Option<LinkRequest>> {
-        let parent = match self.parent_of(name)? {
-            Parent::Stored { page: parent, linked } if linked != Some(page) => parent.to_string(),
+    ) -> Result<Option<LinkSubmission>> {
+        let parent = match self.find_parent_page(name)? {
+            ParentPage::Stored { page: parent, linked } if linked != Some(page) => parent.to_string(),
             _ => return Ok(None),
         };
 
-        let link = PageLink::from(self.new_link(&parent, name.clone(), &page.to_string())?);
-        let edit = |sets: &mut Sets| entry::link_to(sets, &link);
+        let link = PageLink::from(self.build_link(&parent, name.clone(), &page.to_string())?);
+        let edit = |sets: &mut EntryRecordSets| entry::link_subpage(sets, &link);
         self.request_link(&parent, name, page, key, "", &edit).map(Some)
     }
 
@@ -139,22 +139,22 @@ impl Client {
         page: Id,
         key: SecretKey,
         reason: &str,
-        edit: &dyn Fn(&mut Sets) -> Result<()>,
-    ) -> Result<LinkRequest> {
-        let plan = Plan::with_key(self, parent, &key, &ProposeOptions::default().reason(reason))?;
+        edit: &dyn Fn(&mut EntryRecordSets) -> Result<()>,
+    ) -> Result<LinkSubmission> {
+        let plan = EditPlan::with_key(self, parent, &key, &ProposeOptions::default().reason(reason))?;
 
         let is_undecided =
             |petition: &Petition| petition.link == Some(page) && petition.is_undecided();
         if plan.needs_request()
             && let Some(earlier) = self.own_petitions()?.into_iter().find(is_undecided)
         {
-            return Ok(LinkRequest::Requested(Box::new(earlier)));
+            return Ok(LinkSubmission::Requested(Box::new(earlier)));
         }
 
         let label: Owner = name.relative_to(&plan.page.name).map_err(ClientError::invalid)?;
-        Ok(match plan.submit(self, &label, edit)? {
-            Submitted::Proposal(proposal) => LinkRequest::Proposed(proposal),
-            Submitted::Petition(petition) => LinkRequest::Requested(petition),
+        Ok(match plan.propose_or_request(self, &label, edit)? {
+            Submitted::Proposal(proposal) => LinkSubmission::Proposed(proposal),
+            Submitted::Petition(petition) => LinkSubmission::Requested(petition),
         })
     }
 }

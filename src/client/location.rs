@@ -20,14 +20,14 @@ use crate::{
 
 /// The data directory of a node, and why a command means that node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Location {
+pub(crate) struct NodeLocation {
     pub data_dir: PathBuf,
-    pub source: Source,
+    pub source: LocationSource,
 }
 
 /// The step of the rule that has applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Source {
+pub(crate) enum LocationSource {
     Option,
     Variable,
     Configuration,
@@ -36,15 +36,15 @@ pub(crate) enum Source {
     Service,
 }
 
-impl Source {
+impl LocationSource {
     /// The source as `config show` names it.
     pub(crate) const fn label(self) -> &'static str {
         match self {
-            Source::Option => "--data-dir",
-            Source::Variable => "$DJDNS_DATA_DIR",
-            Source::Configuration => "the configuration",
-            Source::Default => "the default",
-            Source::Service => "the system service",
+            LocationSource::Option => "--data-dir",
+            LocationSource::Variable => "$DJDNS_DATA_DIR",
+            LocationSource::Configuration => "the configuration",
+            LocationSource::Default => "the default",
+            LocationSource::Service => "the system service",
         }
     }
 }
@@ -55,24 +55,24 @@ pub(crate) fn service_dir() -> Option<&'static Path> {
     (Platform::CURRENT == Platform::Linux).then(|| Path::new(SERVICE_DATA_DIR))
 }
 
-impl Location {
+impl NodeLocation {
     /// Applies the rule for a user with these options and this environment. That may be another user, such as the one who ran `sudo`.
-    pub(crate) fn find(options: &Options, env: Environment<'_>) -> Result<Location, ConfigError> {
-        Location::decide(options, env, || service_dir().filter(|dir| has_service(dir)))
+    pub(crate) fn find(options: &Options, env: Environment<'_>) -> Result<NodeLocation, ConfigError> {
+        NodeLocation::find_with_service(options, env, || service_dir().filter(|dir| has_service(dir)))
     }
 
     /// The rule without the system's service: the named directory, or else the user's own.
-    pub(crate) fn own(options: &Options, env: Environment<'_>) -> Result<Location, ConfigError> {
-        Location::decide(options, env, || None)
+    pub(crate) fn find_without_service(options: &Options, env: Environment<'_>) -> Result<NodeLocation, ConfigError> {
+        NodeLocation::find_with_service(options, env, || None)
     }
 
     /// `service` returns the data directory of the system's service, if there is a service.
-    fn decide(
+    fn find_with_service(
         options: &Options,
         env: Environment<'_>,
         service: impl FnOnce() -> Option<&'static Path>,
-    ) -> Result<Location, ConfigError> {
-        if let Some(named) = Location::named(options, env)? {
+    ) -> Result<NodeLocation, ConfigError> {
+        if let Some(named) = NodeLocation::find_explicit(options, env)? {
             return Ok(named);
         }
 
@@ -81,27 +81,27 @@ impl Location {
         let is_prepared = env("STATE_DIRECTORY").is_some_and(|dir| !dir.is_empty());
         let has_own = is_prepared || own.as_ref().is_ok_and(|dir| !node::is_new(dir));
         if !has_own && let Some(dir) = service() {
-            return Ok(Location { data_dir: dir.to_owned(), source: Source::Service });
+            return Ok(NodeLocation { data_dir: dir.to_owned(), source: LocationSource::Service });
         }
 
-        Ok(Location { data_dir: own?, source: Source::Default })
+        Ok(NodeLocation { data_dir: own?, source: LocationSource::Default })
     }
 
-    fn named(options: &Options, env: Environment<'_>) -> Result<Option<Location>, ConfigError> {
+    fn find_explicit(options: &Options, env: Environment<'_>) -> Result<Option<NodeLocation>, ConfigError> {
         // A configuration file named with --config is always read, so that errors in it are reported.
         let config = options.config_file.as_deref().map(|file| Config::load(Some(file), env));
         let config = config.transpose()?;
 
         if let Some(dir) = &options.data_dir {
-            return Ok(Some(Location { data_dir: dir.clone(), source: Source::Option }));
+            return Ok(Some(NodeLocation { data_dir: dir.clone(), source: LocationSource::Option }));
         }
         if let Some(dir) = env("DJDNS_DATA_DIR").filter(|dir| !dir.is_empty()) {
             let data_dir = paths::resolve(Path::new(""), Path::new(&dir), env);
-            return Ok(Some(Location { data_dir, source: Source::Variable }));
+            return Ok(Some(NodeLocation { data_dir, source: LocationSource::Variable }));
         }
 
         let config = config.map_or_else(|| Config::load(None, env), Ok)?;
-        Ok(config.data_dir.map(|data_dir| Location { data_dir, source: Source::Configuration }))
+        Ok(config.data_dir.map(|data_dir| NodeLocation { data_dir, source: LocationSource::Configuration }))
     }
 
     /// Whether this is the system's service, and that runs as another user than this process.
@@ -115,10 +115,10 @@ impl Location {
     }
 }
 
-/// The configuration of the node that [`Location::find`] finds. The system's service sees no user's files or variables.
+/// The configuration of the node that [`NodeLocation::find`] finds. The system's service sees no user's files or variables.
 pub(crate) fn load_config(options: &Options, env: Environment<'_>) -> Result<Config, ConfigError> {
     let is_of_service = options.config_file.is_none()
-        && Location::find(options, env).is_ok_and(|location| location.is_foreign_service());
+        && NodeLocation::find(options, env).is_ok_and(|location| location.is_foreign_service());
 
     match is_of_service {
         true => Config::load(None, &|_| None),
@@ -157,16 +157,16 @@ mod tests {
             User { home, options: Options::default(), variables }
         }
 
-        fn source(&self, has_service: bool) -> Source {
+        fn source(&self, has_service: bool) -> LocationSource {
             let env = |name: &str| {
                 self.variables.iter().find(|row| row.0 == name).map(|row| row.1.clone())
             };
             let service = || has_service.then_some(Path::new("/service"));
 
-            let location = Location::decide(&self.options, &env, service).unwrap();
+            let location = NodeLocation::find_with_service(&self.options, &env, service).unwrap();
             assert_eq!(
                 location.data_dir == Path::new("/service"),
-                location.source == Source::Service
+                location.source == LocationSource::Service
             );
             location.source
         }
@@ -181,20 +181,20 @@ mod tests {
     #[test]
     fn each_step_comes_before_the_later_steps() {
         let mut user = User::new();
-        assert_eq!(user.source(false), Source::Default);
-        assert_eq!(user.source(true), Source::Service);
+        assert_eq!(user.source(false), LocationSource::Default);
+        assert_eq!(user.source(true), LocationSource::Service);
 
         user.create("data/djdns");
-        assert_eq!(user.source(true), Source::Service, "an empty directory is no node");
+        assert_eq!(user.source(true), LocationSource::Service, "an empty directory is no node");
         user.create("data/djdns/pages");
-        assert_eq!(user.source(true), Source::Default);
+        assert_eq!(user.source(true), LocationSource::Default);
 
         fs::write(user.create("config/djdns").join("djdns.toml"), "data-dir = 'a'").unwrap();
-        assert_eq!(user.source(true), Source::Configuration);
+        assert_eq!(user.source(true), LocationSource::Configuration);
         user.variables.push(("DJDNS_DATA_DIR", "b".into()));
-        assert_eq!(user.source(true), Source::Variable);
+        assert_eq!(user.source(true), LocationSource::Variable);
         user.options.data_dir = Some("c".into());
-        assert_eq!(user.source(true), Source::Option);
+        assert_eq!(user.source(true), LocationSource::Option);
     }
 
     #[test]
@@ -202,7 +202,7 @@ mod tests {
         let mut user = User::new();
         user.variables.push(("STATE_DIRECTORY", "state".into()));
 
-        assert_eq!(user.source(true), Source::Default);
+        assert_eq!(user.source(true), LocationSource::Default);
     }
 
     #[test]
@@ -210,6 +210,6 @@ mod tests {
         let mut user = User::new();
         user.variables.clear();
 
-        assert_eq!(user.source(true), Source::Service);
+        assert_eq!(user.source(true), LocationSource::Service);
     }
 }

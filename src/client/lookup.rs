@@ -6,8 +6,8 @@ use super::{
 };
 use crate::{
     api::{
-        lookup::{AnswerRecord, AnswerStatus, Explained, Lookup, Origin, ResponseCode, Step},
-        trace::Web,
+        lookup::{AnswerRecord, AnswerStatus, NameExplanation, LookupResult, AnswerOrigin, ResponseCode, LookupPathPage},
+        trace::WebTarget,
     },
     control::calls,
     id::Id,
@@ -79,7 +79,7 @@ impl Client {
     /// # Errors
     /// If records cannot have the type, or the node cannot be reached.
     pub fn resolve(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
-        self.look_up(name, rtype, false).map(resolution)
+        self.look_up(name, rtype, false).map(to_resolution)
     }
 
     /// Resolves a name from the pages on this machine, without querying upstream resolvers or peers.
@@ -87,7 +87,7 @@ impl Client {
     /// # Errors
     /// As [`Client::resolve`].
     pub fn resolve_offline(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
-        self.look_up(name, rtype, true).map(resolution)
+        self.look_up(name, rtype, true).map(to_resolution)
     }
 
     pub(crate) fn look_up(
@@ -95,7 +95,7 @@ impl Client {
         name: &Name,
         rtype: RecordType,
         offline: bool,
-    ) -> Result<Lookup> {
+    ) -> Result<LookupResult> {
         if !rtype.is_data() && rtype != RecordType::ANY {
             return Err(ClientError::invalid(format!(
                 "{rtype} is not a type that records can have"
@@ -105,7 +105,7 @@ impl Client {
     }
 
     /// The site or the service that a name leads to.
-    pub(crate) fn web_of(&mut self, name: &Name) -> Result<Option<Web>> {
+    pub(crate) fn find_web_target(&mut self, name: &Name) -> Result<Option<WebTarget>> {
         self.call(calls::web_of(name.clone()))
     }
 
@@ -114,11 +114,11 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn explain(&mut self, name: &Name) -> Result<Explanation> {
-        let explained = self.explained(name)?;
+        let explained = self.fetch_explanation(name)?;
         let proposals = explained.operations.iter().map(|operation| operation.id);
         Ok(Explanation {
             status: explained.status,
-            page: explained.page.as_ref().map(proven_page),
+            page: explained.page.as_ref().map(to_proven_page),
             reasons: explained.sentences(&People::unnamed()),
             proposals: proposals.collect(),
             code: explained.code,
@@ -126,20 +126,20 @@ impl Client {
     }
 
     /// The answer that `resolve` gets, with its reasons. The reasons come first, since the query fills the cache.
-    pub(crate) fn answer_with_reasons(
+    pub(crate) fn look_up_and_explain(
         &mut self,
         name: &Name,
         rtype: RecordType,
         offline: bool,
-    ) -> Result<(Lookup, Explained)> {
-        let explained = self.explained(name)?;
+    ) -> Result<(LookupResult, NameExplanation)> {
+        let explained = self.fetch_explanation(name)?;
         Ok((self.look_up(name, rtype, offline)?, explained))
     }
 
     /// The served records of the entry that answers for a name. Empty for a light copy.
     pub(crate) fn entry_records(
         &mut self,
-        explained: &Explained,
+        explained: &NameExplanation,
     ) -> Vec<crate::page::entry::RecordSet> {
         let (Some(step), Some(owner)) = (&explained.page, &explained.owner) else {
             return Vec::new();
@@ -150,29 +150,29 @@ impl Client {
     }
 
     /// [`Client::explain`] as data.
-    pub(crate) fn explained(&mut self, name: &Name) -> Result<Explained> {
+    pub(crate) fn fetch_explanation(&mut self, name: &Name) -> Result<NameExplanation> {
         self.call(calls::explain(name.clone()))
     }
 }
 
-fn resolution(lookup: Lookup) -> Resolution {
+fn to_resolution(lookup: LookupResult) -> Resolution {
     Resolution {
         notes: lookup.note_texts(),
         code: lookup.code,
         records: lookup.records,
         status: lookup.status,
         is_fresh: lookup.is_fresh,
-        pages: lookup.pages.iter().map(proven_page).collect(),
+        pages: lookup.pages.iter().map(to_proven_page).collect(),
         upstream_failed: lookup
             .forwarded
             .as_ref()
-            .is_some_and(|step| step.origin == Origin::Failed),
+            .is_some_and(|step| step.origin == AnswerOrigin::Failed),
         upstream: lookup.forwarded.and_then(|step| step.by).map(|(upstream, _)| upstream),
         referral: lookup.referral,
     }
 }
 
-fn proven_page(step: &Step) -> ProvenPage {
+fn to_proven_page(step: &LookupPathPage) -> ProvenPage {
     ProvenPage {
         name: step.name.clone(),
         id: step.page,

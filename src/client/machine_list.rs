@@ -12,22 +12,22 @@ use crate::{
 };
 
 /// The key of this node.
-pub(super) fn own_node(draft: &Draft) -> Result<RawKey> {
+pub(super) fn own_node_key(draft: &Draft) -> Result<RawKey> {
     Ok(draft.node.ok_or(ActionError::NoNodeKey)?)
 }
 
 /// Lists this machine, if the list has space. A demonstration key is public, and has no machines of its own.
-pub(super) fn list_this_machine(draft: &Draft, presence: &mut Presence) {
+pub(super) fn add_this_machine(draft: &Draft, presence: &mut Presence) {
     let is_demonstration =
-        PublicKey::admit(presence.participant).is_ok_and(|key| signing::is_demonstration(&key));
+        PublicKey::admit(presence.participant).is_ok_and(|key| signing::is_demo_key(&key));
     if let Some(node) = draft.node.as_ref().filter(|_| !is_demonstration) {
         let stamp = presence.sequence;
-        list_machine(draft, presence, node, default_name(), stamp);
+        add_machine(draft, presence, node, default_name(), stamp);
     }
 }
 
 /// Lists a machine that is not listed yet. Returns `false` if the list is full.
-pub(super) fn list_machine(
+pub(super) fn add_machine(
     draft: &Draft,
     presence: &mut Presence,
     node: &RawKey,
@@ -57,7 +57,7 @@ pub(super) fn list_machine(
 }
 
 /// Removes a machine for good.
-pub(super) fn unlist_machine(presence: &mut Presence, node: &RawKey) {
+pub(super) fn remove_machine(presence: &mut Presence, node: &RawKey) {
     let mut list = MachineList::from_presence(presence);
     list.remove(node, presence.sequence);
     list.write_to_presence(presence);

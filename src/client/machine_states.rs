@@ -8,7 +8,7 @@ use crate::{daemon::certificate::machine_addresses, key::PublicKey};
 /// The members whose machines are listed (choice: each member costs a call).
 pub(crate) const MEMBERS_LISTED_MAX: usize = 64;
 
-pub(crate) struct MachineStatus {
+pub(crate) struct MemberMachineStatus {
     pub member: PublicKey,
     pub machine: MemberMachine,
     /// `None` without peer connections.
@@ -17,8 +17,8 @@ pub(crate) struct MachineStatus {
     pub address: Option<IpAddr>,
 }
 
-impl MachineStatus {
-    fn new(member: PublicKey, machine: MemberMachine, peers: Option<&Peers>) -> MachineStatus {
+impl MemberMachineStatus {
+    fn new(member: PublicKey, machine: MemberMachine, peers: Option<&Peers>) -> MemberMachineStatus {
         let peer =
             peers.and_then(|peers| peers.connected.iter().find(|peer| peer.key == machine.node));
         let address = match peers
@@ -31,7 +31,7 @@ impl MachineStatus {
             Some(listener) => Some(listener.ip()),
             None => peer.and_then(|peer| peer.address).map(|address| address.ip().to_canonical()),
         };
-        MachineStatus {
+        MemberMachineStatus {
             member,
             is_on: peers.map(|_| machine.is_this || peer.is_some()),
             machine,
@@ -40,7 +40,7 @@ impl MachineStatus {
     }
 
     /// Such as "on at 192.0.2.7".
-    pub(crate) fn state(&self) -> Option<String> {
+    pub(crate) fn describe_state(&self) -> Option<String> {
         Some(match (self.is_on?, self.address) {
             (true, Some(address)) => format!("on at {address}"),
             (true, None) => "on".to_owned(),
@@ -54,17 +54,17 @@ impl Client {
         &mut self,
         page: &str,
         members: &[PublicKey],
-    ) -> Vec<MachineStatus> {
+    ) -> Vec<MemberMachineStatus> {
         let peers = self.peers().ok().filter(|peers| !peers.listening.is_empty());
 
         let mut states = Vec::new();
         for member in members.iter().take(MEMBERS_LISTED_MAX) {
-            let Ok(draft) = signing::drafted(self, page, member, Vec::new(), 0) else { continue };
-            let machines = MemberMachines::of(&draft, *member).machines;
+            let Ok(draft) = signing::fetch_draft_unchecked(self, page, member, Vec::new(), 0) else { continue };
+            let machines = MemberMachines::from_draft(&draft, *member).machines;
             states.extend(
                 machines
                     .into_iter()
-                    .map(|machine| MachineStatus::new(*member, machine, peers.as_ref())),
+                    .map(|machine| MemberMachineStatus::new(*member, machine, peers.as_ref())),
             );
         }
         states

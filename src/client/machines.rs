@@ -2,13 +2,13 @@
 
 use super::{
     Client, ClientError, MemberMachines, RemovedMachine, Result, dht_entry,
-    machine_list::{default_name, list_machine, list_this_machine, own_node, unlist_machine},
+    machine_list::{default_name, add_machine, add_this_machine, own_node_key, remove_machine},
     participant,
-    presence::{name_node, update_node},
+    presence::{assign_sealing_node, update_sealing_node},
     signing,
 };
 use crate::{
-    api::{machines::FIRST_MACHINE, request::Draft},
+    api::{machines::LEGACY_MACHINE_NAME, request::Draft},
     governance::{
         machines::{MACHINES_MAX, MachineList, is_same_name},
         presence::{Presence, is_name},
@@ -50,18 +50,18 @@ impl Client {
         key: Option<&str>,
     ) -> Result<Vec<MemberMachines>> {
         let members = match key {
-            Some(_) => vec![signing::identity(self, key)?],
+            Some(_) => vec![signing::signer_public_key(self, key)?],
             None => self.keys()?.into_iter().map(|identity| identity.key).collect(),
         };
         let mut lists = Vec::new();
         for member in members {
             let pages = match page {
                 Some(page) => vec![page.to_owned()],
-                None => self.clubs_of(&member)?.iter().map(ToString::to_string).collect(),
+                None => self.list_clubs_of_key(&member)?.iter().map(ToString::to_string).collect(),
             };
             for page in pages {
-                let draft = signing::drafted(self, &page, &member, Vec::new(), 0)?;
-                lists.extend(draft.takes_part.then(|| MemberMachines::of(&draft, member)));
+                let draft = signing::fetch_draft_unchecked(self, &page, &member, Vec::new(), 0)?;
+                lists.extend(draft.takes_part.then(|| MemberMachines::from_draft(&draft, member)));
             }
         }
         Ok(lists)
@@ -81,38 +81,38 @@ impl Client {
         page: &str,
         options: &AddMachineOptions,
     ) -> Result<MemberMachines> {
-        let name = options.name.as_deref().map(machine_name).transpose()?;
+        let name = options.name.as_deref().map(parse_machine_name).transpose()?;
         let name = name.as_deref();
-        let key = participant::signer(self, page, options.key.as_deref())?;
-        self.add_this_machine_with(page, name, &key)
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
+        self.add_this_machine_with_key(page, name, &key)
     }
 
     /// [`Client::add_this_machine`] with an unlocked key and a valid name.
-    pub(crate) fn add_this_machine_with(
+    pub(crate) fn add_this_machine_with_key(
         &mut self,
         page: &str,
         name: Option<&str>,
         key: &SecretKey,
     ) -> Result<MemberMachines> {
-        update_node(self, page, key, &mut |draft, presence| {
-            let node = own_node(draft)?;
+        update_sealing_node(self, page, key, &mut |draft, presence| {
+            let node = own_node_key(draft)?;
             // Version 0.3 lists no machine. Its sealing machine must stay the member's when the sealing moves.
             if let Some(old) = draft.presence.as_ref().filter(|old| !old.has_stamps())
                 && let Some(first) = old.node.first()
             {
-                list_machine(draft, presence, first, FIRST_MACHINE, old.sequence);
+                add_machine(draft, presence, first, LEGACY_MACHINE_NAME, old.sequence);
             }
             let stamp = presence.sequence;
-            if !list_machine(draft, presence, &node, default_name(), stamp) {
+            if !add_machine(draft, presence, &node, default_name(), stamp) {
                 return Err(ClientError::refused(format!(
                     "you have {MACHINES_MAX} machines in {}, which is the limit\nRemove a machine that you no longer use",
                     typed_page(&draft.name)
                 )));
             }
-            name.map_or(Ok(()), |name| rename(presence, &node, name))
+            name.map_or(Ok(()), |name| rename_machine(presence, &node, name))
         })?;
         let list = self.member_machines(page, key.public())?;
-        dht_entry::permit(self, Some(list.page_id), false);
+        dht_entry::permit_dht(self, Some(list.page_id), false);
         Ok(list)
     }
 
@@ -128,16 +128,16 @@ impl Client {
         node: PublicKey,
         options: &RemoveMachineOptions,
     ) -> Result<RemovedMachine> {
-        let key = participant::signer(self, page, options.key.as_deref())?;
-        let removal = self.remove_machine_with(page, node, options.is_lost, &key)?;
-        if options.is_lost && !signing::is_demonstration(&key.public()) {
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
+        let removal = self.remove_machine_with_key(page, node, options.is_lost, &key)?;
+        if options.is_lost && !signing::is_demo_key(&key.public()) {
             self.remember_gone_machine(node);
         }
         Ok(removal)
     }
 
     /// [`Client::remove_machine`] with an unlocked key.
-    pub(crate) fn remove_machine_with(
+    pub(crate) fn remove_machine_with_key(
         &mut self,
         page: &str,
         node: PublicKey,
@@ -146,11 +146,11 @@ impl Client {
     ) -> Result<RemovedMachine> {
         let connections = self.connections(&People::unnamed())?.unwrap_or_default();
         let mut removed = None;
-        update_node(self, page, key, &mut |draft, presence| {
+        update_sealing_node(self, page, key, &mut |draft, presence| {
             let club = typed_page(&draft.name);
             let merged = Draft { presence: Some(presence.clone()), ..draft.clone() };
             let machines =
-                [draft, &merged].map(|draft| MemberMachines::of(draft, key.public()).machines);
+                [draft, &merged].map(|draft| MemberMachines::from_draft(draft, key.public()).machines);
             let machine = machines.into_iter().flatten().find(|machine| machine.node == node);
             let mut machine = machine.ok_or_else(|| {
                 ClientError::not_found(format!("that is not one of your machines in {club}"))
@@ -181,13 +181,13 @@ impl Client {
                 && draft.node.is_some_and(|own| presence.node == [own]);
             let is_off = connections.route(&node.to_string()).is_none();
             if machine.seals || is_lost && is_off && is_handing_over {
-                list_this_machine(draft, presence);
-                let own = own_node(draft)?;
+                add_this_machine(draft, presence);
+                let own = own_node_key(draft)?;
                 let has_signed =
                     [draft.sealed_node, draft.unsealed_node].contains(&Some(node.raw()));
-                name_node(draft, presence, own, is_lost && has_signed)?;
+                assign_sealing_node(draft, presence, own, is_lost && has_signed)?;
             }
-            unlist_machine(presence, &node.raw());
+            remove_machine(presence, &node.raw());
             removed = Some(machine);
             Ok(())
         })?;
@@ -200,7 +200,7 @@ impl Client {
     }
 }
 
-fn rename(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
+fn rename_machine(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
     let mut list = MachineList::from_presence(presence);
     for machine in &mut list.machines {
         if machine.node == *node {
@@ -216,8 +216,8 @@ fn rename(presence: &mut Presence, node: &RawKey, name: &str) -> Result<()> {
     Ok(())
 }
 
-fn machine_name(text: &str) -> Result<String> {
-    Some(super::parse::as_typed(text)).filter(|name| is_name(name)).ok_or_else(|| {
+fn parse_machine_name(text: &str) -> Result<String> {
+    Some(super::parse::normalize_typed_name(text)).filter(|name| is_name(name)).ok_or_else(|| {
         ClientError::invalid(format!(
             "`{}` cannot be a machine's name\nUse up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '",
             shortened(clean(text), PERSON_NAME_CHARS_MAX)

@@ -2,16 +2,16 @@
 
 use super::{Client, ClientError, Petition, Result, SignOptions, participant};
 use crate::{
-    api::petition::mark::Mark, governance::owners::owned_name_for_record, id::Id, key::PublicKey,
+    api::petition::mark::TriageMark, governance::owners::owned_name_for_record, id::Id, key::PublicKey,
     page::name::Owner,
 };
 
 /// Which requests a moderator means. A request has to meet every condition.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Filter {
+pub(crate) struct RequestFilter {
     /// The first digits of ids. Empty: any request.
     pub ids: Vec<String>,
-    pub mark: Option<Mark>,
+    pub mark: Option<TriageMark>,
     /// This name, or a name below it.
     pub name: Option<Owner>,
     pub author: Option<PublicKey>,
@@ -21,7 +21,7 @@ pub(crate) struct Filter {
 
 /// The result of deciding several requests.
 #[derive(Default)]
-pub(crate) struct Decided {
+pub(crate) struct DecisionReport {
     /// The batch of an approval.
     pub batch: Option<Id>,
     /// The proposals of an approval that are not in that batch.
@@ -31,7 +31,7 @@ pub(crate) struct Decided {
     pub failed: Vec<(Id, ClientError)>,
 }
 
-impl Filter {
+impl RequestFilter {
     pub(crate) fn matches(&self, request: &Petition) -> bool {
         let is_named = |top: &Owner| {
             let names = request.parts.iter().map(|part| &part.owner);
@@ -40,8 +40,8 @@ impl Filter {
         };
         let text = self.text.to_lowercase();
         let mut texts = request.diff.iter().chain([&request.message, &request.summary]);
-        (self.ids.is_empty() || self.ids.iter().any(|prefix| has_prefix(request, prefix)))
-            && self.mark.is_none_or(|mark| request.mark() == Some(mark))
+        (self.ids.is_empty() || self.ids.iter().any(|prefix| has_id_prefix(request, prefix)))
+            && self.mark.is_none_or(|mark| request.triage_mark() == Some(mark))
             && self.name.as_ref().is_none_or(is_named)
             && self.author.is_none_or(|author| request.author == author)
             && texts.any(|field| field.to_lowercase().contains(&text))
@@ -50,7 +50,7 @@ impl Filter {
     /// Checks that each id stands for exactly one of these requests.
     pub(crate) fn check_ids(&self, requests: &[Petition]) -> Result<()> {
         for prefix in &self.ids {
-            match requests.iter().filter(|request| has_prefix(request, prefix)).count() {
+            match requests.iter().filter(|request| has_id_prefix(request, prefix)).count() {
                 1 => {}
                 0 => {
                     return Err(ClientError::not_found(format!(
@@ -71,21 +71,21 @@ impl Filter {
     /// Whether a decision on many requests includes a matching request.
     ///
     /// A request that could take something from a person is approved only if the moderator names its id or its mark.
-    pub(crate) fn includes(&self, request: &Petition, is_approval: bool) -> bool {
+    pub(crate) fn includes_in_decision(&self, request: &Petition, is_approval: bool) -> bool {
         let is_named = !self.ids.is_empty() || self.mark.is_some();
-        match request.mark() {
+        match request.triage_mark() {
             // The moderator has not read the parts that are still on their way.
             _ if is_approval && !request.is_whole => !self.ids.is_empty(),
             // A false seal would lead new readers to a former member's history (T9).
-            Some(Mark::UnprovedSeal) if is_approval => !self.ids.is_empty(),
-            Some(Mark::New | Mark::FromOwner | Mark::ProvedSeal) => true,
-            Some(Mark::Join) => is_named,
+            Some(TriageMark::UnprovedSeal) if is_approval => !self.ids.is_empty(),
+            Some(TriageMark::New | TriageMark::FromOwner | TriageMark::ProvedSeal) => true,
+            Some(TriageMark::Join) => is_named,
             _ => is_named || !is_approval,
         }
     }
 }
 
-fn has_prefix(request: &Petition, prefix: &str) -> bool {
+fn has_id_prefix(request: &Petition, prefix: &str) -> bool {
     request.id.has_hex_prefix(prefix) || request.parts.iter().any(|part| part.id.has_hex_prefix(prefix))
 }
 
@@ -96,14 +96,14 @@ impl Client {
         page: &str,
         ids: &[Id],
         options: &SignOptions,
-    ) -> Result<Decided> {
-        let key = participant::signer(self, page, options.key.as_deref())?;
+    ) -> Result<DecisionReport> {
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let reason = options.reason.as_deref().unwrap_or_default();
         let grants = self.grant_requests(page, ids, &key, Some(reason))?;
-        Ok(Decided {
+        Ok(DecisionReport {
             batch: grants.batch,
             proposals: grants.proposals,
-            ..Decided::of(grants.results)
+            ..DecisionReport::from_results(grants.results)
         })
     }
 
@@ -113,18 +113,18 @@ impl Client {
         page: &str,
         ids: &[Id],
         options: &SignOptions,
-    ) -> Result<Decided> {
+    ) -> Result<DecisionReport> {
         let reason = options.reason.as_deref().unwrap_or_default();
         super::petition::check_reason(reason)?;
-        let key = participant::signer(self, page, options.key.as_deref())?;
-        let refuse = |id: &Id| (*id, self.refuse_petition_with(&id.to_string(), reason, &key));
-        Ok(Decided::of(ids.iter().map(refuse).collect()))
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
+        let refuse = |id: &Id| (*id, self.refuse_petition_with_key(&id.to_string(), reason, &key));
+        Ok(DecisionReport::from_results(ids.iter().map(refuse).collect()))
     }
 }
 
-impl Decided {
-    fn of<T>(results: Vec<(Id, Result<T>)>) -> Decided {
-        let mut all = Decided::default();
+impl DecisionReport {
+    fn from_results<T>(results: Vec<(Id, Result<T>)>) -> DecisionReport {
+        let mut all = DecisionReport::default();
         for (id, result) in results {
             match result {
                 Ok(_) => all.decided.push(id),
@@ -140,8 +140,8 @@ mod tests {
     use super::*;
     use crate::{
         api::{
-            links::{CheckedLink, LinkCheck, SealChange},
-            petition::mark::LinkStanding,
+            links::{CheckedLink, LinkCheck, KnownSealChange},
+            petition::mark::LinkRequestStatus,
         },
         governance::owners::AuthorRelation,
         key::SecretKey,
@@ -160,20 +160,20 @@ mod tests {
 
     #[test]
     fn a_request_has_to_meet_every_condition() {
-        let matching = |filter: Filter| requests().map(|request| filter.matches(&request));
+        let matching = |filter: RequestFilter| requests().map(|request| filter.matches(&request));
         let name = Owner::parse("shop", &Name::root()).ok();
         let author = Some(SecretKey::from_seed(&[3; 32]).public());
-        let any = Filter::default;
-        assert_eq!(matching(Filter { name: name.clone(), ..any() }), [false, true, true, false]);
-        assert_eq!(matching(Filter { name, author, ..any() }), [false, false, true, false]);
+        let any = RequestFilter::default;
+        assert_eq!(matching(RequestFilter { name: name.clone(), ..any() }), [false, true, true, false]);
+        assert_eq!(matching(RequestFilter { name, author, ..any() }), [false, false, true, false]);
         assert_eq!(
-            matching(Filter { mark: Some(Mark::New), ..any() }),
+            matching(RequestFilter { mark: Some(TriageMark::New), ..any() }),
             [true, false, false, false]
         );
-        assert_eq!(matching(Filter { text: "OUR".into(), ..any() }), [true; 4]);
-        assert_eq!(matching(Filter { text: "casino".into(), ..any() }), [false; 4]);
+        assert_eq!(matching(RequestFilter { text: "OUR".into(), ..any() }), [true; 4]);
+        assert_eq!(matching(RequestFilter { text: "casino".into(), ..any() }), [false; 4]);
         let ids =
-            |ids: &[&str]| Filter { ids: ids.iter().map(|id| (*id).into()).collect(), ..any() };
+            |ids: &[&str]| RequestFilter { ids: ids.iter().map(|id| (*id).into()).collect(), ..any() };
         assert_eq!(matching(ids(&["a1", "b4"])), [true, false, false, true]);
         let checked =
             [&["a1", "b4"][..], &["a"], &["c"]].map(|prefixes| ids(prefixes).check_ids(&requests()).is_ok());
@@ -192,37 +192,37 @@ mod tests {
             Petition { checked_links: vec![link], link_standing, ..example }
         };
         let is_approved = |standing, seal, link_standing| {
-            Filter::default().includes(&request(standing, seal, link_standing), true)
+            RequestFilter::default().includes_in_decision(&request(standing, seal, link_standing), true)
         };
-        let proved = Some(SealChange::Proved);
+        let proved = Some(KnownSealChange::Proved);
 
-        assert!(is_approved(stranger, proved, Some(LinkStanding::FollowedSeal)));
+        assert!(is_approved(stranger, proved, Some(LinkRequestStatus::FollowedSeal)));
         assert!(is_approved(owner, proved, None));
         assert!(!is_approved(stranger, proved, None));
-        assert!(!is_approved(owner, proved, Some(LinkStanding::Covered(Id::ZERO))));
-        assert!(!is_approved(owner, None, Some(LinkStanding::OwnerLeft)));
-        assert!(!is_approved(owner, proved, Some(LinkStanding::OwnerUnchecked)));
+        assert!(!is_approved(owner, proved, Some(LinkRequestStatus::Covered(Id::ZERO))));
+        assert!(!is_approved(owner, None, Some(LinkRequestStatus::OwnerLeft)));
+        assert!(!is_approved(owner, proved, Some(LinkRequestStatus::OwnerUnchecked)));
 
-        for seal in [SealChange::Unproved, SealChange::Removed] {
+        for seal in [KnownSealChange::Unproved, KnownSealChange::Removed] {
             let risky = request(owner, Some(seal), None);
-            let by_mark = Filter { mark: Some(Mark::UnprovedSeal), ..Filter::default() };
-            let by_id = Filter { ids: vec!["a1".into()], ..Filter::default() };
+            let by_mark = RequestFilter { mark: Some(TriageMark::UnprovedSeal), ..RequestFilter::default() };
+            let by_id = RequestFilter { ids: vec!["a1".into()], ..RequestFilter::default() };
 
-            assert!(!Filter::default().includes(&risky, true));
-            assert!(!by_mark.includes(&risky, true));
-            assert!(by_mark.includes(&risky, false));
-            assert!(by_id.includes(&risky, true));
+            assert!(!RequestFilter::default().includes_in_decision(&risky, true));
+            assert!(!by_mark.includes_in_decision(&risky, true));
+            assert!(by_mark.includes_in_decision(&risky, false));
+            assert!(by_id.includes_in_decision(&risky, true));
         }
     }
 
     #[test]
     fn approving_all_takes_nothing_from_a_person() {
         let included =
-            |filter: Filter, approves| requests().map(|request| filter.includes(&request, approves));
-        assert_eq!(included(Filter::default(), true), [true, true, false, false]);
-        assert_eq!(included(Filter::default(), false), [true; 4]);
+            |filter: RequestFilter, approves| requests().map(|request| filter.includes_in_decision(&request, approves));
+        assert_eq!(included(RequestFilter::default(), true), [true, true, false, false]);
+        assert_eq!(included(RequestFilter::default(), false), [true; 4]);
         assert_eq!(
-            included(Filter { ids: vec!["b".into()], ..Filter::default() }, true),
+            included(RequestFilter { ids: vec!["b".into()], ..RequestFilter::default() }, true),
             [true; 4]
         );
     }

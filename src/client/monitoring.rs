@@ -94,7 +94,7 @@ impl Client {
     }
 
     /// Whether a daemon runs and validates answers by DNSSEC.
-    pub(crate) fn validates(&mut self) -> Result<bool> {
+    pub(crate) fn is_dnssec_enabled(&mut self) -> Result<bool> {
         self.call(calls::validates())
     }
 
@@ -108,7 +108,7 @@ impl Client {
     /// # Errors
     /// As [`Client::stats`].
     pub fn logs(&mut self) -> Result<Log> {
-        self.log_part(None).map(Log::of)
+        self.fetch_log_lines(None).map(Log::from_log_part)
     }
 
     /// Waits for log lines after the position [`Log::next`]. Returns no lines if none is logged for a while.
@@ -116,11 +116,11 @@ impl Client {
     /// # Errors
     /// Of kind [`ErrorKind::Unreachable`] if the daemon has stopped.
     pub fn wait_for_logs(&mut self, next: u64) -> Result<Log> {
-        self.log_part(Some(next)).map(Log::of)
+        self.fetch_log_lines(Some(next)).map(Log::from_log_part)
     }
 
     /// The newest lines, or the lines after a position, for which this waits.
-    pub(crate) fn log_part(&mut self, next: Option<u64>) -> Result<running::LogPart> {
+    pub(crate) fn fetch_log_lines(&mut self, next: Option<u64>) -> Result<running::LogPart> {
         let part = self.call_daemon(calls::log(next.unwrap_or(0), next.is_some()));
         part.map_err(|error| match error.kind() {
             ErrorKind::Unreachable if next.is_some() => ActionError::NoDaemonForLog.into(),
@@ -130,10 +130,10 @@ impl Client {
 }
 
 impl Log {
-    fn of(part: running::LogPart) -> Log {
+    fn from_log_part(part: running::LogPart) -> Log {
         let line = |line: running::LogLine| LogLine {
             time: line.time,
-            level: LogLevel::of(&line),
+            level: LogLevel::from_log_line(&line),
             message: line.message,
         };
         Log { lines: part.lines.into_iter().map(line).collect(), next: part.next }
@@ -141,7 +141,7 @@ impl Log {
 }
 
 impl LogLevel {
-    pub(crate) fn of(line: &running::LogLine) -> LogLevel {
+    pub(crate) fn from_log_line(line: &running::LogLine) -> LogLevel {
         match line.level.as_str() {
             "error" => LogLevel::Error,
             "warn" => LogLevel::Warning,

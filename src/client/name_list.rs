@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{Client, ClientError, ResponseCode, Result};
 use crate::{
     api::{
-        excerpt::{ExcerptOf, NameRow, Subject},
-        item::Item,
+        excerpt::{ExcerptQuery, NameRow, ExcerptSubject},
+        item::VotableItem,
         report::PageSummary,
     },
     control::calls,
@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The most names in one response (choice: it stays well below the limit of a message).
-const NAMES_ASKED: usize = 2000;
+const NAMES_PER_REQUEST: usize = 2000;
 
 /// Which names [`Client::names`] lists. The default is all names of the page.
 #[derive(Clone, Debug, Default)]
@@ -111,11 +111,11 @@ impl Client {
         // A large page needs several responses.
         let mut served: Vec<NameRow> = Vec::new();
         let (summary, more) = loop {
-            let excerpt = *self.excerpt(ExcerptOf {
+            let excerpt = *self.fetch_page_excerpt(ExcerptQuery {
                 find: find.clone(),
                 after: served.last().map(|row| row.owner.clone()),
-                names: NAMES_ASKED.min(limit - served.len()),
-                ..ExcerptOf::only(page, Subject::Overview)
+                names: NAMES_PER_REQUEST.min(limit - served.len()),
+                ..ExcerptQuery::only(page, ExcerptSubject::Overview)
             })?;
             let is_last = excerpt.more == 0 || excerpt.names.is_empty();
             served.extend(excerpt.names);
@@ -147,7 +147,7 @@ impl Client {
 
         let new = proposed.into_iter().filter(|_| with_new);
         let new = new.map(|(owner, proposals)| ListedName {
-            name: whole(&origin, &owner),
+            name: to_full_name(&origin, &owner),
             owner,
             records: Vec::new(),
             more: 0,
@@ -160,7 +160,7 @@ impl Client {
 
     fn describe_name(&mut self, origin: &Name, row: &NameRow) -> ListedName {
         let mut name = ListedName {
-            name: whole(origin, &row.owner),
+            name: to_full_name(origin, &row.owner),
             owner: row.owner.clone(),
             records: Vec::new(),
             more: row.more,
@@ -180,10 +180,10 @@ impl Client {
 
             name.fault = name.fault.or_else(|| match rtype {
                 RecordType::CNAME | RecordType::MX | RecordType::SRV => {
-                    self.dead_target(&record.data)
+                    self.describe_dangling_target(&record.data)
                 }
                 RecordType::SITE | RecordType::SERVICE => {
-                    self.web_of(&row.owner.at(origin).ok()?).ok()??.trouble()
+                    self.find_web_target(&row.owner.at(origin).ok()?).ok()??.trouble()
                 }
                 _ => None,
             });
@@ -206,7 +206,7 @@ impl Client {
     }
 
     /// Why the name at the end of a record's data leads nowhere. Only stored pages are asked.
-    fn dead_target(&mut self, data: &str) -> Option<String> {
+    fn describe_dangling_target(&mut self, data: &str) -> Option<String> {
         let target = Name::parse(data.rsplit(' ').next()?).ok()?;
         let lookup = self
             .look_up(&target, RecordType::A, true)
@@ -228,11 +228,11 @@ impl Client {
     fn proposed_names(&mut self, page: &PageSummary) -> BTreeMap<Owner, Vec<Id>> {
         let mut names: BTreeMap<Owner, Vec<Id>> = BTreeMap::new();
         let list =
-            (page.open_operations > 0).then(|| self.proposals_after(&page.page_id, false, 0).ok());
+            (page.open_operations > 0).then(|| self.list_proposals_from_offset(&page.page_id, false, 0).ok());
         let Some(list) = list.flatten() else { return names };
 
-        for item in Item::all(&list.batches, &list.proposals, &[]) {
-            for owner in item.awaited_names() {
+        for item in VotableItem::list_all(&list.batches, &list.proposals, &[]) {
+            for owner in item.affected_names() {
                 names.entry(owner.clone()).or_default().push(item.id());
             }
         }
@@ -249,7 +249,7 @@ impl Client {
     }
 
     /// The number of proposals that still wait for votes. A summary also counts the accepted changes that are not final.
-    pub(crate) fn undecided_count(&mut self, page: &PageSummary) -> usize {
+    pub(crate) fn count_undecided_proposals(&mut self, page: &PageSummary) -> usize {
         let estimate = page.open_operations.saturating_sub(page.soft_entries);
         if estimate == 0 {
             return 0;
@@ -258,6 +258,6 @@ impl Client {
     }
 }
 
-fn whole(origin: &Name, owner: &Owner) -> Name {
+fn to_full_name(origin: &Name, owner: &Owner) -> Name {
     owner.at(origin).unwrap_or_else(|_| origin.clone())
 }

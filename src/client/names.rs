@@ -1,8 +1,8 @@
 //! Names that this machine keeps current without further votes (U1).
 
 use super::{
-    Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Question, Result,
-    dht_entry, links::LinkRequest, pages::join, participant, propose::entry,
+    Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, QuestionKind, Result,
+    dht_entry, links::LinkSubmission, pages::join, participant, propose::entry,
 };
 use crate::{
     api::{
@@ -83,7 +83,7 @@ pub struct Release {
 const DEFAULT_REASON: &str = "a name that my machine keeps current";
 
 impl ClaimedName {
-    fn of(report: ClaimReport) -> Result<ClaimedName> {
+    fn from_report(report: ClaimReport) -> Result<ClaimedName> {
         let ClaimReport { name, page, key, state, parent, proposal, followed, trouble } = report;
         let key = PublicKey::admit(key).map_err(|_| ClientError::UnexpectedResponse)?;
         Ok(ClaimedName { name, page, key, state, proposal, followed, trouble, parent })
@@ -114,7 +114,7 @@ impl Client {
     /// # Errors
     /// If the page above is not on this machine, or the name is taken.
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
-        let parent = self.parent_page(name)?;
+        let parent = self.parent_page_id(name)?;
         let claim = calls::claim_name(name.clone(), Some(parent.clone()));
         let is_settled = |claimed: &ClaimedName| match claimed.name == *name {
             true => claimed.state == ClaimState::Granted,
@@ -123,30 +123,30 @@ impl Client {
         // The node finishes or refuses such a claim without an identity key.
         if self.claimed_names()?.iter().any(is_settled) {
             return Ok(Claim {
-                claimed: self.call_about_name(claim)?,
+                claimed: self.send_claim_request(claim)?,
                 proposal: None,
                 petition: None,
             });
         }
-        let key = match options.key.is_some() || !participant::members(self, &parent)?.is_empty() {
-            true => participant::signer(self, &parent, options.key.as_deref())?,
-            false => join::signer_or_new_key(self, None, None)?.0,
+        let key = match options.key.is_some() || !participant::own_participant_keys(self, &parent)?.is_empty() {
+            true => participant::unlock_participant_key(self, &parent, options.key.as_deref())?,
+            false => join::load_or_create_signer(self, None, None)?.0,
         };
-        let page = self.call_about_name(claim)?.page;
+        let page = self.send_claim_request(claim)?.page;
         let reason = options.reason.as_deref().unwrap_or(DEFAULT_REASON);
 
         // The link replaces the name's records.
-        let link = |sets: &mut entry::Sets| {
+        let link = |sets: &mut entry::EntryRecordSets| {
             sets.retain(|set| matches!(set.rtype, RecordType::BEACON | RecordType::PAGE));
-            entry::link(sets, page)
+            entry::link_page_id(sets, page)
         };
         let (proposal, petition) =
             match self.request_link(&parent, name, page, key, reason, &link)? {
-                LinkRequest::Proposed(proposal) => (Some(*proposal), None),
-                LinkRequest::Requested(petition) => (None, Some(*petition)),
+                LinkSubmission::Proposed(proposal) => (Some(*proposal), None),
+                LinkSubmission::Requested(petition) => (None, Some(*petition)),
             };
 
-        dht_entry::permit(self, Some(page), false);
+        dht_entry::permit_dht(self, Some(page), false);
         Ok(Claim { claimed: self.claimed_name(name)?, proposal, petition })
     }
 
@@ -155,9 +155,9 @@ impl Client {
     /// # Errors
     /// If the name comes from another page.
     pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
-        self.allow_creating();
-        let claimed = self.call_about_name(calls::claim_name(name.clone(), None))?;
-        self.warn_of_takeover(name);
+        self.allow_creating_data_dir();
+        let claimed = self.send_claim_request(calls::claim_name(name.clone(), None))?;
+        self.warn_of_name_takeover(name);
         Ok(claimed)
     }
 
@@ -167,7 +167,7 @@ impl Client {
     /// If the node cannot be reached, or cannot read its name keys.
     pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
         let claims = self.call(calls::claims())?;
-        claims.into_iter().map(ClaimedName::of).collect()
+        claims.into_iter().map(ClaimedName::from_report).collect()
     }
 
     /// Lets the A and AAAA records of a claimed name, or of a name below it, follow this machine's addresses.
@@ -177,10 +177,10 @@ impl Client {
     /// # Errors
     /// If the name is not claimed, or cannot have addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
-        let claimed = self.call_about_name(calls::follow_name(name.clone(), scope))?;
+        let claimed = self.send_claim_request(calls::follow_name(name.clone(), scope))?;
         if scope == Some(Scope::Public) {
             // DHT nodes report the public address (D9).
-            dht_entry::permit(self, Some(claimed.page), false);
+            dht_entry::permit_dht(self, Some(claimed.page), false);
         }
         Ok(claimed)
     }
@@ -196,8 +196,8 @@ impl Client {
         if !options.force {
             self.confirm_release(&claimed)?;
         }
-        let released = self.call_about_name(calls::release_name(name.clone()))?;
-        let proposal = self.give_back(&released, options.key.clone()).unwrap_or_else(|error| {
+        let released = self.send_claim_request(calls::release_name(name.clone()))?;
+        let proposal = self.unlink_released_name(&released, options.key.clone()).unwrap_or_else(|error| {
             self.warn(format!("the page above was not changed: {error}"));
             None
         });
@@ -205,7 +205,7 @@ impl Client {
     }
 
     /// The id of the page that can grant a name.
-    fn parent_page(&mut self, name: &Name) -> Result<String> {
+    fn parent_page_id(&mut self, name: &Name) -> Result<String> {
         let parent =
             name.parent().ok_or_else(|| ClientError::invalid("the root cannot be claimed"))?;
         match self.page_report(&parent.to_string()) {
@@ -230,7 +230,7 @@ impl Client {
             _ => "its name key and its records are deleted",
         };
         let message = format!("if you release {}, {loss}", claimed.name);
-        if !self.may_ask(Question::Consent) {
+        if !self.may_ask(QuestionKind::Consent) {
             let message = format!("{message}\nGive --yes to release the name");
             return Err(ClientError::OnlyCopy { message });
         }
@@ -241,7 +241,7 @@ impl Client {
     }
 
     /// Proposes to remove the link to a released name, or withdraws the proposal that would create it.
-    fn give_back(
+    fn unlink_released_name(
         &mut self,
         released: &ClaimedName,
         key: Option<String>,
@@ -252,7 +252,7 @@ impl Client {
         let parent = parent.to_string();
         let name = &released.name;
         let label = name.relative_to(&above).map_err(ClientError::invalid)?;
-        let is_participant = key.is_some() || !participant::members(self, &parent)?.is_empty();
+        let is_participant = key.is_some() || !participant::own_participant_keys(self, &parent)?.is_empty();
         let reason = Some("I have released this name".to_owned());
         match (released.state, released.proposal) {
             (ClaimState::Granted, _) if is_participant => {
@@ -260,7 +260,7 @@ impl Client {
                 let unlink = Change::Unlink { label: name.to_string() };
                 return self.propose(&parent, &unlink, &options).map(Some);
             }
-            (ClaimState::Granted, _) => self.show(&ActionNote::ReleasedNameLinked {
+            (ClaimState::Granted, _) => self.show_action_note(&ActionNote::ReleasedNameLinked {
                 name: name.clone(),
                 parent: above,
                 label,
@@ -269,7 +269,7 @@ impl Client {
                 let options = super::SignOptions { key, reason };
                 self.vote(&parent, &[proposal.to_string()], Choice::Withdraw, &options)?;
             }
-            (ClaimState::Waiting, _) => self.note(format!(
+            (ClaimState::Waiting, _) => self.show_note(format!(
                 "the request for {name} is still open. Ask the participants of {above} to refuse it"
             )),
             _ => {}
@@ -282,7 +282,7 @@ impl Client {
         found.ok_or_else(|| ActionError::NotClaimed { name: name.clone() }.into())
     }
 
-    fn call_about_name(&mut self, call: TypedCall<ClaimReport>) -> Result<ClaimedName> {
-        ClaimedName::of(self.call(call)?)
+    fn send_claim_request(&mut self, call: TypedCall<ClaimReport>) -> Result<ClaimedName> {
+        ClaimedName::from_report(self.call(call)?)
     }
 }

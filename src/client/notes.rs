@@ -4,12 +4,12 @@ use std::cell::LazyCell;
 
 use super::{
     Client, MemberMachines,
-    signing::{self, Acquaintances},
+    signing::{self, KeyNames},
 };
 use crate::{
     api::{
         error::{
-            note::{ActionNote, NamedNode},
+            note::{ActionNote, NodeOwnership},
             owner::OwnerNote,
         },
         report::PageReport,
@@ -23,47 +23,47 @@ const MEMBERS_SEARCHED_MAX: usize = 100;
 
 impl Client {
     /// Shows a note. The names of people are read only if the note has a person.
-    pub(crate) fn show(&self, note: &ActionNote) {
-        let known = LazyCell::new(|| Acquaintances::of(&mut self.sharing_link()));
-        let advice = describe(note, &|key| known.person(key));
-        if note.is_warning() { self.advise(advice) } else { self.note(advice) }
+    pub(crate) fn show_action_note(&self, note: &ActionNote) {
+        let known = LazyCell::new(|| KeyNames::load(&mut self.new_sharing_connection()));
+        let advice = describe(note, &|key| known.display_name(key));
+        if note.is_warning() { self.warn_with_remedy(advice) } else { self.show_note(advice) }
     }
 
     /// The text of a note about the owner of a name.
-    pub(crate) fn about_owner(&self, note: &OwnerNote) -> String {
+    pub(crate) fn format_owner_note(&self, note: &OwnerNote) -> String {
         if self.ui().names_owners() {
-            note.named(Acquaintances::of(&mut self.sharing_link()).people())
+            note.named(KeyNames::load(&mut self.new_sharing_connection()).people())
         } else {
             note.to_string()
         }
     }
 
     /// Finds out whose machine a node is. `own` is the user's key in the page.
-    pub(super) fn name_of_node(
+    pub(super) fn identify_node(
         &mut self,
         page: &PageReport,
         own: PublicKey,
         node: PublicKey,
-    ) -> NamedNode {
+    ) -> NodeOwnership {
         let members = page.roster.iter().filter_map(|seat| PublicKey::parse(&seat.key).ok());
         let others = members.filter(|member| *member != own).take(MEMBERS_SEARCHED_MAX);
         for member in [own].into_iter().chain(others) {
-            let Ok(draft) = signing::drafted(self, &page.summary.page_id, &member, Vec::new(), 0)
+            let Ok(draft) = signing::fetch_draft_unchecked(self, &page.summary.page_id, &member, Vec::new(), 0)
             else {
                 break;
             };
             if draft.node == Some(node.raw()) {
-                return NamedNode::This;
+                return NodeOwnership::This;
             }
             // A machine that a member has only chosen for sealing may belong to another person.
-            let mut listed = MemberMachines::of(&draft, member).machines.into_iter();
+            let mut listed = MemberMachines::from_draft(&draft, member).machines.into_iter();
             match listed.find(|machine| machine.node == node && machine.added.is_some()) {
-                Some(machine) if member == own => return NamedNode::Own(machine.name),
-                Some(_) => return NamedNode::Of(member),
+                Some(machine) if member == own => return NodeOwnership::Own(machine.name),
+                Some(_) => return NodeOwnership::Of(member),
                 None => {}
             }
         }
-        NamedNode::Unknown(node)
+        NodeOwnership::Unknown(node)
     }
 }
 
@@ -91,20 +91,20 @@ mod tests {
         let options = AddMachineOptions { key: Some("ann".into()), name: Some("laptop".into()) };
         let node = laptop.add_this_machine("club", &options).unwrap().machines[0].node;
         let report = laptop.page_report("club").unwrap();
-        assert_eq!(laptop.name_of_node(&report, ann, node), NamedNode::This);
+        assert_eq!(laptop.identify_node(&report, ann, node), NodeOwnership::This);
 
         let mut bundle = Vec::new();
         let export = ExportOptions { format: ExportFormat::Bundle, height: None };
         laptop.export_page("club", &export, &mut bundle).unwrap();
         other.import_bundle(&bundle, None).unwrap();
-        assert_eq!(other.name_of_node(&report, ann, node), NamedNode::Own("laptop".into()));
-        let old = other.name_of_node(&report, ben, node);
+        assert_eq!(other.identify_node(&report, ann, node), NodeOwnership::Own("laptop".into()));
+        let old = other.identify_node(&report, ben, node);
         let new = SecretKey::from_seed(&[1; 32]).public();
-        assert_eq!(other.name_of_node(&report, ben, new), NamedNode::Unknown(new));
+        assert_eq!(other.identify_node(&report, ben, new), NodeOwnership::Unknown(new));
 
-        let known = Acquaintances::of(&mut other);
+        let known = KeyNames::load(&mut other);
         let note = ActionNote::Handover { page: "club".into(), old, new };
-        let text = describe(&note, &|key| known.short(&key.to_string())).to_string();
+        let text = describe(&note, &|key| known.name_or_abbreviation(&key.to_string())).to_string();
         assert!(text.starts_with("ann's machine signs for you until"), "{text}");
         assert!(
             text.ends_with(&format!("`djdns host club --node {new} --old-node-lost`")),

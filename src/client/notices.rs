@@ -13,12 +13,12 @@ pub(crate) mod watcher;
 use super::{
     Client, Result,
     keys::ring::Keyring,
-    signing::{self, Acquaintances},
+    signing::{self, KeyNames},
 };
 use crate::{
     api::{
         news::{ClubNews, NewsItem, NewsKind},
-        sentence::Review,
+        sentence::ChangeReview,
     },
     control::calls,
     id::Id,
@@ -28,10 +28,10 @@ use crate::{
 };
 
 /// An open proposal of the user that a member has rejected.
-pub(crate) struct Objected {
+pub(crate) struct ObjectedProposal {
     pub page: Name,
     pub page_id: Id,
-    pub review: Review,
+    pub review: ChangeReview,
 }
 
 impl Client {
@@ -39,30 +39,30 @@ impl Client {
     pub(crate) fn waiting_notices(&mut self, count: usize) -> Result<(Vec<Notice>, usize)> {
         let keys = self.own_keys()?;
         let mut clubs = self.renewal_news()?;
-        clubs.extend(self.flow_news(&keys)?);
+        clubs.extend(self.vote_loan_news(&keys)?);
         clubs.extend(self.call(calls::news(keys.clone()))?);
         clubs.extend(self.objection_news(&keys));
-        clubs.extend(self.reader_notices(&keys)?);
+        clubs.extend(self.successor_notices_for_reader(&keys)?);
         let mut waiting: Vec<_> =
-            items(&clubs).filter(|(_, item)| item.kind.is_waiting()).collect();
+            flatten_news_items(&clubs).filter(|(_, item)| item.kind.is_waiting()).collect();
         let more = waiting.len().saturating_sub(count);
         waiting.truncate(count);
-        Ok((self.describe_news(&waiting, &keys)?, more))
+        Ok((self.build_notices(&waiting, &keys)?, more))
     }
 
     /// What other pages have lately decided about the pages and names of one key, or by default of the user's keys, and which
     /// of its withdrawals a seal has overridden.
-    pub(crate) fn name_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
-        let keys = self.reader_keys(key)?;
+    pub(crate) fn name_decision_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
+        let keys = self.selected_or_own_keys(key)?;
         if keys.is_empty() {
             return Ok(Vec::new());
         }
 
-        let clubs = self.name_news(&keys)?;
-        self.describe_news(&Vec::from_iter(items(&clubs)), &keys)
+        let clubs = self.name_decision_news(&keys)?;
+        self.build_notices(&Vec::from_iter(flatten_news_items(&clubs)), &keys)
     }
 
-    fn name_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
+    fn name_decision_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
         let mut clubs = self.call(calls::links::news(keys.to_vec()))?;
         clubs.extend(
             self.call_if_possible(calls::overridden_votes(keys.to_vec())).unwrap_or_default(),
@@ -80,13 +80,13 @@ impl Client {
 
     /// A notice for each objection to the proposals of one key, or by default of the user's keys.
     pub(crate) fn objection_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
-        let keys = self.reader_keys(key)?;
+        let keys = self.selected_or_own_keys(key)?;
         let clubs = self.objection_news(&keys);
-        self.describe_news(&Vec::from_iter(items(&clubs)), &keys)
+        self.build_notices(&Vec::from_iter(flatten_news_items(&clubs)), &keys)
     }
 
     /// The open proposals of these keys that a member has rejected.
-    pub(crate) fn objected_proposals(&mut self, keys: &[PublicKey]) -> Result<Vec<Objected>> {
+    pub(crate) fn objected_proposals(&mut self, keys: &[PublicKey]) -> Result<Vec<ObjectedProposal>> {
         let mut proposals = Vec::new();
         for club in self.objection_news(keys) {
             let mut ids = Vec::from_iter(club.items.iter().map(|item| item.id));
@@ -94,23 +94,23 @@ impl Client {
 
             let viewers = keys.iter().map(PublicKey::raw).collect();
             for review in self.call(calls::reviews(&club.page_id.to_string(), ids, viewers))? {
-                proposals.push(Objected { page: club.page.clone(), page_id: club.page_id, review });
+                proposals.push(ObjectedProposal { page: club.page.clone(), page_id: club.page_id, review });
             }
         }
         Ok(proposals)
     }
 
     /// One key, or by default the user's keys.
-    pub(crate) fn reader_keys(&mut self, key: Option<&str>) -> Result<Vec<PublicKey>> {
+    pub(crate) fn selected_or_own_keys(&mut self, key: Option<&str>) -> Result<Vec<PublicKey>> {
         match key {
-            Some(_) => Ok(vec![signing::identity(self, key)?]),
+            Some(_) => Ok(vec![signing::signer_public_key(self, key)?]),
             None => self.own_keys(),
         }
     }
 
     /// The user's public keys. Fails if the user has keys, and none can be read.
     fn own_keys(&self) -> Result<Vec<PublicKey>> {
-        let (keys, mut errors) = Keyring::open(self)?.all()?;
+        let (keys, mut errors) = Keyring::open(self)?.load_all()?;
         match errors.pop() {
             Some(error) if keys.is_empty() => Err(error),
             _ => Ok(keys.iter().map(|key| key.file.public()).collect()),
@@ -118,7 +118,7 @@ impl Client {
     }
 
     /// One notice for each item. The proposals of `keys` are the reader's own.
-    fn describe_news(
+    fn build_notices(
         &mut self,
         items: &[(&ClubNews, &NewsItem)],
         keys: &[PublicKey],
@@ -127,7 +127,7 @@ impl Client {
             return Ok(Vec::new());
         }
 
-        let people = Acquaintances::of(self);
+        let people = KeyNames::load(self);
         let mut notices = Vec::new();
         for (club, item) in items {
             let viewers = keys.iter().map(PublicKey::raw).collect();
@@ -156,6 +156,6 @@ impl Client {
 }
 
 /// Each item with its club.
-fn items(clubs: &[ClubNews]) -> impl Iterator<Item = (&ClubNews, &NewsItem)> {
+fn flatten_news_items(clubs: &[ClubNews]) -> impl Iterator<Item = (&ClubNews, &NewsItem)> {
     clubs.iter().flat_map(|club| club.items.iter().map(move |item| (club, item)))
 }

@@ -17,19 +17,19 @@ pub(crate) const PREFIX_DIGITS_MIN: usize = 6;
 ///
 /// # Errors
 /// Any [`NameRefusal`].
-pub(crate) fn name(text: &str) -> Result<Name, NameRefusal> {
+pub(crate) fn parse_name(text: &str) -> Result<Name, NameRefusal> {
     Name::parse(&to_ascii(text)?)
 }
 
-/// [`name`], also from a URL in a browser's address bar.
-pub(crate) fn name_or_url(text: &str) -> Result<Name, NameRefusal> {
-    let Some((_, rest)) = text.split_once("://") else { return name(text) };
+/// [`parse_name`], also from a URL in a browser's address bar.
+pub(crate) fn parse_name_or_url(text: &str) -> Result<Name, NameRefusal> {
+    let Some((_, rest)) = text.split_once("://") else { return parse_name(text) };
     let host = rest.split(['/', ':', '?', '#']).next().unwrap_or(rest);
-    name(host.strip_suffix(".localhost").unwrap_or(host))
+    parse_name(host.strip_suffix(".localhost").unwrap_or(host))
 }
 
 /// The name of a person or a machine, without what keyboards and spreadsheets add: quotes, other spaces and apostrophes, NFD.
-pub(crate) fn as_typed(text: &str) -> String {
+pub(crate) fn normalize_typed_name(text: &str) -> String {
     let text = text.trim().trim_end_matches([',', ';']).trim_matches(['"', '“', '”', '„']);
     let plain = text.trim().replace(['’', '‘'], "'").replace(['\u{a0}', '\u{202f}'], " ");
     unicode_normalization::UnicodeNormalization::nfc(plain.as_str()).collect()
@@ -39,10 +39,10 @@ pub(crate) fn as_typed(text: &str) -> String {
 ///
 /// # Errors
 /// Any [`NameRefusal`].
-pub(crate) fn page(text: &str) -> Result<PageSelector, NameRefusal> {
+pub(crate) fn parse_page_selector(text: &str) -> Result<PageSelector, NameRefusal> {
     // Short ids look like names, in which a final dot and `_` count.
     let is_name = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
-    if let Some(id) = prefix(text).ok().filter(|id| !is_name || id.len() == 64) {
+    if let Some(id) = parse_id_prefix(text).ok().filter(|id| !is_name || id.len() == 64) {
         return Ok(id);
     }
     let text = to_ascii(text)?;
@@ -54,22 +54,22 @@ pub(crate) fn page(text: &str) -> Result<PageSelector, NameRefusal> {
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn prefix(text: &str) -> Result<String, String> {
+pub(crate) fn parse_id_prefix(text: &str) -> Result<String, String> {
     let code = pasted::code(text);
     // Only a whole id is wrapped. Otherwise these may be two ids.
     let is_one = code.len() == 64 || text.contains(&code) || text.split_whitespace().count() == 1;
     let digits = is_one && code.bytes().all(|byte| byte.is_ascii_hexdigit());
     match code.len() {
-        0 => Err(not_an_id(text)),
+        0 => Err(invalid_id_message(text)),
         1..PREFIX_DIGITS_MIN if digits => {
             Err(format!("`{text}` is too short: give at least {PREFIX_DIGITS_MIN} digits"))
         }
         PREFIX_DIGITS_MIN..=64 if digits => Ok(code.to_ascii_lowercase()),
-        _ => Err(not_an_id(text)),
+        _ => Err(invalid_id_message(text)),
     }
 }
 
-fn not_an_id(text: &str) -> String {
+fn invalid_id_message(text: &str) -> String {
     format!("`{text}` is not an id: expected {PREFIX_DIGITS_MIN} to 64 digits 0-9 a-f")
 }
 
@@ -77,13 +77,13 @@ fn not_an_id(text: &str) -> String {
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn key_and_power(text: &str) -> Result<(String, u32), String> {
+pub(crate) fn parse_key_and_power(text: &str) -> Result<(String, u32), String> {
     let Some((key, power)) = text.rsplit_once('=') else { return Ok((text.to_owned(), 1)) };
-    Ok((key.to_owned(), self::power(power)?))
+    Ok((key.to_owned(), self::parse_power(power)?))
 }
 
 /// Reads the power of a participant.
-pub(crate) fn power(power: &str) -> Result<u32, String> {
+pub(crate) fn parse_power(power: &str) -> Result<u32, String> {
     match power.parse::<u32>() {
         Ok(power) if (1..=TOTAL_POWER_MAX).contains(&u64::from(power)) => Ok(power),
         _ => Err(format!(
@@ -97,7 +97,7 @@ pub(crate) fn power(power: &str) -> Result<u32, String> {
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn share(text: &str) -> Result<u16, String> {
+pub(crate) fn parse_percentage(text: &str) -> Result<u16, String> {
     let digits = text.strip_suffix('%').map_or(text, str::trim_end);
     let (whole, decimals) = digits.split_once('.').unwrap_or((digits, ""));
     let points = format!("{whole}{decimals:0<2}");
@@ -119,7 +119,7 @@ pub(crate) fn share(text: &str) -> Result<u16, String> {
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn span(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     time::span(text).filter(|seconds| *seconds > 0).map(Duration::from_secs).ok_or_else(|| {
         format!(
             "`{text}` is not a duration: expected a number with its unit, such as 90s, 30m, 6h or 1d"
@@ -128,7 +128,7 @@ pub(crate) fn span(text: &str) -> Result<Duration, String> {
 }
 
 /// Writes a duration in the largest unit that needs no fraction.
-pub(crate) fn span_words(seconds: u64) -> String {
+pub(crate) fn format_duration(seconds: u64) -> String {
     crate::util::plural::in_whole_unit(seconds, &[("d", 86_400), ("h", 3600), ("m", 60)], "s")
 }
 
@@ -139,7 +139,7 @@ mod tests {
     #[test]
     fn ids_may_be_shortened_to_six_digits_and_no_further() {
         let check = |text: &str, expect: Option<&str>| {
-            assert_eq!(prefix(text).ok().as_deref(), expect, "{text}");
+            assert_eq!(parse_id_prefix(text).ok().as_deref(), expect, "{text}");
         };
         check("abcde", None);
         check("ABCDEF", Some("abcdef"));
@@ -153,21 +153,21 @@ mod tests {
     fn pasted_ids_are_cleaned_and_names_are_not() {
         let id = "0123456789abcdef".repeat(4);
         for text in pasted::tests::forms(&id) {
-            assert_eq!((prefix(&text), page(&text)), (Ok(id.clone()), Ok(id.clone())), "{text}");
+            assert_eq!((parse_id_prefix(&text), parse_page_selector(&text)), (Ok(id.clone()), Ok(id.clone())), "{text}");
         }
-        assert_eq!(prefix("“abcdef12”.").as_deref(), Ok("abcdef12"));
-        assert_eq!(page("“abc\u{200b}def12”").as_deref(), Ok("abcdef12"));
-        assert!(prefix("abcdef 123456").is_err());
+        assert_eq!(parse_id_prefix("“abcdef12”.").as_deref(), Ok("abcdef12"));
+        assert_eq!(parse_page_selector("“abc\u{200b}def12”").as_deref(), Ok("abcdef12"));
+        assert!(parse_id_prefix("abcdef 123456").is_err());
         for name in ["facade.", "_facade"] {
-            assert_eq!(page(name).as_deref(), Ok(name));
+            assert_eq!(parse_page_selector(name).as_deref(), Ok(name));
         }
     }
 
     #[test]
     fn names_in_any_script_become_a_labels() {
-        assert_eq!(name("Bücher.ct").unwrap().to_string(), "xn--bcher-kva.ct.");
-        assert_eq!(page(".").as_deref(), Ok("."));
-        assert!(page(&"a".repeat(64)).is_ok(), "a whole page id is no name and names a page");
-        assert!(page("a..b").is_err());
+        assert_eq!(parse_name("Bücher.ct").unwrap().to_string(), "xn--bcher-kva.ct.");
+        assert_eq!(parse_page_selector(".").as_deref(), Ok("."));
+        assert!(parse_page_selector(&"a".repeat(64)).is_ok(), "a whole page id is no name and names a page");
+        assert!(parse_page_selector("a..b").is_err());
     }
 }

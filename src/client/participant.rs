@@ -13,31 +13,31 @@ use crate::{
 /// The secret key that `--as` names, or the user's only key that is a participant of the page.
 ///
 /// # Errors
-/// When none or several of the user's keys are participants; else as [`signing::signer`].
-pub(crate) fn signer(client: &mut Client, page: &str, name: Option<&str>) -> Result<SecretKey> {
+/// When none or several of the user's keys are participants; else as [`signing::unlock_signer`].
+pub(crate) fn unlock_participant_key(client: &mut Client, page: &str, name: Option<&str>) -> Result<SecretKey> {
     let found = match name {
         Some(_) => None,
-        None => only_participant(client, page)?,
+        None => sole_participant_key_name(client, page)?,
     };
 
-    signing::signer(client, name.or(found.as_deref()))
+    signing::unlock_signer(client, name.or(found.as_deref()))
 }
 
 /// The public half of [`signer`], which needs no passphrase.
 pub(crate) fn identity(client: &mut Client, page: &str, name: Option<&str>) -> Result<PublicKey> {
     let found = match name {
         Some(_) => None,
-        None => only_participant(client, page)?,
+        None => sole_participant_key_name(client, page)?,
     };
-    signing::identity(client, name.or(found.as_deref()))
+    signing::signer_public_key(client, name.or(found.as_deref()))
 }
 
 /// The user's keys that are participants of a page.
 ///
 /// # Errors
 /// When the keys cannot be read, or the page is not here.
-pub(crate) fn members(client: &mut Client, page: &str) -> Result<Vec<StoredKey>> {
-    let (keys, _) = Keyring::open(client)?.all()?;
+pub(crate) fn own_participant_keys(client: &mut Client, page: &str) -> Result<Vec<StoredKey>> {
+    let (keys, _) = Keyring::open(client)?.load_all()?;
     if keys.is_empty() {
         return Ok(keys);
     }
@@ -55,12 +55,12 @@ pub(crate) fn members(client: &mut Client, page: &str) -> Result<Vec<StoredKey>>
 }
 
 /// The name of the one participant among several keys. `None`: the user has no choice.
-fn only_participant(client: &mut Client, page: &str) -> Result<Option<String>> {
+fn sole_participant_key_name(client: &mut Client, page: &str) -> Result<Option<String>> {
     let all = Keyring::open(client)?.names()?;
     if all.len() < 2 {
         return Ok(None);
     }
-    let mut members: Vec<String> = members(client, page)?.into_iter().map(|key| key.name).collect();
+    let mut members: Vec<String> = own_participant_keys(client, page)?.into_iter().map(|key| key.name).collect();
     match &members[..] {
         [_] => Ok(members.pop()),
         [] => Err(ClientError::refused(format!(

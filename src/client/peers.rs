@@ -7,12 +7,12 @@ use super::{
     error::{ClientError, Result},
     key_prefix, report_fields as field,
     session::Client,
-    signing::{self, Acquaintances},
+    signing::{self, KeyNames},
 };
 use crate::{
     api::{
         peers::PeerList,
-        report::{connections::Connections, peers as report},
+        report::{connections::ConnectionsReport, peers as report},
         space::SpaceReport,
     },
     beacon::{Code, web_address::WebAddress},
@@ -83,7 +83,7 @@ impl Client {
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn peers(&mut self) -> Result<Peers> {
         let PeerList { node, network, peers, known: disconnected, liars, .. } = self.peer_list()?;
-        let known = Acquaintances::with_keys(self);
+        let known = KeyNames::load_with_key_suffixes(self);
         let connections = self.connections(known.people())?;
         Ok(Peers {
             node,
@@ -91,10 +91,10 @@ impl Client {
             is_reachable: network.reachability.is_reachable,
             connected: peers
                 .iter()
-                .map(|report| peer(report, connections.as_ref()))
+                .map(|report| convert_peer_report(report, connections.as_ref()))
                 .collect::<Result<_>>()?,
             disconnected,
-            banned: liars.iter().map(|liar| field::key(&liar.key)).collect::<Result<_>>()?,
+            banned: liars.iter().map(|liar| field::parse_key(&liar.key)).collect::<Result<_>>()?,
         })
     }
 
@@ -110,9 +110,9 @@ impl Client {
     /// # Errors
     /// If `to` is malformed, no daemon runs, or the node cannot be reached.
     pub fn connect(&mut self, to: &str) -> Result<Connected> {
-        let report::Connected { key, address, before } = self.connect_report(to)?;
+        let report::Connected { key, address, before } = self.connect_with_report(to)?;
         Ok(Connected {
-            key: field::key(&key)?,
+            key: field::parse_key(&key)?,
             address: direct_address(&address),
             was_connected: before,
         })
@@ -130,7 +130,7 @@ impl Client {
     }
 
     /// Says when no other machine gets the statements that were just signed. An action with many submissions says it once.
-    pub(crate) fn note_if_unsent(&mut self, page: Id) {
+    pub(crate) fn warn_once_if_unsent(&mut self, page: Id) {
         let is_checked = clock::tick() < self.unsent_checked_until;
         if !is_checked && self.call_if_possible(calls::transfer::is_unsent(page)).unwrap_or(false) {
             self.warn_of_unsent();
@@ -138,14 +138,14 @@ impl Client {
         self.unsent_checked_until = clock::tick() + Duration::from_secs(5);
     }
 
-    pub(crate) fn connect_report(&mut self, to: &str) -> Result<report::Connected> {
+    pub(crate) fn connect_with_report(&mut self, to: &str) -> Result<report::Connected> {
         let named = pasted::key(to);
-        if let Some(too_short) = key_prefix::too_short(&named) {
+        if let Some(too_short) = key_prefix::prefix_too_short_error(&named) {
             return Err(too_short);
         }
-        let is_key = PublicKey::parse(&named).is_ok() || key_prefix::beginning(&named).is_some();
+        let is_key = PublicKey::parse(&named).is_ok() || key_prefix::parse_key_prefix(&named).is_some();
         let to = match is_key {
-            true => signing::key_named(self, &named)?.to_string(),
+            true => signing::resolve_public_key(self, &named)?.to_string(),
             false => match Code::find(to) {
                 Ok(code) => code.to_string(),
                 Err(_) if WebAddress::is_meant(to) => {
@@ -155,27 +155,27 @@ impl Client {
             },
         };
         if self.daemon_runs()? {
-            dht_entry::permit(self, None, false);
+            dht_entry::permit_dht(self, None, false);
         }
         self.call_daemon(calls::connect(to))
     }
 
     /// The daemon's connections, with the names that this user knows. `None` without a daemon, or if peers are off.
-    pub(crate) fn connections(&mut self, known: &People) -> Result<Option<Connections>> {
+    pub(crate) fn connections(&mut self, known: &People) -> Result<Option<ConnectionsReport>> {
         let connections = self.call(calls::connections())?;
         Ok(connections.map(|all| all.named(|key| known.known(key).map(str::to_owned))))
     }
 }
 
-fn peer(report: &report::Peer, connections: Option<&Connections>) -> Result<Peer> {
+fn convert_peer_report(report: &report::Peer, connections: Option<&ConnectionsReport>) -> Result<Peer> {
     let route = connections.and_then(|connections| connections.route(&report.key));
     Ok(Peer {
-        key: field::key(&report.key)?,
+        key: field::parse_key(&report.key)?,
         name: route.and_then(|route| route.name.clone()),
         address: direct_address(&report.address),
         round_trip: Duration::try_from_secs_f64(report.round_trip_seconds).unwrap_or_default(),
         connected_for: Duration::from_secs(report.connected_seconds),
-        pages: report.pages.iter().map(|page| field::id(&page.page_id)).collect::<Result<_>>()?,
+        pages: report.pages.iter().map(|page| field::parse_id(&page.page_id)).collect::<Result<_>>()?,
         program: report.program.clone(),
     })
 }

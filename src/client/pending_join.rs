@@ -7,7 +7,7 @@ use crate::{id::Id, key::PublicKey};
 ///
 /// # Errors
 /// When petitions cannot be read.
-pub(crate) fn waiting(
+pub(crate) fn find_pending_join(
     client: &mut Client,
     page: Id,
     author: Option<PublicKey>,

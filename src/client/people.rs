@@ -6,9 +6,9 @@ use super::{
     Change, Client, ClientError, ErrorKind, KeyRef, Proposal, ProposeOptions, Result,
     attendance::is_users_page,
     key_prefix,
-    keys::{people::People, ring::Keyring, spelling::spelling},
+    keys::{people::AddressBook, ring::Keyring, spelling::find_chosen_spelling},
     participant,
-    propose::batch::first_names,
+    propose::batch::format_first_names,
     report_fields as field, signing,
 };
 use crate::{
@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// A member with every name that the user may know the member by.
-struct Member {
+struct NamedMember {
     key: PublicKey,
     names: Vec<String>,
     /// The forms in which the key and the names are compared. A list from a file searches all members for each line.
@@ -29,32 +29,32 @@ struct Member {
     lowercase_names: Vec<String>,
 }
 
-impl Member {
-    fn new(key: PublicKey, names: Vec<String>) -> Member {
+impl NamedMember {
+    fn new(key: PublicKey, names: Vec<String>) -> NamedMember {
         let lowercase_names = names.iter().map(|name| name.to_lowercase()).collect();
-        Member { key, names, short_key: key.short_form(), lowercase_names }
+        NamedMember { key, names, short_key: key.short_form(), lowercase_names }
     }
 }
 
 impl Client {
     /// The ids of the pages that the user chose, and whose names resolve here.
     pub(crate) fn own_page_ids(&mut self) -> Result<Vec<String>> {
-        let mut pages = super::pages::lookup::current(self)?;
+        let mut pages = super::pages::lookup::list_current_pages(self)?;
         pages.retain(|page| is_users_page(page) && page.damaged.is_none() && page.linked);
         Ok(pages.into_iter().map(|page| page.page_id).collect())
     }
 
     /// The club that the user has named, or else the user's only club. Pages in which a key of the user takes part come
     /// before pages that are only stored for the user, and a club comes before its subpages.
-    pub(crate) fn club(&mut self, named: Option<String>) -> Result<String> {
+    pub(crate) fn resolve_club(&mut self, named: Option<String>) -> Result<String> {
         if let Some(named) = named {
             return Ok(named);
         }
-        let mut clubs = super::pages::lookup::current(self)?;
+        let mut clubs = super::pages::lookup::list_current_pages(self)?;
         clubs.retain(|page| is_users_page(page) && page.damaged.is_none());
         let mut own: Vec<PageSummary> = Vec::new();
         for club in &clubs {
-            if !participant::members(self, &club.page_id)?.is_empty() {
+            if !participant::own_participant_keys(self, &club.page_id)?.is_empty() {
                 own.push(club.clone());
             }
         }
@@ -90,28 +90,28 @@ impl Client {
         name: &str,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
-        let key = self.member_called(page, name)?;
+        let key = self.find_member_by_name(page, name)?;
         self.propose(page, &Change::RemoveParticipant { key: key.into() }, options)
     }
 
     /// The key of the only member of a page who has this name.
-    pub(crate) fn member_called(&mut self, page: &str, name: &str) -> Result<PublicKey> {
-        let (members, club) = self.named_members(page)?;
-        select(&members, name, &club)
+    pub(crate) fn find_member_by_name(&mut self, page: &str, name: &str) -> Result<PublicKey> {
+        let (members, club) = self.list_named_members(page)?;
+        select_member(&members, name, &club)
     }
 
     /// The delegate whom the user means by a name or key.
     ///
     /// The user's own names for keys come first, then the names of members. The demonstration's names come last, because
     /// a real member can be called Bob too.
-    pub(crate) fn delegate_called(&mut self, page: &str, name: &str) -> Result<KeyRef> {
-        let known = signing::key_named(self, name).ok();
-        if known.is_some_and(|key| !signing::is_demonstration(&key)) {
+    pub(crate) fn find_delegate_by_name(&mut self, page: &str, name: &str) -> Result<KeyRef> {
+        let known = signing::resolve_public_key(self, name).ok();
+        if known.is_some_and(|key| !signing::is_demo_key(&key)) {
             return Ok(KeyRef::from(name.to_owned()));
         }
 
-        match self.member_called(page, name) {
-            Ok(member) if known.is_none() || !signing::is_demonstration(&member) => {
+        match self.find_member_by_name(page, name) {
+            Ok(member) if known.is_none() || !signing::is_demo_key(&member) => {
                 Ok(KeyRef::from(member))
             }
             Err(error) if is_name(name) && error.kind() != ErrorKind::NotFound => Err(error),
@@ -120,17 +120,17 @@ impl Client {
         }
     }
 
-    /// [`Client::member_called`] for each name. A member who is named twice comes once.
-    pub(crate) fn members_called(
+    /// [`Client::find_member_by_name`] for each name. A member who is named twice comes once.
+    pub(crate) fn find_members_by_name(
         &mut self,
         page: &str,
         names: &[String],
     ) -> Result<Vec<PublicKey>> {
-        let (members, club) = self.named_members(page)?;
+        let (members, club) = self.list_named_members(page)?;
 
         let mut keys = Vec::new();
         for name in names {
-            let key = select(&members, name, &club)?;
+            let key = select_member(&members, name, &club)?;
             if !keys.contains(&key) {
                 keys.push(key);
             }
@@ -140,37 +140,37 @@ impl Client {
 
     /// The first name of each member who has one.
     pub(crate) fn member_names(&mut self, page: &str) -> Result<Vec<String>> {
-        let (members, _) = self.named_members(page)?;
+        let (members, _) = self.list_named_members(page)?;
         Ok(members.into_iter().filter_map(|member| member.names.into_iter().next()).collect())
     }
 
     /// The members of a page, and the page's name for messages.
-    fn named_members(&mut self, page: &str) -> Result<(Vec<Member>, String)> {
+    fn list_named_members(&mut self, page: &str) -> Result<(Vec<NamedMember>, String)> {
         let report = self.page_report(page)?;
-        let chosen = signing::names(self);
+        let chosen = signing::fetch_self_chosen_names(self);
 
         // Messages show a member's first name in this list, so "Ann Lee" comes before her key's name "ann-lee".
         let mut own = Vec::new();
-        for stored in Keyring::open(self)?.all()?.0 {
+        for stored in Keyring::open(self)?.load_all()?.0 {
             let key = stored.file.public();
-            own.extend(spelling(&key, &stored.name, &chosen).map(|name| (key, name)));
+            own.extend(find_chosen_spelling(&key, &stored.name, &chosen).map(|name| (key, name)));
             own.push((key, stored.name));
         }
 
-        let shown = People::open(self)?.shown(self, &chosen);
+        let shown = AddressBook::open(self)?.display_names(self, &chosen);
         let chosen =
-            chosen.into_iter().filter_map(|(key, name)| Some((field::key(&key).ok()?, name)));
+            chosen.into_iter().filter_map(|(key, name)| Some((field::parse_key(&key).ok()?, name)));
         let mut known: HashMap<PublicKey, Vec<String>> = HashMap::new();
         for (key, name) in
-            own.into_iter().chain(shown).chain(chosen).chain(People::open(self)?.rows)
+            own.into_iter().chain(shown).chain(chosen).chain(AddressBook::open(self)?.rows)
         {
             known.entry(key).or_default().push(name);
         }
 
         let mut members = Vec::new();
         for seat in &report.roster {
-            let key = field::key(&seat.key)?;
-            members.push(Member::new(key, known.remove(&key).unwrap_or_default()));
+            let key = field::parse_key(&seat.key)?;
+            members.push(NamedMember::new(key, known.remove(&key).unwrap_or_default()));
         }
         Ok((members, typed_page(&report.summary.name)))
     }
@@ -182,10 +182,10 @@ fn is_below_any(name: &str, pages: &[Name]) -> bool {
 }
 
 /// The one member with this name, or whose key begins with it.
-fn select(members: &[Member], name: &str, club: &str) -> Result<PublicKey> {
-    let prefix = key_prefix::beginning(name);
+fn select_member(members: &[NamedMember], name: &str, club: &str) -> Result<PublicKey> {
+    let prefix = key_prefix::parse_key_prefix(name);
     let lowercase = name.to_lowercase();
-    let matches = |member: &&Member| match prefix {
+    let matches = |member: &&NamedMember| match prefix {
         Some(prefix) => member.short_key.starts_with(prefix),
         None => member.lowercase_names.contains(&lowercase),
     };
@@ -197,7 +197,7 @@ fn select(members: &[Member], name: &str, club: &str) -> Result<PublicKey> {
                 .map(|member| member.names.first().cloned().unwrap_or_else(|| member.key.stub()))
                 .collect();
             names.order();
-            let names = first_names(names.iter().map(String::as_str));
+            let names = format_first_names(names.iter().map(String::as_str));
             Err(ClientError::not_found(format!(
                 "{club} has no member called {name}\nIts members are {names}"
             )))
@@ -207,7 +207,7 @@ fn select(members: &[Member], name: &str, club: &str) -> Result<PublicKey> {
             Err(ClientError::refused(format!(
                 "several members of {club} are called {name}: {}\n\
                  Ask the person how their key begins, and give these letters in place of the name",
-                first_names(keys.iter().map(String::as_str))
+                format_first_names(keys.iter().map(String::as_str))
             )))
         }
     }
@@ -222,10 +222,10 @@ mod tests {
     fn a_name_has_to_mean_one_member() {
         let member = |n: u8, names: &[&str]| {
             let names = names.iter().map(|name| (*name).to_owned()).collect();
-            Member::new(SecretKey::from_seed(&[n; 32]).public(), names)
+            NamedMember::new(SecretKey::from_seed(&[n; 32]).public(), names)
         };
         let members = [member(1, &["Ann"]), member(2, &["boss", "ben"]), member(3, &["ben"])];
-        let found = |name: &str| select(&members, name, "club").map_err(|error| error.to_string());
+        let found = |name: &str| select_member(&members, name, "club").map_err(|error| error.to_string());
         assert_eq!(found("ann"), Ok(members[0].key));
         assert_eq!(found("boss"), Ok(members[1].key));
         assert_eq!(found(&members[2].key.stub()), Ok(members[2].key));

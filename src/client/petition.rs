@@ -5,15 +5,15 @@ pub(crate) mod equal_grants;
 mod withdrawal;
 pub(crate) mod zone;
 
-pub(crate) use changes::Requested;
-use changes::Step;
+pub(crate) use changes::RequestedChange;
+use changes::EntryEditStep;
 
 use super::{
     Change, Client, ClientError, Petition, PetitionList, PetitionState, ProposeOptions, Result,
     dht_entry, parse,
     propose::{
-        entry::Sets,
-        plan::{Plan, RequestEdit},
+        entry::EntryRecordSets,
+        plan::{EditPlan, RequestEdit},
     },
     signing,
 };
@@ -21,7 +21,7 @@ use crate::{
     api::{
         error::{action::ActionError, plan::PlanError, proposal::ProposalError},
         links::NewLink,
-        petition::{Origin, RequestDraft},
+        petition::{PetitionOrigin, RequestDraft},
         report::peers::JoinState,
         request::Failure,
     },
@@ -69,21 +69,21 @@ impl Client {
         change: &Change,
         options: &RequestOptions,
     ) -> Result<Petition> {
-        self.request_changes(page, &[Requested::Change(change.clone())], options)
+        self.request_changes(page, &[RequestedChange::Change(change.clone())], options)
     }
 
     /// Sends one request for several changes, with one petition for each name that they change.
     pub(crate) fn request_changes(
         &mut self,
         page: &str,
-        requested: &[Requested],
+        requested: &[RequestedChange],
         options: &RequestOptions,
     ) -> Result<Petition> {
-        let key = signing::signer(self, options.key.as_deref())?;
+        let key = signing::unlock_signer(self, options.key.as_deref())?;
         let draft = self.draft_request(page, &key, Vec::new())?;
-        let steps = changes::steps(self, &draft, requested)?;
+        let steps = changes::group_steps_by_name(self, &draft, requested)?;
         let options = ProposeOptions::default().reason(&options.message);
-        let plan = Plan::with_key(self, page, &key, &options)?;
+        let plan = EditPlan::with_key(self, page, &key, &options)?;
         if let Some(wanted) = self.draft_link_change(page, &draft.name, &key, &steps)? {
             return plan.request_link_change(self, wanted);
         }
@@ -92,17 +92,17 @@ impl Client {
         let author = key.public();
         let owners: Vec<Owner> = steps.iter().map(|(owner, _)| owner.clone()).collect();
         let mut functions = Vec::new();
-        for ((owner, steps), served) in steps.iter().zip(plan.records(self, &owners)?) {
+        for ((owner, steps), served) in steps.iter().zip(plan.fetch_records(self, &owners)?) {
             functions
-                .push(move |sets: &mut Sets| changes::apply(sets, &author, owner, &served, steps));
+                .push(move |sets: &mut EntryRecordSets| changes::apply_steps(sets, &author, owner, &served, steps));
         }
 
         let mut edits = Vec::new();
         for ((owner, steps), edit) in steps.iter().zip(&functions) {
-            let adds = steps.iter().all(|step| matches!(step, Step::Add(..)));
+            let adds = steps.iter().all(|step| matches!(step, EntryEditStep::Add(..)));
             edits.push(RequestEdit { owner: owner.clone(), edit, adds });
         }
-        plan.request(self, &edits)
+        plan.send_request(self, &edits)
     }
 
     /// The request, if the only step replaces or removes a link.
@@ -111,17 +111,17 @@ impl Client {
         page: &str,
         page_name: &Name,
         key: &SecretKey,
-        steps: &[(Owner, Vec<Step>)],
+        steps: &[(Owner, Vec<EntryEditStep>)],
     ) -> Result<Option<RequestedEntry>> {
         let [(name, steps)] = steps else { return Ok(None) };
-        let [step @ (Step::Link(_) | Step::Relink(_))] = &steps[..] else { return Ok(None) };
+        let [step @ (EntryEditStep::Link(_) | EntryEditStep::Relink(_))] = &steps[..] else { return Ok(None) };
 
         let names = [name.clone()].into_iter().chain(owner_record_name(name, page_name)).collect();
         let draft = self.draft_request(page, key, names)?;
         let seen = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
         let record = draft.entries.get(1).cloned().unwrap_or_default();
 
-        changes::changed_link(&key.public(), name, seen, &record, step)
+        changes::build_link_change(&key.public(), name, seen, &record, step)
     }
 
     /// The present records of the names that a request is to change.
@@ -146,7 +146,7 @@ impl Client {
     }
 
     /// Signs and submits the petitions of a request. `wanted` is not empty.
-    pub(crate) fn send_wanted(
+    pub(crate) fn sign_and_submit_request(
         &mut self,
         draft: &RequestDraft,
         key: &SecretKey,
@@ -191,10 +191,10 @@ impl Client {
 
         if draft.is_demonstration {
             let page = bare(&draft.name);
-            self.hint(format!(
+            self.show_hint(format!(
                 "`{page}` is a page of the demonstration, so this request stays on this machine"
             ));
-        } else if report.as_ref().is_ok_and(|petition| petition.origin == Origin::Sent)
+        } else if report.as_ref().is_ok_and(|petition| petition.origin == PetitionOrigin::Sent)
             && !self.daemon_runs()?
         {
             self.warn(PlanError::NotSent);
@@ -203,11 +203,11 @@ impl Client {
     }
 
     /// Fetches a page for requests, as a light copy, and waits up to a minute for it. The page is not trusted for its name.
-    pub(crate) fn fetch_for_request(&mut self, name: &Name, page: Id) -> Result<()> {
+    pub(crate) fn fetch_page_for_request(&mut self, name: &Name, page: Id) -> Result<()> {
         let patience = MEETING_TIME.saturating_sub(JOIN_PATIENCE);
         let gives_up_at = clock::tick() + patience;
         loop {
-            let is_searching = self.daemon_runs()? && dht_entry::permit(self, Some(page), false);
+            let is_searching = self.daemon_runs()? && dht_entry::permit_dht(self, Some(page), false);
             let joining = self.call(calls::fetch_for_request(name.clone(), page))?;
             let Some(joining) = joining.filter(|joining| joining.state() != JoinState::Fetched) else {
                 return Ok(());
@@ -233,12 +233,12 @@ impl Client {
         key: Option<&str>,
     ) -> Result<Petition> {
         check_reason(reason)?;
-        let key = signing::signer(self, key)?;
-        self.refuse_petition_with(id, reason, &key)
+        let key = signing::unlock_signer(self, key)?;
+        self.refuse_petition_with_key(id, reason, &key)
     }
 
     /// [`Client::refuse_petition`] with an unlocked key.
-    pub(crate) fn refuse_petition_with(
+    pub(crate) fn refuse_petition_with_key(
         &mut self,
         id: &str,
         reason: &str,
@@ -286,22 +286,22 @@ impl Client {
     /// # Errors
     /// If this node has no such petition.
     pub fn petition(&mut self, id: &str) -> Result<Petition> {
-        Ok(self.signed_petition(id)?.0)
+        Ok(self.fetch_verified_petition(id)?.0)
     }
 
     /// Finds a request by the id of any part, and verifies the signatures of all parts.
     ///
     /// # Errors
     /// If a part is missing, or the parts do not fit together.
-    pub(crate) fn signed_request(&mut self, id: &str) -> Result<(Petition, Vec<SignedPetition>)> {
-        let (report, named) = self.signed_petition(id)?;
+    pub(crate) fn fetch_verified_request(&mut self, id: &str) -> Result<(Petition, Vec<SignedPetition>)> {
+        let (report, named) = self.fetch_verified_petition(id)?;
         let mut parts = Vec::new();
         for part in &report.parts {
             let is_named = part.id == named.id();
             parts.push(if is_named {
                 named.clone()
             } else {
-                self.signed_petition(&part.id.to_string())?.1
+                self.fetch_verified_petition(&part.id.to_string())?.1
             });
         }
         let mut requests = request::group_petitions(parts, |part| part).into_iter();
@@ -312,8 +312,8 @@ impl Client {
     }
 
     /// Finds a petition, and verifies its author's signature.
-    pub(super) fn signed_petition(&mut self, id: &str) -> Result<(Petition, SignedPetition)> {
-        let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
+    pub(super) fn fetch_verified_petition(&mut self, id: &str) -> Result<(Petition, SignedPetition)> {
+        let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
         let (petition, signed) = self.call(calls::petition(&prefix))?;
         let signed = SignedPetition::admit(&signed.0).map_err(|refusal| {
             ClientError::refused(format!(
@@ -336,7 +336,7 @@ pub(super) fn check_reason(reason: &str) -> Result<()> {
 }
 
 /// Parses a whole page id.
-pub(crate) fn page_id(text: &str) -> Result<Id, String> {
+pub(crate) fn parse_page_id(text: &str) -> Result<Id, String> {
     Id::from_hex(text)
         .ok_or_else(|| format!("`{text}` is not a page id: expected 64 digits 0-9 a-f"))
 }

@@ -2,11 +2,11 @@
 
 use std::{io, path::PathBuf};
 
-use super::{Client, ClientError, Result, SystemOptions, hooks::ClientHooks, location::Source};
+use super::{Client, ClientError, Result, SystemOptions, hooks::ClientHooks, location::LocationSource};
 use crate::{
     api::{
         public_names::{PortalError, PortalMode, PortalRequest},
-        uninstall::ItemKind,
+        uninstall::InstalledItemKind,
     },
     control::{calls::portal::change_portal, client::Client as Connection},
     hooks::Features,
@@ -19,7 +19,7 @@ impl Client {
     /// The browser queries the machine's nameserver, which may be another node than the user's own. That node is changed
     /// too, unless the user has named a data directory on the command line or in a variable.
     pub(crate) fn set_portal_mode(&mut self, request: PortalRequest) -> Result<Option<PortalMode>> {
-        let Some(dir) = self.other_nameserver()? else {
+        let Some(dir) = self.system_nameserver_data_dir()? else {
             return self.send_portal_request(request);
         };
 
@@ -44,15 +44,15 @@ impl Client {
     }
 
     /// The data directory of the service that is the machine's nameserver, if this client means another node by default.
-    fn other_nameserver(&self) -> Result<Option<PathBuf>> {
+    fn system_nameserver_data_dir(&self) -> Result<Option<PathBuf>> {
         let location = self.location()?;
-        if matches!(location.source, Source::Option | Source::Variable) {
+        if matches!(location.source, LocationSource::Option | LocationSource::Variable) {
             return Ok(None);
         }
 
         // `djdns status` reports a damaged record of the service.
         let items = Features::system_items(self, &SystemOptions::default()).unwrap_or_default();
-        let nameserver = items.into_iter().find(|item| item.kind == ItemKind::Nameserver);
+        let nameserver = items.into_iter().find(|item| item.kind == InstalledItemKind::Nameserver);
         Ok(nameserver.and_then(|item| item.data_dir).filter(|dir| *dir != location.data_dir))
     }
 }

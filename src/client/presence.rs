@@ -3,23 +3,23 @@
 pub(super) mod merge;
 pub(crate) mod seats;
 
-use self::seats::{SeatControl, seat_delegate, take_seat_back};
+use self::seats::{SeatControl, pick_seat_delegate, take_seat_back};
 use super::{
     Client, ClientError, KeyRef, Result, dht_entry, gone_machines,
     keys::ring::Keyring,
-    machine_list::{list_this_machine, own_node, unlist_machine},
+    machine_list::{add_this_machine, own_node_key, remove_machine},
     participant,
-    signing::{self, Acquaintances},
+    signing::{self, KeyNames},
 };
 use crate::{
     api::{
         error::{
             action::ActionError,
-            note::{ActionNote, HostingStep},
+            note::{ActionNote, HostingRemedy},
         },
         report::PageReport,
         request::Draft,
-        shares::Shares,
+        shares::PowerShares,
     },
     clock,
     control::calls,
@@ -95,36 +95,36 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotParticipant`], or if the previous node may already have voted on the next seal.
     pub fn host(&mut self, page: &str, options: &HostOptions) -> Result<PresenceUpdate> {
-        let named = named_node(self, page, options)?;
-        let key = participant::signer(self, page, options.key.as_deref())?;
+        let named = resolve_node_option(self, page, options)?;
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let options = HostOptions { node: named.map(KeyRef::from), ..options.clone() };
         if options.name.is_none() {
-            return self.host_with(page, &options, &key);
+            return self.host_with_key(page, &options, &key);
         }
 
-        let before = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
-        let updated = self.host_with(page, &options, &key)?;
-        if let Err(error) = rename_in_subpages(self, &before, &key) {
+        let before = signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
+        let updated = self.host_with_key(page, &options, &key)?;
+        if let Err(error) = rename_member_in_subpages(self, &before, &key) {
             self.warn(format!("your name in the pages below is not changed: {error}"));
         }
         Ok(updated)
     }
 
     /// [`Client::host`] with an unlocked key, which replaces `options.key`.
-    pub(crate) fn host_with(
+    pub(crate) fn host_with_key(
         &mut self,
         page: &str,
         options: &HostOptions,
         key: &SecretKey,
     ) -> Result<PresenceUpdate> {
-        let named = named_node(self, page, options)?;
-        let (updated, report) = self.choose_node(page, options, named, key)?;
-        self.note_hosting(&report, updated.participant, named);
+        let named = resolve_node_option(self, page, options)?;
+        let (updated, report) = self.set_sealing_node(page, options, named, key)?;
+        self.show_hosting_advice(&report, updated.participant, named);
         Ok(updated)
     }
 
-    /// [`Client::host_with`] without its advice. `named` is the node of `options`. Also returns the page afterwards.
-    pub(super) fn choose_node(
+    /// [`Client::host_with_key`] without its advice. `named` is the node of `options`. Also returns the page afterwards.
+    pub(super) fn set_sealing_node(
         &mut self,
         page: &str,
         options: &HostOptions,
@@ -133,23 +133,23 @@ impl Client {
     ) -> Result<(PresenceUpdate, PageReport)> {
         let name = match options.name.as_deref() {
             Some("") => Some(String::new()),
-            name => name.map(person_name).transpose().map_err(ClientError::invalid)?,
+            name => name.map(parse_person_name).transpose().map_err(ClientError::invalid)?,
         };
         let ring = Keyring::open(self)?;
         let requested_name =
             if name.is_none() { self.requested_name(page, &key.public())? } else { None };
         let default_name = requested_name.or_else(|| {
             let key_name = key_name(&ring, &key.public().raw()).filter(|_| name.is_none())?;
-            Some(self.spelt_name(&key.public(), key_name))
+            Some(self.preferred_name_spelling(&key.public(), key_name))
         });
-        let loan = self.first_loan(page, key.public(), named.is_some())?;
+        let loan = self.prepare_first_loan(page, key.public(), named.is_some())?;
         let addresses = self.call_if_possible(calls::transfer::host_addresses()).flatten();
         let mut lost = None;
         let mut admitted_to = None;
         let mut previous_node = None;
         let only_renames = name.is_some() && named.is_none() && !options.old_node_lost;
-        let replaced_in = gone_machines::replaced_in(self);
-        let updated = update_node(self, page, key, &mut |draft, presence| {
+        let replaced_in = gone_machines::pages_with_replacement(self);
+        let updated = update_sealing_node(self, page, key, &mut |draft, presence| {
             // This machine may have taken the lost node's place already, after the same command for another page.
             let is_replaced = replaced_in.contains(&draft.page)
                 && draft.unsealed_node.or(draft.sealed_node) == draft.node;
@@ -158,7 +158,7 @@ impl Client {
             if presence.node.is_empty() && !presence.joined_by.is_empty() {
                 admitted_to = Some(draft.page);
             }
-            let node = named.map_or_else(|| own_node(draft), |node| Ok(node.raw()))?;
+            let node = named.map_or_else(|| own_node_key(draft), |node| Ok(node.raw()))?;
             let was_lent = presence.is_seat_lent();
             if was_lent && only_renames {
                 presence.set_name(name.as_deref());
@@ -170,10 +170,10 @@ impl Client {
             lost =
                 draft.unsealed_node.or(draft.sealed_node).filter(|old| is_old_lost && *old != node);
             if let Some(lost) = &lost {
-                unlist_machine(presence, lost);
+                remove_machine(presence, lost);
             }
             if lost != draft.node {
-                list_this_machine(draft, presence);
+                add_this_machine(draft, presence);
             }
             // A delegate's lost machine is not the user's.
             lost = lost.filter(|_| !was_lent);
@@ -187,14 +187,14 @@ impl Client {
             {
                 return Ok(());
             }
-            name_node(draft, presence, node, is_old_lost)?;
+            assign_sealing_node(draft, presence, node, is_old_lost)?;
             if let Some(addresses) = addresses.as_ref().filter(|_| draft.node == Some(node)) {
                 presence.set_addresses(addresses);
             }
             Ok(())
         })?;
         if let Some(lost) = lost.and_then(|lost| PublicKey::admit(lost).ok())
-            && !signing::is_demonstration(&key.public())
+            && !signing::is_demo_key(&key.public())
         {
             self.remember_lost_machine(lost);
             if named.is_none() {
@@ -208,7 +208,7 @@ impl Client {
             self.warn_of_borrowed_seats(page, previous, options.old_node_lost);
         }
         let report = self.call(calls::page(page))?;
-        dht_entry::permit(self, Id::from_hex(&report.summary.page_id), false);
+        dht_entry::permit_dht(self, Id::from_hex(&report.summary.page_id), false);
         if options.old_node_lost {
             self.warn("if the old node still runs, both may vote, and the page can fork");
         }
@@ -218,12 +218,12 @@ impl Client {
                 self.warn(format!("the admissions after yours lack your vote: {error}"));
             }
         }
-        self.continue_founding(&report, key)?;
+        self.approve_founder_handover(&report, key)?;
         Ok((updated, report))
     }
 
     /// Says what else is needed before changes become final. `named` is the node that the user gave by its key.
-    fn note_hosting(&mut self, report: &PageReport, own: PublicKey, named: Option<PublicKey>) {
+    fn show_hosting_advice(&mut self, report: &PageReport, own: PublicKey, named: Option<PublicKey>) {
         let Some(seat) = report.roster.iter().find(|seat| seat.key == own.to_string()) else {
             return;
         };
@@ -231,22 +231,22 @@ impl Client {
         let voting = key(&seat.voting_node);
         let page = || report.summary.name.clone();
         if let Some(node) = named.filter(|_| named == voting && seat.there == Some(false)) {
-            let node = self.name_of_node(report, own, node);
-            self.show(&ActionNote::NodeNotMet { page: page(), node });
+            let node = self.identify_node(report, own, node);
+            self.show_action_note(&ActionNote::NodeNotMet { page: page(), node });
         }
         if let Some(node) = named.filter(|_| !report.summary.demonstration)
             && self.node_key().is_some_and(|own| own != node.to_string())
         {
-            self.show(&ActionNote::HostedElsewhere { page: page() });
+            self.show_action_note(&ActionNote::HostedElsewhere { page: page() });
         }
         if let Some((old, new)) = voting.zip(key(&seat.node)).filter(|(old, new)| old != new) {
-            let old = self.name_of_node(report, own, old);
-            self.show(&ActionNote::Handover { page: page(), old, new });
+            let old = self.identify_node(report, own, old);
+            self.show_action_note(&ActionNote::Handover { page: page(), old, new });
         }
-        if let Some(step) = next_step(report) {
-            let shares = shares(report);
+        if let Some(step) = find_hosting_remedy(report) {
+            let shares = power_shares(report);
             let quorum = report.quorum;
-            self.show(&ActionNote::Outlook { page: page(), shares, quorum, step });
+            self.show_action_note(&ActionNote::Outlook { page: page(), shares, quorum, step });
         }
     }
 
@@ -255,8 +255,8 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotParticipant`], if no node is chosen, or if the replacement of a lost node is not sealed yet.
     pub fn unhost(&mut self, page: &str, key: Option<&str>) -> Result<PresenceUpdate> {
-        let key = participant::signer(self, page, key)?;
-        update_node(self, page, &key, &mut |draft, presence| {
+        let key = participant::unlock_participant_key(self, page, key)?;
+        update_sealing_node(self, page, &key, &mut |draft, presence| {
             if presence.node.is_empty() {
                 return Err(ClientError::refused(format!(
                     "you have chosen no node for {}",
@@ -265,12 +265,12 @@ impl Client {
             }
             // The lost node would vote again where its replacement may have voted.
             if let (Some(_), Some(now)) = (draft.sealed_node, draft.unsealed_node) {
-                return Err(voted_already(draft, &now));
+                return Err(already_voted_error(draft, &now));
             }
             presence.beacons.retain(|entry| entry != OLD_NODE_LOST);
             presence.set_addresses(&[]);
             if let Some(node) = presence.node.pop().filter(|node| draft.node == Some(*node)) {
-                unlist_machine(presence, &node);
+                remove_machine(presence, &node);
             }
             Ok(())
         })
@@ -290,14 +290,14 @@ impl Client {
         options: &DelegateOptions,
     ) -> Result<PresenceUpdate> {
         let to = self.resolve_delegates(to)?;
-        let key = participant::signer(self, page, options.key.as_deref())?;
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         if !to.is_empty()
-            && let Some(departure) = self.departure(page, key.public(), Some(&to))?
+            && let Some(departure) = self.forecast_departure(page, key.public(), Some(&to))?
         {
-            let known = Acquaintances::of(self);
-            self.advise(text::seats::departure(&departure, known.people()));
+            let known = KeyNames::load(self);
+            self.warn_with_remedy(text::seats::departure(&departure, known.people()));
         }
-        self.delegate_with(page, &to, options, &key, SeatControl::Flag)
+        self.delegate_with_key(page, &to, options, &key, SeatControl::Flag)
     }
 
     /// Looks up the keys of delegates, and keeps their order.
@@ -320,7 +320,7 @@ impl Client {
     }
 
     /// [`Client::delegate`] with an unlocked key, which replaces `options.key`.
-    pub(crate) fn delegate_with(
+    pub(crate) fn delegate_with_key(
         &mut self,
         page: &str,
         to: &[(PublicKey, u16)],
@@ -329,11 +329,11 @@ impl Client {
         seat_control: SeatControl,
     ) -> Result<PresenceUpdate> {
         if to.is_empty() {
-            return self.take_back(page, key);
+            return self.take_back_vote(page, key);
         }
 
         let lender = key.public();
-        let loan = seat_delegate(to)
+        let loan = pick_seat_delegate(to)
             .filter(|delegate| options.seat && *delegate != lender)
             .map(|delegate| {
                 self.check_seat_loan(page, lender, delegate, options.allow_concentration)
@@ -344,26 +344,26 @@ impl Client {
         away.sort_unstable();
 
         let mut page_id = Id::ZERO;
-        let updated = update(self, page, key, &mut |draft, presence| {
+        let updated = update_presence(self, page, key, &mut |draft, presence| {
             page_id = draft.page;
             if let Some(until) = options.until {
-                check_ahead(until, draft.seal_time, clock::now()).map_err(ClientError::invalid)?;
+                check_end_in_future(until, draft.seal_time, clock::now()).map_err(ClientError::invalid)?;
             }
             presence.away.clone_from(&away);
             presence.until = options.until.unwrap_or_default();
             loan.as_ref().map_or(Ok(()), |loan| loan.apply(draft, presence))
         })?;
 
-        self.plan_loan(page_id, lender, None);
+        self.save_planned_loan(page_id, lender, None);
 
         match (&loan, updated.seat_lent_to) {
-            (Some(loan), _) => self.note_seat_loan(loan, updated.until.is_some()),
+            (Some(loan), _) => self.report_seat_loan(loan, updated.until.is_some()),
             (None, Some(delegate)) => {
-                let delegate = Acquaintances::of(self).person(&delegate);
-                self.note(seat_control.adapt(text::seats::seat_stays(&delegate)));
+                let delegate = KeyNames::load(self).display_name(&delegate);
+                self.show_note(seat_control.adapt(text::seats::seat_stays(&delegate)));
             }
-            (None, None) if updated.node.is_some() && !signing::is_demonstration(&lender) => {
-                self.note(seat_control.adapt(text::seats::seat_kept()));
+            (None, None) if updated.node.is_some() && !signing::is_demo_key(&lender) => {
+                self.show_note(seat_control.adapt(text::seats::seat_kept()));
             }
             (None, None) => {}
         }
@@ -371,17 +371,17 @@ impl Client {
             let report = self.call(calls::page(page))?;
             if report.hosted < report.quorum {
                 let name = updated.page.clone();
-                let shares = shares(&report);
-                self.show(&ActionNote::DelegationOutlasts { name, shares, quorum: report.quorum });
+                let shares = power_shares(&report);
+                self.show_action_note(&ActionNote::DelegationOutlasts { name, shares, quorum: report.quorum });
             }
         }
         Ok(updated)
     }
 
     /// Ends the loan of the vote, and names this node for a lent seat.
-    fn take_back(&mut self, page: &str, key: &SecretKey) -> Result<PresenceUpdate> {
+    fn take_back_vote(&mut self, page: &str, key: &SecretKey) -> Result<PresenceUpdate> {
         let mut returned_in = None;
-        let updated = update(self, page, key, &mut |draft, presence| {
+        let updated = update_presence(self, page, key, &mut |draft, presence| {
             let is_lent = presence.is_seat_lent();
             let returns = is_lent && take_seat_back(draft, presence)?;
             if presence.away.is_empty() && !returns {
@@ -399,31 +399,31 @@ impl Client {
         })?;
 
         if returned_in.is_some() {
-            dht_entry::permit(self, returned_in, false);
-            self.note(text::seats::returns(&updated.page));
+            dht_entry::permit_dht(self, returned_in, false);
+            self.show_note(text::seats::returns(&updated.page));
         } else if updated.seat_lent_to.is_some() {
-            self.advise(text::seats::cannot_return_yet());
+            self.warn_with_remedy(text::seats::cannot_return_yet());
         }
         Ok(updated)
     }
 }
 
 /// Carries a new name into the subpages in which the user has the old name. People are shown by one name for all pages.
-fn rename_in_subpages(client: &mut Client, before: &Draft, key: &SecretKey) -> Result<()> {
+fn rename_member_in_subpages(client: &mut Client, before: &Draft, key: &SecretKey) -> Result<()> {
     let Some(old) = before.presence.as_ref().and_then(Presence::name) else { return Ok(()) };
     let member = key.public();
-    let after = signing::drafted(client, &before.page.to_string(), &member, Vec::new(), 0)?;
+    let after = signing::fetch_draft_unchecked(client, &before.page.to_string(), &member, Vec::new(), 0)?;
     let new = after.presence.as_ref().and_then(Presence::name);
     if new == Some(old) {
         return Ok(());
     }
 
-    for page in client.clubs_of(&member)? {
+    for page in client.list_clubs_of_key(&member)? {
         let page = page.to_string();
-        let draft = signing::drafted(client, &page, &member, Vec::new(), 0)?;
+        let draft = signing::fetch_draft_unchecked(client, &page, &member, Vec::new(), 0)?;
         let is_below = draft.name != before.name && draft.name.is_at_or_below(&before.name);
         if is_below && draft.presence.as_ref().and_then(Presence::name) == Some(old) {
-            update_node(client, &page, key, &mut |_, presence| {
+            update_sealing_node(client, &page, key, &mut |_, presence| {
                 presence.set_name(Some(new.unwrap_or_default()));
                 Ok(())
             })?;
@@ -433,21 +433,21 @@ fn rename_in_subpages(client: &mut Client, before: &Draft, key: &SecretKey) -> R
 }
 
 /// The node that the options name, after checking that it is not a person's key.
-fn named_node(client: &mut Client, page: &str, options: &HostOptions) -> Result<Option<PublicKey>> {
+fn resolve_node_option(client: &mut Client, page: &str, options: &HostOptions) -> Result<Option<PublicKey>> {
     let Some(node) = &options.node else { return Ok(None) };
     let node = node.resolve(client)?;
-    check_is_node(client, page, &node).map(|()| Some(node))
+    check_is_node_key(client, page, &node).map(|()| Some(node))
 }
 
 /// The name of a participant's key on this machine, if it can be a person's. The demonstration's keys have none.
 fn key_name(ring: &Keyring, participant: &RawKey) -> Option<String> {
     let key = PublicKey::admit(*participant).ok()?;
-    let stored = ring.of(&key).ok()??;
-    Some(stored.name).filter(|name| is_name(name) && !signing::is_demonstration(&key))
+    let stored = ring.find_by_public_key(&key).ok()??;
+    Some(stored.name).filter(|name| is_name(name) && !signing::is_demo_key(&key))
 }
 
 /// Puts a node into a presence, so that no two nodes vote for the participant on one seal (S2).
-pub(super) fn name_node(
+pub(super) fn assign_sealing_node(
     draft: &Draft,
     presence: &mut Presence,
     node: RawKey,
@@ -475,17 +475,17 @@ pub(super) fn name_node(
         return Ok(());
     }
     match draft.unsealed_node.filter(|old| *old != node) {
-        Some(old) => Err(voted_already(draft, &old)),
+        Some(old) => Err(already_voted_error(draft, &old)),
         None => Ok(()),
     }
 }
 
 /// Refuses the key of a person as a node: it would never sign.
-fn check_is_node(client: &mut Client, page: &str, named: &PublicKey) -> Result<()> {
+fn check_is_node_key(client: &mut Client, page: &str, named: &PublicKey) -> Result<()> {
     let report = client.call(calls::page(page))?;
     let key = named.to_string();
     let is_person = report.roster.iter().any(|seat| seat.key == key)
-        || signing::names(client).iter().any(|(person, _)| *person == key);
+        || signing::fetch_self_chosen_names(client).iter().any(|(person, _)| *person == key);
     if is_person && report.roster.iter().all(|seat| seat.voting_node.as_ref() != Some(&key)) {
         return Err(ActionError::PersonAsNode { key: *named }.into());
     }
@@ -493,36 +493,36 @@ fn check_is_node(client: &mut Client, page: &str, named: &PublicKey) -> Result<(
 }
 
 /// Why a participant cannot name another node before the next seal.
-fn voted_already(draft: &Draft, node: &RawKey) -> ClientError {
+fn already_voted_error(draft: &Draft, node: &RawKey) -> ClientError {
     let node = PublicKey::admit(*node).map(|key| key.to_string()).unwrap_or_default();
     ActionError::NodeMayHaveVoted { name: draft.name.clone(), node }.into()
 }
 
 /// The power of the participants of a page, for messages.
-fn shares(report: &PageReport) -> Shares {
-    Shares::of(report.roster.iter().map(|seat| seat.power))
+fn power_shares(report: &PageReport) -> PowerShares {
+    PowerShares::of(report.roster.iter().map(|seat| seat.power))
 }
 
 /// The remedy by which changes of a page become final. `None` if all is well.
-fn next_step(report: &PageReport) -> Option<HostingStep> {
+fn find_hosting_remedy(report: &PageReport) -> Option<HostingRemedy> {
     let with_node = report.roster.iter().filter(|seat| seat.node.is_some());
     let power: u64 = with_node.clone().map(|seat| u64::from(seat.power)).sum();
     let chosen = with_node.count();
     let is_short = report.hosted < report.quorum;
     if report.summary.demonstration {
-        return is_short.then_some(HostingStep::HostAsOthers { chosen });
+        return is_short.then_some(HostingRemedy::HostAsOthers { chosen });
     }
     is_short.then_some(if power < report.quorum {
-        HostingStep::OthersHost { chosen }
+        HostingRemedy::OthersHost { chosen }
     } else {
-        HostingStep::Wait
+        HostingRemedy::Wait
     })
 }
 
 /// Checks that lending ends in the future.
 ///
 /// That is after the page's newest seal, whose time counts (G10), and after now.
-fn check_ahead(until: u64, seal_time: u64, now: u64) -> Result<(), String> {
+fn check_end_in_future(until: u64, seal_time: u64, now: u64) -> Result<(), String> {
     match until {
         _ if until > seal_time.max(now) => Ok(()),
         _ if until > now => Err(format!(
@@ -535,30 +535,30 @@ fn check_ahead(until: u64, seal_time: u64, now: u64) -> Result<(), String> {
     }
 }
 
-/// [`update`] for a change of the sealing node; the lending stays as it is.
+/// [`update_presence`] for a change of the sealing node; the lending stays as it is.
 ///
 /// Delegates who left the page are dropped, since a new presence must not lend to them (G6). A page
 /// recovers by naming new nodes (S2), so this must not fail.
-pub(super) fn update_node(
+pub(super) fn update_sealing_node(
     client: &mut Client,
     page: &str,
     key: &SecretKey,
     change: &mut dyn FnMut(&Draft, &mut Presence) -> Result<()>,
 ) -> Result<PresenceUpdate> {
     let mut dropped = Vec::new();
-    let updated = update(client, page, key, &mut |draft, presence| {
+    let updated = update_presence(client, page, key, &mut |draft, presence| {
         dropped.clone_from(&draft.delegates_gone);
-        drop_gone(presence, &dropped);
+        drop_departed_delegates(presence, &dropped);
         change(draft, presence)
     })?;
     for delegate in dropped.into_iter().filter_map(|key| PublicKey::admit(key).ok()) {
-        client.show(&ActionNote::DelegateLeft { name: updated.page.clone(), delegate });
+        client.show_action_note(&ActionNote::DelegateLeft { name: updated.page.clone(), delegate });
     }
     Ok(updated)
 }
 
 /// Removes delegates who left the page.
-fn drop_gone(presence: &mut Presence, gone: &[RawKey]) {
+fn drop_departed_delegates(presence: &mut Presence, gone: &[RawKey]) {
     presence.away.retain(|(delegate, _)| !gone.contains(delegate));
     if presence.away.is_empty() {
         presence.until = 0;
@@ -566,28 +566,28 @@ fn drop_gone(presence: &mut Presence, gone: &[RawKey]) {
 }
 
 /// Signs and submits the newest presence after `change` has edited it.
-fn update(
+fn update_presence(
     client: &mut Client,
     page: &str,
     key: &SecretKey,
     change: &mut dyn FnMut(&Draft, &mut Presence) -> Result<()>,
 ) -> Result<PresenceUpdate> {
     let mut made = None;
-    signing::submit_made(client, &mut |client| {
-        let draft = signing::draft(client, page, &key.public(), Vec::new(), 0)?;
+    signing::build_and_submit(client, &mut |client| {
+        let draft = signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 0)?;
         let mut newest = draft.presence.clone().unwrap_or(Presence::new(key.public().raw(), 0));
         // A founder's first presence. A member who joins again starts afresh, without a machine that she may have lost.
         if newest == Presence::new(key.public().raw(), 0) {
-            newest = client.first_presence(draft.page, key.public())?;
+            newest = client.inherited_presence(draft.page, key.public())?;
         }
         let merged = client.merged_presence(&draft, &newest)?;
-        let (statement, presence) = sign(&draft, merged, key, change)?;
+        let (statement, presence) = sign_next_presence(&draft, merged, key, change)?;
         made = Some((draft, statement.id(), presence));
         Ok(vec![statement])
     })?;
     let (draft, id, presence) = made.ok_or(ClientError::UnexpectedResponse)?;
     // Demonstration keys have no key directory.
-    if !signing::is_demonstration(&key.public()) {
+    if !signing::is_demo_key(&key.public()) {
         client.remember_presence(&draft, &presence);
     }
     let admit = |key: &RawKey| PublicKey::admit(*key).ok();
@@ -607,7 +607,7 @@ fn update(
 }
 
 /// Signs the successor of a presence.
-fn sign(
+fn sign_next_presence(
     draft: &Draft,
     mut before: Presence,
     key: &SecretKey,
@@ -617,7 +617,7 @@ fn sign(
     let seals_here = draft.node.is_some_and(|own| before.node == [own] && !list.is_removed(&own));
     list.write_to_presence(&mut before);
     if seals_here {
-        list_this_machine(draft, &mut before);
+        add_this_machine(draft, &mut before);
     }
     // The replacement is sealed. If the entry stayed, this node would vote beside a node that another machine names (S2).
     if draft.unsealed_node.is_none() && before.node.first() == draft.sealed_node.as_ref() {
@@ -643,7 +643,7 @@ fn sign(
 ///
 /// # Errors
 /// A sentence that says which names are allowed.
-pub(crate) fn person_name(text: &str) -> Result<String, String> {
+pub(crate) fn parse_person_name(text: &str) -> Result<String, String> {
     // Copied text often has spaces around it.
     let text = text.trim();
     if is_name(text) {
@@ -669,7 +669,7 @@ mod tests {
         let check = |away: &[u8], gone: &[u8], expect: (&[u8], u64)| {
             let mut presence = Presence { until: 9, ..Presence::new(key(1), 1) };
             presence.away = away.iter().map(|n| (key(*n), 1)).collect();
-            drop_gone(&mut presence, &gone.iter().map(|n| key(*n)).collect::<Vec<_>>());
+            drop_departed_delegates(&mut presence, &gone.iter().map(|n| key(*n)).collect::<Vec<_>>());
             let left: Vec<RawKey> = presence.away.iter().map(|(delegate, _)| *delegate).collect();
             assert_eq!(left, expect.0.iter().map(|n| key(*n)).collect::<Vec<_>>());
             assert_eq!(presence.until, expect.1);
@@ -698,25 +698,25 @@ mod tests {
             let total_power = seats.iter().map(|(_, power, _)| u64::from(*power)).sum();
             let quorum = crate::governance::seal::quorum(7000, total_power);
             let report = PageReport { roster, total_power, quorum, hosted, ..example };
-            assert_eq!(next_step(&report), expect, "{seats:?}");
+            assert_eq!(find_hosting_remedy(&report), expect, "{seats:?}");
         };
         let a = (Some(1), 1, Some(true));
         let b = (Some(2), 1, Some(true));
         let c = (None, 1, None);
         let off = (Some(3), 1, Some(false));
-        let others = |chosen| Some(HostingStep::OthersHost { chosen });
+        let others = |chosen| Some(HostingRemedy::OthersHost { chosen });
         check(&[a], 1, None);
         check(&[a, b, a, c], 3, None);
         check(&[a, b, c, c], 2, others(2));
         check(&[a, c, c, c], 1, others(1));
-        check(&[a, b, off, off], 2, Some(HostingStep::Wait));
+        check(&[a, b, off, off], 2, Some(HostingRemedy::Wait));
         check(&[(Some(1), 2, None), (None, 5, None)], 2, others(1));
         // One node for all seats is never advised, because nothing could remind it after a restore (S5).
         check(&[a, c], 1, others(1));
-        check(&[a, off], 1, Some(HostingStep::Wait));
+        check(&[a, off], 1, Some(HostingRemedy::Wait));
         check(&[a, b, b], 3, None);
         check(&[a, a, a], 3, None);
-        check(&[off, off], 0, Some(HostingStep::Wait));
+        check(&[off, off], 0, Some(HostingRemedy::Wait));
     }
 
     /// S2: two nodes never vote for one participant on one seal, unless the first is lost.
@@ -729,7 +729,7 @@ mod tests {
                 let [sealed_node, unsealed_node] = [sealed, unsealed].map(|node| node.map(key));
                 let draft = Draft { sealed_node, unsealed_node, ..signing::tests::draft(1) };
                 let mut presence = Presence { beacons: lost.clone(), ..Presence::new(key(1), 1) };
-                let named = name_node(&draft, &mut presence, key(node), is_lost);
+                let named = assign_sealing_node(&draft, &mut presence, key(node), is_lost);
                 assert_eq!(
                     named.is_ok(),
                     expect.is_some(),
@@ -755,7 +755,7 @@ mod tests {
     #[test]
     fn lending_ends_after_the_newest_seal_and_after_now() {
         let check = |until: u64, expect: Option<&str>| {
-            let said = check_ahead(until, 200, 100).err();
+            let said = check_end_in_future(until, 200, 100).err();
             assert!(said.is_some() == expect.is_some(), "{until}: {said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())));
         };
@@ -763,7 +763,7 @@ mod tests {
         check(200, Some("has already passed on this page"));
         check(101, Some("1970-01-01T00:03:20Z, ahead of this machine's clock"));
         check(100, Some("1970-01-01T00:01:40Z has already passed"));
-        assert_eq!(check_ahead(101, 50, 100), Ok(()));
-        assert!(!check_ahead(100, 50, 100).unwrap_err().contains("on this page"));
+        assert_eq!(check_end_in_future(101, 50, 100), Ok(()));
+        assert!(!check_end_in_future(100, 50, 100).unwrap_err().contains("on this page"));
     }
 }

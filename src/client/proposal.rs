@@ -17,9 +17,9 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn proposals(&mut self, page: &str, all: bool) -> Result<ProposalList> {
-        let mut list = self.proposals_after(page, all, 0)?;
+        let mut list = self.list_proposals_from_offset(page, all, 0)?;
         while list.more > 0 {
-            let next = self.proposals_after(page, all, list.proposals.len())?;
+            let next = self.list_proposals_from_offset(page, all, list.proposals.len())?;
             if next.proposals.is_empty() {
                 break;
             }
@@ -30,7 +30,7 @@ impl Client {
     }
 
     /// The part of [`Client::proposals`] that fits one response, after skipping `after` proposals.
-    pub(crate) fn proposals_after(
+    pub(crate) fn list_proposals_from_offset(
         &mut self,
         page: &str,
         all: bool,
@@ -44,7 +44,7 @@ impl Client {
     /// # Errors
     /// If the page has no such batch.
     pub fn batch(&mut self, page: &str, id: &str) -> Result<ProposalList> {
-        let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
+        let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
         self.call(calls::batch(page, &prefix))
     }
 
@@ -64,7 +64,7 @@ impl Client {
         if let Some(id) = id {
             return self.locate_proposal(Some(page), id).map(Some);
         }
-        if parse::prefix(page).is_err() {
+        if parse::parse_id_prefix(page).is_err() {
             return Ok(None);
         }
 
@@ -90,7 +90,7 @@ impl Client {
         page: Option<&str>,
         id: &str,
     ) -> Result<ProposalPlace> {
-        let digits = parse::prefix(id).map_err(ClientError::invalid)?;
+        let digits = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
         let found = self.call(calls::timeline::find(page, digits));
 
         // The card of a request ends in an id too.
@@ -108,7 +108,7 @@ impl Client {
     }
 
     /// The proposal with this id.
-    pub(crate) fn proposal(&mut self, page: &str, id: Id) -> Result<Proposal> {
+    pub(crate) fn fetch_proposal(&mut self, page: &str, id: Id) -> Result<Proposal> {
         self.find_proposal(page, &id.to_string())?
             .proposals
             .pop()

@@ -23,14 +23,14 @@ pub(crate) mod typed;
 
 use self::{
     change::{Change, NewRecord},
-    plan::Plan,
+    plan::EditPlan,
     proposer::Proposer,
 };
 use super::{Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, participant};
 use crate::{
     api::{
         error::action::ActionError,
-        excerpt::{ExcerptOf, Subject},
+        excerpt::{ExcerptQuery, ExcerptSubject},
         links::NewLink,
     },
     control::calls,
@@ -63,8 +63,8 @@ impl Client {
         change: &Change,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
-        let plan = Plan::on_page(self, page, options)?;
-        submit(self, plan, change)
+        let plan = EditPlan::for_page(self, page, options)?;
+        submit_change(self, plan, change)
     }
 
     /// [`Client::propose`] with an unlocked key. It signs no vote, also if an equal proposal is open.
@@ -75,8 +75,8 @@ impl Client {
         key: &SecretKey,
     ) -> Result<Proposal> {
         let options = ProposeOptions { no_vote: true, ..ProposeOptions::default() };
-        let plan = Plan::with_key(self, page, key, &options)?;
-        submit(self, plan, change)
+        let plan = EditPlan::with_key(self, page, key, &options)?;
+        submit_change(self, plan, change)
     }
 
     /// Proposes exactly what a petition requests. `id` is the petition's id, or its first six or more digits.
@@ -92,31 +92,31 @@ impl Client {
         id: &str,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
-        let key = participant::signer(self, page, options.key.as_deref())?;
-        self.propose_petition_with(page, id, options, &key)
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
+        self.propose_petition_with_key(page, id, options, &key)
     }
 
     /// [`Client::propose_petition`] with an unlocked key, which replaces `options.key`.
-    pub(crate) fn propose_petition_with(
+    pub(crate) fn propose_petition_with_key(
         &mut self,
         page: &str,
         id: &str,
         options: &ProposeOptions,
         key: &SecretKey,
     ) -> Result<Proposal> {
-        Ok(self.propose_request(page, id, options, key)?.0)
+        Ok(self.propose_petition_as_batch(page, id, options, key)?.0)
     }
 
-    /// [`Client::propose_petition_with`], and the batch if the request changes several names.
-    pub(crate) fn propose_request(
+    /// [`Client::propose_petition_with_key`], and the batch if the request changes several names.
+    pub(crate) fn propose_petition_as_batch(
         &mut self,
         page: &str,
         id: &str,
         options: &ProposeOptions,
         key: &SecretKey,
     ) -> Result<(Proposal, Option<batch::ProposedBatch>)> {
-        let proposer = Proposer::of(self, page, key.clone(), options.approval())?;
-        let (proposal, batch) = from_petition::propose(self, proposer, id)?;
+        let proposer = Proposer::new(self, page, key.clone(), options.approval_reason())?;
+        let (proposal, batch) = from_petition::propose_requested_change(self, proposer, id)?;
         if proposal.track == 2 {
             self.close_founding_if_full(page, key)?;
         }
@@ -128,34 +128,34 @@ impl Client {
     /// # Errors
     /// If the page has no other participant. Otherwise as [`Client::propose`].
     pub fn leave(&mut self, page: &str, options: &SignOptions) -> Result<Proposal> {
-        let key = participant::signer(self, page, options.key.as_deref())?;
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let proposer =
-            Proposer::of(self, page, key, Some(options.reason.clone().unwrap_or_default()))?;
+            Proposer::new(self, page, key, Some(options.reason.clone().unwrap_or_default()))?;
         if self.page_report(&proposer.page)?.roster.len() == 1 {
             return Err(
                 ActionError::OnlyParticipant { name: proposer.name, page: proposer.page }.into()
             );
         }
         let gone = RosterChange::Remove(proposer.key.public().raw());
-        proposer.change_roster(self, &gone)
+        proposer.propose_roster_change(self, &gone)
     }
 
     /// Proposes and approves a link from `owner` to a subpage.
-    pub(crate) fn link_with(
+    pub(crate) fn propose_link_with_key(
         &mut self,
         page: &str,
         owner: Owner,
         subpage: Id,
         key: &SecretKey,
     ) -> Result<Proposal> {
-        let plan = Plan::with_key(self, page, key, &ProposeOptions::default())?;
-        let link = checked_link(self, &plan, &owner, &subpage.to_string())?;
-        plan.change(self, &owner, &|sets| entry::link_to(sets, &link))
+        let plan = EditPlan::with_key(self, page, key, &ProposeOptions::default())?;
+        let link = build_checked_link(self, &plan, &owner, &subpage.to_string())?;
+        plan.change_name(self, &owner, &|sets| entry::link_subpage(sets, &link))
     }
 
     /// The name of a page, in a time that does not grow with the page.
     pub(crate) fn page_name(&mut self, page: &str) -> Result<Name> {
-        let report = self.call(calls::excerpt(ExcerptOf::only(page, Subject::Overview)))?.page;
+        let report = self.call(calls::excerpt(ExcerptQuery::only(page, ExcerptSubject::Overview)))?.page;
         report
             .and_then(|report| Name::parse(&report.summary.name).ok())
             .ok_or(ClientError::UnexpectedResponse)
@@ -163,21 +163,21 @@ impl Client {
 }
 
 /// Makes and checks the link at `owner`. `subpage` is an invitation, a page id or its first digits.
-fn checked_link(
+fn build_checked_link(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     owner: &Owner,
     subpage: &str,
 ) -> Result<PageLink> {
     let name = owner.at(&plan.page.name).map_err(ClientError::invalid)?;
-    let link = client.new_link(&plan.page.selector, name, subpage)?;
+    let link = client.build_link(&plan.page.selector, name, subpage)?;
 
     client.check_links(&plan.page.selector, vec![link.clone()])?;
     Ok(link.into())
 }
 
 /// Turns a change into an operation, and submits it.
-fn submit(client: &mut Client, mut plan: Plan, change: &Change) -> Result<Proposal> {
+fn submit_change(client: &mut Client, mut plan: EditPlan, change: &Change) -> Result<Proposal> {
     if let Change::Add(record) = change {
         plan.added_types.push(record.rtype);
     }
@@ -189,63 +189,63 @@ fn submit(client: &mut Client, mut plan: Plan, change: &Change) -> Result<Propos
     match change {
         Change::Set(record) | Change::Add(record) => {
             let NewRecord { name, rtype, data, ttl } = record;
-            let owner = entry::owner(client, page, name)?;
-            let data = typed::record(client, plan, &owner, *rtype, data)?;
+            let owner = entry::parse_owner_with_hint(client, page, name)?;
+            let data = typed::parse_checked_record(client, plan, &owner, *rtype, data)?;
 
             let set = RecordSet { rtype: *rtype, ttl: 0, rdata: vec![data.clone()] };
             if let Some(link) = NewLink::in_records(page, &owner, &[set]) {
                 client.check_links(&plan.page.selector, vec![link])?;
             }
-            entry::check_beacons(client, *rtype, &data);
+            entry::warn_of_invalid_beacons(client, *rtype, &data);
 
-            let edit = if matches!(change, Change::Set(_)) { entry::set } else { entry::add };
-            plan.change(client, &owner, &|sets| edit(sets, *rtype, *ttl, data.clone()))
+            let edit = if matches!(change, Change::Set(_)) { entry::set_record } else { entry::add_record };
+            plan.change_name(client, &owner, &|sets| edit(sets, *rtype, *ttl, data.clone()))
         }
         Change::Delete { name, rtype } => {
-            let owner = entry::owner(client, page, name)?;
-            plan.change(client, &owner, &|sets| entry::delete(sets, *rtype))
+            let owner = entry::parse_owner_with_hint(client, page, name)?;
+            plan.change_name(client, &owner, &|sets| entry::delete_records(sets, *rtype))
         }
         Change::Link { label, subpage } => {
-            let owner = entry::owner(client, page, label)?;
-            let link = checked_link(client, plan, &owner, subpage)?;
-            plan.change(client, &owner, &|sets| entry::link_to(sets, &link))
+            let owner = entry::parse_owner_with_hint(client, page, label)?;
+            let link = build_checked_link(client, plan, &owner, subpage)?;
+            plan.change_name(client, &owner, &|sets| entry::link_subpage(sets, &link))
         }
         Change::Relink { label, subpage } => {
-            let owner = entry::owner(client, page, label)?;
-            let link = checked_link(client, plan, &owner, subpage)?;
-            Proposer::of_plan(plan)?.relink(client, owner, vec![link.page])
+            let owner = entry::parse_owner_with_hint(client, page, label)?;
+            let link = build_checked_link(client, plan, &owner, subpage)?;
+            Proposer::from_plan(plan)?.propose_relink(client, owner, vec![link.page])
         }
         Change::Unlink { label } => {
-            let owner = entry::owner(client, page, label)?;
-            Proposer::of_plan(plan)?.relink(client, owner, Vec::new())
+            let owner = entry::parse_owner_with_hint(client, page, label)?;
+            Proposer::from_plan(plan)?.propose_relink(client, owner, Vec::new())
         }
         Change::Parameters(values) => {
-            Proposer::of_plan(plan)?
-                .propose_track2(client, &[], &|draft| track2::parameters(draft, values))
+            Proposer::from_plan(plan)?
+                .propose_track2(client, &[], &|draft| track2::build_parameter_change(draft, values))
         }
         Change::AddParticipant { key, power, acceptance } => {
             let key = key.resolve(client)?.raw();
-            let acceptance = track2::acceptance(acceptance)?;
-            Proposer::of_plan(plan)?.change_roster(
+            let acceptance = track2::parse_acceptance_code(acceptance)?;
+            Proposer::from_plan(plan)?.propose_roster_change(
                 client,
                 &RosterChange::Add(NewParticipant { key, power: *power, acceptance }),
             )
         }
         Change::RemoveParticipant { key } => {
             let key = key.resolve(client)?.raw();
-            Proposer::of_plan(plan)?.change_roster(client, &RosterChange::Remove(key))
+            Proposer::from_plan(plan)?.propose_roster_change(client, &RosterChange::Remove(key))
         }
         Change::SetPower { key, power } => {
             let key = key.resolve(client)?.raw();
-            Proposer::of_plan(plan)?
-                .change_roster(client, &RosterChange::SetPower(Power { key, power: *power }))
+            Proposer::from_plan(plan)?
+                .propose_roster_change(client, &RosterChange::SetPower(Power { key, power: *power }))
         }
         Change::ReplaceParticipant { old, new, acceptance } => {
             let old = old.resolve(client)?.raw();
             let new = new.resolve(client)?.raw();
-            let acceptance = track2::acceptance(acceptance)?;
-            Proposer::of_plan(plan)?
-                .change_roster(client, &RosterChange::Replace(Replacement { old, new, acceptance }))
+            let acceptance = track2::parse_acceptance_code(acceptance)?;
+            Proposer::from_plan(plan)?
+                .propose_roster_change(client, &RosterChange::Replace(Replacement { old, new, acceptance }))
         }
     }
 }

@@ -2,9 +2,9 @@
 //!
 //! A script can have a terminal too, as under `ssh -t`. Only its options tell it from a person, and it never answers.
 
-/// The kind of a question. A new question is [`Question::Optional`], so that no released script begins to wait for an answer.
+/// The kind of a question. A new question is [`QuestionKind::Optional`], so that no released script begins to wait for an answer.
 #[derive(Clone, Copy)]
-pub(crate) enum Question {
+pub(crate) enum QuestionKind {
     /// Without an answer the action is refused, may lose something for good, or lacks a decision that is the user's.
     Consent,
     /// A step that the command leaves out with JSON output. Quiet output keeps it.

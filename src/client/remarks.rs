@@ -7,24 +7,24 @@ use crate::text::advice::Advice;
 
 impl Client {
     /// Shows a note of the kind [`NoteKind::Detail`].
-    pub(crate) fn note(&self, message: impl Display) {
-        self.note_of_kind(NoteKind::Detail, message);
+    pub(crate) fn show_note(&self, message: impl Display) {
+        self.show_note_of_kind(NoteKind::Detail, message);
     }
 
-    pub(crate) fn hint(&self, message: impl Display) {
-        self.note_of_kind(NoteKind::Hint, message);
+    pub(crate) fn show_hint(&self, message: impl Display) {
+        self.show_note_of_kind(NoteKind::Hint, message);
     }
 
     pub(crate) fn warn(&self, message: impl Display) {
-        self.note_of_kind(NoteKind::Warning, message);
+        self.show_note_of_kind(NoteKind::Warning, message);
     }
 
     /// [`Client::warn`] with a remedy.
-    pub(crate) fn advise(&self, advice: Advice) {
+    pub(crate) fn warn_with_remedy(&self, advice: Advice) {
         self.ui().warning(&advice.fact, &advice.remedy);
     }
 
-    pub(crate) fn note_of_kind(&self, kind: NoteKind, message: impl Display) {
+    pub(crate) fn show_note_of_kind(&self, kind: NoteKind, message: impl Display) {
         self.ui().note_of_kind(kind, &message.to_string());
     }
 }

@@ -7,7 +7,7 @@ use zeroize::Zeroizing;
 use super::{
     Client, ClientError, Result,
     backup::{
-        archive::{self, Member},
+        archive::{self, ArchiveEntry},
         earlier,
     },
     keys::{file::KeyFile, known::KnownKeys, ring::Keyring},
@@ -29,7 +29,7 @@ use crate::{
 
 /// The names of the files that were taken from a backup.
 #[derive(Default)]
-pub(crate) struct Repaired {
+pub(crate) struct RepairReport {
     /// Files of the data directory. A running daemon uses them after its next start.
     pub files: Vec<&'static str>,
     /// Keys, and the files beside them.
@@ -39,7 +39,7 @@ pub(crate) struct Repaired {
 impl Client {
     /// The identity keys that this machine had, and has lost.
     pub(crate) fn missing_keys(&self) -> Vec<MissingKey> {
-        Keyring::open(self).map(|ring| ring.known().missing()).unwrap_or_default()
+        Keyring::open(self).map(|ring| ring.known_keys().missing()).unwrap_or_default()
     }
 
     /// The lost files beside the keys, each with the path that shows its loss.
@@ -48,29 +48,29 @@ impl Client {
 
         let mut lost = Vec::new();
         for file in UserFile::FIXED.into_iter().filter(|file| file.is_repairable()) {
-            lost.extend(file.losses(&dir).pop().map(|path| (file, path)));
+            lost.extend(file.loss_evidence_paths(&dir).pop().map(|path| (file, path)));
         }
         lost
     }
 
-    fn settle_user_file(&self, file: UserFile) -> Result<()> {
+    fn dismiss_user_file_loss(&self, file: UserFile) -> Result<()> {
         let dir = self.key_dir()?;
-        file.settle_losses(&dir)
-            .map_err(|error| ClientError::file("renamed", &file.path(&dir), &error))
+        file.dismiss_losses(&dir)
+            .map_err(|error| ClientError::from_file_error("renamed", &file.path(&dir), &error))
     }
 
     /// The lost files of the data directory and of the key directory.
-    pub(crate) fn check_files(&mut self) -> Result<FilesReport> {
+    pub(crate) fn find_lost_files(&mut self) -> Result<FilesReport> {
         self.call(calls::check_files()).map(|report| self.with_missing_keys(report))
     }
 
     /// Goes on without a lost file or identity key.
-    pub(crate) fn reset_file(&mut self, name: String) -> Result<FilesReport> {
+    pub(crate) fn reset_lost_file(&mut self, name: String) -> Result<FilesReport> {
         if let Some((file, _)) =
             self.lost_user_files().into_iter().find(|(file, _)| file.name() == name)
         {
-            self.settle_user_file(file)?;
-            return self.check_files();
+            self.dismiss_user_file_loss(file)?;
+            return self.find_lost_files();
         }
 
         let mut keys = self.missing_keys();
@@ -79,12 +79,12 @@ impl Client {
             return self.call(calls::reset_file(name)).map(|report| self.with_missing_keys(report));
         }
 
-        KnownKeys::give_up(&self.key_dir()?, &keys)?;
-        self.check_files()
+        KnownKeys::mark_abandoned(&self.key_dir()?, &keys)?;
+        self.find_lost_files()
     }
 
     /// Forgets the steps after a restore.
-    pub(crate) fn dismiss_restore(&mut self) -> Result<FilesReport> {
+    pub(crate) fn dismiss_restore_steps(&mut self) -> Result<FilesReport> {
         self.call(calls::dismiss_restore()).map(|report| self.with_missing_keys(report))
     }
 
@@ -106,10 +106,10 @@ impl Client {
     ///
     /// # Errors
     /// If nothing is lost, or the backup is damaged or has none of the lost files.
-    pub(crate) fn repair_from(&mut self, backup: &Path, from: impl Read) -> Result<Repaired> {
-        let wanted = self.check_files()?.wanted;
+    pub(crate) fn repair_from_backup(&mut self, backup: &Path, from: impl Read) -> Result<RepairReport> {
+        let wanted = self.find_lost_files()?.wanted;
         let node = self.node_key();
-        let known = self.key_dir().map(|dir| KnownKeys::update(&dir)).unwrap_or_default();
+        let known = self.key_dir().map(|dir| KnownKeys::load_and_update(&dir)).unwrap_or_default();
         let missing = known.missing();
         let has_no_keys = self.keys().is_ok_and(|keys| keys.is_empty());
 
@@ -119,30 +119,30 @@ impl Client {
 
         let mut found = Vec::new();
         let mut keys = Vec::new();
-        let take = &mut |about: &archive::About, member: &mut Member<'_>| {
+        let take = &mut |about: &archive::BackupHeader, member: &mut ArchiveEntry<'_>| {
             is_own |= node.is_some() && about.node == node;
             if let Some((file, _)) =
                 lost_user_files.iter().find(|(file, _)| file.name() == member.name)
             {
                 user_files.retain(|(other, _)| other != file);
-                user_files.push((*file, member.bytes(file.bytes_max() as usize)?));
+                user_files.push((*file, member.read_bytes(file.bytes_max() as usize)?));
                 return Ok(());
             }
 
-            if let Some((name, file)) = earlier::key_in(member)? {
+            if let Some((name, file)) = earlier::read_identity_key(member)? {
                 let key = file.public();
-                is_own |= known.has(&key);
+                is_own |= known.has_file_for(&key);
                 let listed = missing.iter().find(|missing| missing.key == key);
                 // The list of keys may be lost too. But a machine that only lacks a file must not get another machine's keys.
                 let is_meant =
                     wanted.is_empty() && has_no_keys || node.is_some() && about.node == node;
-                let is_unlisted = is_meant && !known.has(&key) && !known.is_gone(&key);
+                let is_unlisted = is_meant && !known.has_file_for(&key) && !known.is_replaced_or_abandoned(&key);
                 if (listed.is_some() || is_unlisted) && keys.len() < BACKUP_KEYS_MAX {
                     keys.push((listed.map_or(name, |missing| missing.name.clone()), file));
                 }
                 return Ok(());
             }
-            let name = member.name.strip_prefix(archive::DATA);
+            let name = member.name.strip_prefix(archive::DATA_DIR);
             let row = wanted.iter().find(|(wanted, _)| Some(wanted.as_str()) == name);
             let Some((file, hash)) = row.and_then(|(name, hash)| Some((Declared::of(name)?, hash)))
             else {
@@ -152,7 +152,7 @@ impl Client {
                 return Ok(());
             }
             let mut bytes = Zeroizing::new(Vec::with_capacity(member.size as usize));
-            member.copy(&mut |part| {
+            member.copy_to(&mut |part| {
                 bytes.extend_from_slice(part);
                 Ok(())
             })?;
@@ -180,18 +180,18 @@ impl Client {
             )));
         }
 
-        let keys = keys.into_iter().map(|(name, file)| self.put_key_back(&known, &name, file));
+        let keys = keys.into_iter().map(|(name, file)| self.restore_damaged_key(&known, &name, file));
         let mut keys = keys.collect::<Result<Vec<String>>>()?;
         for (file, bytes) in user_files {
             self.repair_user_file(file, &bytes)?;
-            self.settle_user_file(file)?;
+            self.dismiss_user_file_loss(file)?;
             keys.push(file.name());
         }
         if found.is_empty() {
-            return Ok(Repaired { files: Vec::new(), keys });
+            return Ok(RepairReport { files: Vec::new(), keys });
         }
 
-        let dir = self.dir_with_pages()?;
+        let dir = self.existing_data_dir()?;
         for (file, bytes) in &found {
             stage_repair(&dir, file, bytes).map_err(anyhow::Error::from)?;
         }
@@ -200,11 +200,11 @@ impl Client {
         if privileges::is_root() {
             hand_over(&dir).map_err(anyhow::Error::from)?;
         }
-        Ok(Repaired { files: found.into_iter().map(|(file, _)| file.name).collect(), keys })
+        Ok(RepairReport { files: found.into_iter().map(|(file, _)| file.name).collect(), keys })
     }
 
     /// Adds a key of a backup in place of its damaged file, and returns the name of the new file.
-    fn put_key_back(&self, known: &KnownKeys, name: &str, file: KeyFile) -> Result<String> {
+    fn restore_damaged_key(&self, known: &KnownKeys, name: &str, file: KeyFile) -> Result<String> {
         let ring = Keyring::open(self)?;
         known.set_damaged_aside(&self.key_dir()?, name)?;
 

@@ -7,7 +7,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use super::{Client, ClientError, Result, autostart::absolute, hooks::ClientHooks};
+use super::{Client, ClientError, Result, autostart::to_absolute_path, hooks::ClientHooks};
 use crate::{
     api::error::restart::RestartError,
     config::Config,
@@ -32,7 +32,7 @@ impl Client {
         let running_program = process.and_then(launcher::program);
         if !Features::restart_service(self, program)? {
             let launcher = process.map_or(Launcher::Unknown, launcher::find);
-            self.restart_by(launcher, running_program.as_deref(), program)?;
+            self.restart_via_launcher(launcher, running_program.as_deref(), program)?;
         }
 
         // A service manager may return before the daemon listens.
@@ -40,51 +40,51 @@ impl Client {
             return Err(RestartError::NotResponding.into());
         }
 
-        match self.connect_to_current() {
+        match self.connect_to_current_version() {
             Err(ClientError::OlderDaemon) => {
                 Err(RestartError::StillOlder { running_program }.into())
             }
-            result => result.inspect(|()| self.note("the daemon has restarted")),
+            result => result.inspect(|()| self.show_note("the daemon has restarted")),
         }
     }
 
-    fn restart_by(&mut self, launcher: Launcher, old: Option<&str>, program: &Path) -> Result<()> {
+    fn restart_via_launcher(&mut self, launcher: Launcher, old: Option<&str>, program: &Path) -> Result<()> {
         match launcher {
             Launcher::Container => Err(RestartError::InContainer.into()),
             Launcher::Unit(unit) => {
                 if unit.is_of_user {
-                    self.check_ports(program)?;
+                    self.check_port_permission(program)?;
                     self.update_login_entries(old, program)?;
                 }
-                run(&unit.restart_command())
+                run_interactive_command(&unit.restart_command())
             }
             // Without `serve`, another program has embedded the daemon.
             Launcher::Command(invocation)
                 if invocation.arguments.iter().any(|word| word == "serve") =>
             {
                 check_config(&invocation)?;
-                self.check_ports(program)?;
+                self.check_port_permission(program)?;
                 self.update_login_entries(old, program)?;
                 self.stop_daemon()?;
-                start_again(program, invocation)
+                relaunch_daemon(program, invocation)
             }
             Launcher::Unknown
-                if Platform::CURRENT != Platform::Linux && self.login_starts(program) =>
+                if Platform::CURRENT != Platform::Linux && self.is_started_at_login(program) =>
             {
                 self.stop_daemon()?;
-                self.note("starting the daemon as the login does");
+                self.show_note("starting the daemon as the login does");
                 self.start_daemon(program).map(drop)
             }
             Launcher::Command(_) | Launcher::Unknown => {
                 // The advice is to stop the daemon and start this program, which must not cost the machine its nameserver.
-                self.check_ports(program)?;
+                self.check_port_permission(program)?;
                 Err(RestartError::UnknownLauncher.into())
             }
         }
     }
 
     /// Refuses if the new program may not use a DNS port of the daemon. The machine could lose its nameserver.
-    fn check_ports(&self, program: &Path) -> Result<()> {
+    fn check_port_permission(&self, program: &Path) -> Result<()> {
         let status = self.status_of_any_version()?;
 
         for address in status.dns.iter().filter_map(|address| address.parse::<SocketAddr>().ok()) {
@@ -102,11 +102,11 @@ impl Client {
     /// Otherwise the next login would start the old copy again.
     fn update_login_entries(&self, old: Option<&str>, program: &Path) -> Result<()> {
         let Some(old) = old else { return Ok(()) };
-        let new = absolute(program)?;
+        let new = to_absolute_path(program)?;
 
-        let changed = autostart::replace_program(&absolute(&self.data_dir()?)?, old, &new);
+        let changed = autostart::replace_program(&to_absolute_path(&self.data_dir()?)?, old, &new);
         for entry in changed.map_err(|error| RestartError::Failed { cause: error.to_string() })? {
-            self.note(format!("{} now starts {new}", entry.display()));
+            self.show_note(format!("{} now starts {new}", entry.display()));
         }
         Ok(())
     }
@@ -123,7 +123,7 @@ fn check_config(invocation: &Invocation) -> Result<()> {
 }
 
 /// Runs a command that may ask for a password at the terminal.
-pub(crate) fn run(words: &[&str]) -> Result<()> {
+pub(crate) fn run_interactive_command(words: &[&str]) -> Result<()> {
     let command = words.iter().map(|word| (*word).to_owned()).collect();
     let Some((program, arguments)) = words.split_first() else { return Ok(()) };
 
@@ -136,7 +136,7 @@ pub(crate) fn run(words: &[&str]) -> Result<()> {
 }
 
 /// Starts the daemon in the background, and waits until it is ready.
-fn start_again(
+fn relaunch_daemon(
     program: &Path,
     Invocation { arguments, directory, environment }: Invocation,
 ) -> Result<()> {

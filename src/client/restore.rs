@@ -13,23 +13,23 @@ use std::{
 
 use zeroize::Zeroizing;
 
-use super::untouched::is_untouched;
+use super::untouched::has_only_pristine_demo;
 use crate::{
-    api::{error::note::ActionNote, files::OldMachine, report::PageSummary, user_files::UserFile},
+    api::{error::note::ActionNote, files::OldMachineSetup, report::PageSummary, user_files::UserFile},
     client::{
-        BackupContents, Client, ClientError, Progress, Question, Result,
-        backup::archive::{self, About, Member},
+        BackupContents, Client, ClientError, ProgressReporter, QuestionKind, Result,
+        backup::archive::{self, BackupHeader, ArchiveEntry},
         keys::{
             copies,
             file::{KeyFile, TEXT_BYTES_MAX},
             ring::{self, Keyring},
         },
-        location::{Location, Source, service_dir},
+        location::{NodeLocation, LocationSource, service_dir},
         pages::lookup,
         report_fields as field,
-        session::environment,
+        session::read_env_var,
         settings_file::SettingsFile,
-        signing::Acquaintances,
+        signing::KeyNames,
         user_files::SENT_LISTS_MAX,
     },
     clock,
@@ -102,10 +102,10 @@ impl Client {
     /// # Errors
     /// If the backup is damaged, or the data directory has more than the demonstration. Then nothing changes.
     pub fn restore(&mut self, file: &Path, options: &RestoreOptions) -> Result<Restored> {
-        let failed = |error: io::Error| ClientError::file("read", file, &error);
+        let failed = |error: io::Error| ClientError::from_file_error("read", file, &error);
         let mut from = File::open(file).map_err(failed)?;
         let size = from.metadata().map_err(failed)?.len();
-        self.restore_sized(file, &mut from, size, options)
+        self.restore_with_size(file, &mut from, size, options)
     }
 
     /// Restores a backup from a stream. `name` stands for the stream in messages.
@@ -118,23 +118,23 @@ impl Client {
         from: &mut dyn Read,
         options: &RestoreOptions,
     ) -> Result<Restored> {
-        self.restore_sized(name, from, 0, options)
+        self.restore_with_size(name, from, 0, options)
     }
 
     /// `total` is the size of the backup, or 0 if it is unknown.
-    fn restore_sized(
+    fn restore_with_size(
         &mut self,
         name: &Path,
         from: &mut dyn Read,
         total: u64,
         options: &RestoreOptions,
     ) -> Result<Restored> {
-        let mut arriving = Arriving {
+        let mut arriving = PartialRestore {
             client: self,
             file: name,
             same_node: options.same_node,
-            asks: options.asks && !options.same_node && self.may_ask(Question::Consent),
-            machine: OldMachine::default(),
+            asks: options.asks && !options.same_node && self.may_ask(QuestionKind::Consent),
+            machine: OldMachineSetup::default(),
             settings: None,
             settings_notes: Vec::new(),
             user_files: Vec::new(),
@@ -143,32 +143,32 @@ impl Client {
             destination: None,
             contents: BackupContents::default(),
             damaged_music: 0,
-            progress: self.progress(),
+            progress: self.start_progress(),
             done: 0,
             total,
         };
-        let about = archive::read(name, from, &mut |about, member| arriving.take(about, member))?;
-        let machine = OldMachine { node: about.node.clone(), ..arriving.machine.clone() };
+        let about = archive::read(name, from, &mut |about, member| arriving.restore_entry(about, member))?;
+        let machine = OldMachineSetup { node: about.node.clone(), ..arriving.machine.clone() };
         let same_node = arriving.same_node;
-        let (dir, contents) = arriving.settle()?;
+        let (dir, contents) = arriving.commit()?;
         // The mark only improves advice. If the node cannot be opened, the next request reports that.
         let _ = super::keys::recovery::mark_restored(self, &dir);
-        let host = open_pages(self).and_then(|pages| match (&about.node, same_node) {
-            (Some(old), false) => hosting(self, &dir, old, about.keys, pages),
+        let host = open_and_check_pages(self).and_then(|pages| match (&about.node, same_node) {
+            (Some(old), false) => find_hosting_changes(self, &dir, old, about.keys, pages),
             _ => Ok(Vec::new()),
         });
         let machine = serde_json::to_string(&machine).map_err(ClientError::refused)?;
         match self.call(calls::record_restore(machine)) {
             Ok(report) => {
-                report.troubles.iter().chain(&report.steps).for_each(|step| self.note(step));
+                report.troubles.iter().chain(&report.steps).for_each(|step| self.show_note(step));
             }
             _ if host.is_err() => {}
-            _ => self.show(&ActionNote::RestoreUnchecked),
+            _ => self.show_action_note(&ActionNote::RestoreUnchecked),
         }
         // The daemon may belong to another user than the one who restores.
         self.disconnect();
         if privileges::is_root() {
-            hand_over(&dir).map_err(|error| failed(&dir, error))?;
+            hand_over(&dir).map_err(|error| store_write_error(&dir, error))?;
         }
         let host = host.map_err(|error| {
             ClientError::refused(format!(
@@ -180,37 +180,37 @@ impl Client {
 }
 
 /// The part that has been read so far.
-struct Arriving<'a> {
+struct PartialRestore<'a> {
     client: &'a Client,
     /// The backup's name in messages.
     file: &'a Path,
     same_node: bool,
     asks: bool,
-    machine: OldMachine,
+    machine: OldMachineSetup,
     settings: Option<String>,
     /// Notes about settings that come from another system.
     settings_notes: Vec<String>,
     user_files: Vec<(UserFile, Zeroizing<Vec<u8>>)>,
     keys: Vec<(String, KeyFile)>,
     replaced_keys: Vec<(String, KeyFile)>,
-    destination: Option<Destination>,
+    destination: Option<RestoreDestination>,
     contents: BackupContents,
     damaged_music: usize,
-    progress: Progress,
+    progress: ProgressReporter,
     done: u64,
     total: u64,
 }
 
 /// The data directory that takes the files.
-struct Destination {
+struct RestoreDestination {
     dir: PathBuf,
     restoring: Restoring,
     content: ContentStore,
 }
 
-impl Arriving<'_> {
+impl PartialRestore<'_> {
     /// Takes one file of the backup.
-    fn take(&mut self, about: &About, member: &mut Member<'_>) -> Result<()> {
+    fn restore_entry(&mut self, about: &BackupHeader, member: &mut ArchiveEntry<'_>) -> Result<()> {
         if std::mem::take(&mut self.asks) && about.keys && about.node.is_some() {
             self.same_node = self.client.ui().confirm(OLD_MACHINE_QUESTION)?;
         }
@@ -220,37 +220,37 @@ impl Arriving<'_> {
             ));
         }
         let name = member.name.to_owned();
-        if name == archive::SETTINGS {
-            let text = member.text(CONFIG_BYTES_MAX as usize)?;
-            let (text, notes) = settings::for_platform(Platform::CURRENT, &text);
+        if name == archive::SETTINGS_FILE {
+            let text = member.read_text(CONFIG_BYTES_MAX as usize)?;
+            let (text, notes) = settings::adapt_to_platform(Platform::CURRENT, &text);
             (self.settings, self.settings_notes) = (Some(text), notes);
-        } else if name == archive::MACHINE {
+        } else if name == archive::MACHINE_FILE {
             // It only improves advice.
             self.machine =
-                serde_json::from_str(&member.text(CONFIG_BYTES_MAX as usize)?).unwrap_or_default();
-        } else if let Some(file) = UserFile::named(&name) {
-            self.take_user_file(file, member)?;
-        } else if let Some(key) = name.strip_prefix(archive::KEYS) {
-            let key = key.strip_suffix(archive::KEY_ENDING).unwrap_or(key);
+                serde_json::from_str(&member.read_text(CONFIG_BYTES_MAX as usize)?).unwrap_or_default();
+        } else if let Some(file) = UserFile::from_name(&name) {
+            self.restore_user_file(file, member)?;
+        } else if let Some(key) = name.strip_prefix(archive::KEYS_DIR) {
+            let key = key.strip_suffix(archive::KEY_EXTENSION).unwrap_or(key);
             self.keys.push(self.read_key(key, member)?);
-        } else if let Some(key) = name.strip_prefix(archive::REPLACED_KEYS) {
+        } else if let Some(key) = name.strip_prefix(archive::REPLACED_KEYS_DIR) {
             let key = key.rsplit_once('.').map_or(key, |(name, _public)| name);
             self.replaced_keys.push(self.read_key(key, member)?);
-        } else if let Some(file) = name.strip_prefix(archive::DATA).and_then(SavedFile::named) {
-            self.take_data(&file, member)?;
-        } else if let Some(music) = name.strip_prefix(archive::MUSIC).and_then(Id::from_hex) {
-            self.take_music(&music, member)?;
+        } else if let Some(file) = name.strip_prefix(archive::DATA_DIR).and_then(SavedFile::named) {
+            self.restore_data_file(&file, member)?;
+        } else if let Some(music) = name.strip_prefix(archive::MUSIC_DIR).and_then(Id::from_hex) {
+            self.restore_music_file(&music, member)?;
         }
         // Other files come from a later version that knows how to do without them.
         Ok(())
     }
 
-    fn take_user_file(&mut self, file: UserFile, member: &mut Member<'_>) -> Result<()> {
+    fn restore_user_file(&mut self, file: UserFile, member: &mut ArchiveEntry<'_>) -> Result<()> {
         if self.user_files.len() == UserFile::FIXED.len() + SENT_LISTS_MAX {
             return Ok(());
         }
         let is_people = file == UserFile::People;
-        let bytes = member.bytes(if is_people {
+        let bytes = member.read_bytes(if is_people {
             BACKUP_PEOPLE_BYTES_MAX
         } else {
             file.bytes_max() as usize
@@ -262,8 +262,8 @@ impl Arriving<'_> {
         Ok(())
     }
 
-    fn read_key(&self, name: &str, member: &mut Member<'_>) -> Result<(String, KeyFile)> {
-        let text = member.text(TEXT_BYTES_MAX as usize)?;
+    fn read_key(&self, name: &str, member: &mut ArchiveEntry<'_>) -> Result<(String, KeyFile)> {
+        let text = member.read_text(TEXT_BYTES_MAX as usize)?;
         ring::check_name(name)?;
         let key = KeyFile::parse(&text).map_err(|refusal| {
             ClientError::refused(format!("the key `{name}` in the backup is damaged: {refusal}"))
@@ -277,27 +277,27 @@ impl Arriving<'_> {
         Ok((name.to_owned(), key))
     }
 
-    fn take_data(&mut self, file: &SavedFile, member: &mut Member<'_>) -> Result<()> {
+    fn restore_data_file(&mut self, file: &SavedFile, member: &mut ArchiveEntry<'_>) -> Result<()> {
         if file.part == Part::Node && !self.same_node {
             return Ok(());
         }
         self.contents.pages += usize::from(matches!(file.part, Part::Log(_)));
         self.contents.node_key |= file.name == "node.key";
-        let Destination { dir, restoring, .. } = self.destination()?;
+        let RestoreDestination { dir, restoring, .. } = self.open_destination()?;
         let dir = dir.clone();
-        let mut written = restoring.create(file).map_err(|error| failed(&dir, error))?;
-        self.copy(member, &mut |bytes| written.write(bytes).map_err(|error| failed(&dir, error)))
+        let mut written = restoring.create(file).map_err(|error| store_write_error(&dir, error))?;
+        self.copy_entry(member, &mut |bytes| written.write(bytes).map_err(|error| store_write_error(&dir, error)))
     }
 
-    fn take_music(&mut self, music: &Id, member: &mut Member<'_>) -> Result<()> {
-        let dir = self.destination()?.dir.clone();
+    fn restore_music_file(&mut self, music: &Id, member: &mut ArchiveEntry<'_>) -> Result<()> {
+        let dir = self.open_destination()?.dir.clone();
         let failed = |error: ContentError| match error {
-            ContentError::DiskFull => full(&dir),
+            ContentError::DiskFull => disk_full_error(&dir),
             error => ClientError::refused(error),
         };
-        let mut incoming = self.destination()?.content.add(random::bytes()).map_err(failed)?;
-        self.copy(member, &mut |bytes| incoming.write(bytes).map_err(failed))?;
-        let content = &self.destination()?.content;
+        let mut incoming = self.open_destination()?.content.add(random::bytes()).map_err(failed)?;
+        self.copy_entry(member, &mut |bytes| incoming.write(bytes).map_err(failed))?;
+        let content = &self.open_destination()?.content;
         let digested = content.finish(incoming, clock::now()).map_err(failed)?;
         if digested.content == *music {
             self.contents.music += 1;
@@ -309,12 +309,12 @@ impl Arriving<'_> {
         Ok(())
     }
 
-    fn copy(
+    fn copy_entry(
         &mut self,
-        member: &mut Member<'_>,
+        member: &mut ArchiveEntry<'_>,
         write: &mut dyn FnMut(&[u8]) -> Result<()>,
     ) -> Result<()> {
-        member.copy(&mut |bytes| {
+        member.copy_to(&mut |bytes| {
             self.done += bytes.len() as u64;
             self.progress.update("reading the backup", self.done, self.total);
             write(bytes)
@@ -322,24 +322,24 @@ impl Arriving<'_> {
     }
 
     /// The data directory, which is locked when the first file for it comes.
-    fn destination(&mut self) -> Result<&Destination> {
+    fn open_destination(&mut self) -> Result<&RestoreDestination> {
         if self.destination.is_none() {
             let dir = destination_dir(self.client, self.settings.as_deref())?;
             let restoring =
-                Restoring::begin_over(&dir, is_untouched).map_err(|error| match error {
-                    RestoreError::Taken { dir, found } => taken(&dir, &found),
-                    RestoreError::Store(error) => failed(&dir, error),
+                Restoring::begin_over(&dir, has_only_pristine_demo).map_err(|error| match error {
+                    RestoreError::Taken { dir, found } => dir_not_empty_error(&dir, &found),
+                    RestoreError::Store(error) => store_write_error(&dir, error),
                 })?;
             let content = ContentStore::open(&restoring.part(), u64::MAX, clock::now());
             let content = content.map_err(ClientError::refused)?;
-            self.destination = Some(Destination { dir, restoring, content });
+            self.destination = Some(RestoreDestination { dir, restoring, content });
         }
         self.destination.as_ref().ok_or(ClientError::UnexpectedResponse)
     }
 
     /// Puts everything in its place, after the whole backup was checked.
-    fn settle(mut self) -> Result<(PathBuf, BackupContents)> {
-        self.destination()?;
+    fn commit(mut self) -> Result<(PathBuf, BackupContents)> {
+        self.open_destination()?;
         if !self.keys.is_empty() {
             let ring = Keyring::open(self.client)?;
             for (name, key) in std::mem::take(&mut self.keys) {
@@ -347,26 +347,26 @@ impl Arriving<'_> {
             }
         }
         for (name, key) in &self.replaced_keys {
-            Keyring::open(self.client)?.add_set_aside(name, key)?;
+            Keyring::open(self.client)?.add_archived_key(name, key)?;
         }
         for (file, bytes) in &self.user_files {
             self.client.restore_user_file(*file, bytes)?;
         }
-        let Some(Destination { dir, restoring, .. }) = self.destination.take() else {
+        let Some(RestoreDestination { dir, restoring, .. }) = self.destination.take() else {
             return Err(ClientError::UnexpectedResponse);
         };
         if let Some(settings) = &self.settings {
             if self.client.config()?.file.is_none() {
-                self.settings_notes.drain(..).for_each(|note| self.client.note(note));
+                self.settings_notes.drain(..).for_each(|note| self.client.show_note(note));
             }
             self.contents.settings =
-                put_settings(self.client, &self.file.display().to_string(), &dir, settings)?;
+                write_settings(self.client, &self.file.display().to_string(), &dir, settings)?;
         }
         let progress = &mut self.progress;
         let on_progress = &mut |at: store::Progress| {
             progress.update("checking logs", at.done_bytes, at.total_bytes);
         };
-        restoring.finish(on_progress).map_err(|error| failed(&dir, error))?;
+        restoring.finish(on_progress).map_err(|error| store_write_error(&dir, error))?;
         if self.damaged_music > 0 {
             self.client.warn(format!(
                 "skipped {}. The damage happened before the backup was made",
@@ -378,21 +378,21 @@ impl Arriving<'_> {
 }
 
 /// Why a backup cannot be written to the data directory.
-fn failed(dir: &Path, error: StoreError) -> ClientError {
+fn store_write_error(dir: &Path, error: StoreError) -> ClientError {
     match error {
-        StoreError::DiskFull { .. } => full(dir),
+        StoreError::DiskFull { .. } => disk_full_error(dir),
         error => anyhow::Error::from(error).into(),
     }
 }
 
-fn full(dir: &Path) -> ClientError {
+fn disk_full_error(dir: &Path) -> ClientError {
     ClientError::refused(format!(
         "the disk is full: nothing was restored. Free space for {} and try again",
         dir.display()
     ))
 }
 
-fn taken(dir: &Path, found: &str) -> ClientError {
+fn dir_not_empty_error(dir: &Path, found: &str) -> ClientError {
     let dir = dir.display();
     ClientError::refused(format!(
         "the data directory {dir} is not empty: it has `{found}`\n\
@@ -405,14 +405,14 @@ fn taken(dir: &Path, found: &str) -> ClientError {
 
 /// The data directory of this machine, or else the one that the restored settings name.
 fn destination_dir(client: &Client, settings: Option<&str>) -> Result<PathBuf> {
-    let Location { data_dir: dir, source } = client.location_of_files()?;
-    if source != Source::Default || client.config()?.file.is_some() {
+    let NodeLocation { data_dir: dir, source } = client.location_for_file_access()?;
+    if source != LocationSource::Default || client.config()?.file.is_some() {
         return Ok(dir);
     }
     let named = settings.and_then(|text| Config::parse(text).ok()?.data_dir);
-    match (named, config::own_file(&environment)) {
+    match (named, config::own_file(&read_env_var)) {
         (Some(named), Ok(file)) => {
-            Ok(config::paths::resolve(&file.with_file_name(""), &named, &environment))
+            Ok(config::paths::resolve(&file.with_file_name(""), &named, &read_env_var))
         }
         _ => Ok(dir),
     }
@@ -420,20 +420,20 @@ fn destination_dir(client: &Client, settings: Option<&str>) -> Result<PathBuf> {
 
 /// Adds a key to the user's keyring, unless the keyring already has it. Returns the key's name in the keyring.
 pub(super) fn add_key(client: &Client, ring: &Keyring, name: &str, key: KeyFile) -> Result<String> {
-    let (own, _) = ring.all()?;
+    let (own, _) = ring.load_all()?;
     if let Some(own) = own.into_iter().find(|own| own.file.public() == key.public()) {
         return Ok(own.name);
     }
     // On Windows `con.old-2` would be a device too.
-    let unfit = file_names::refusal(Platform::CURRENT, &format!("{name}{}", archive::KEY_ENDING));
+    let unfit = file_names::refusal(Platform::CURRENT, &format!("{name}{}", archive::KEY_EXTENSION));
     let base = if unfit.is_some() { name.replace('.', "-") } else { name.to_owned() };
     let free = (2..=BACKUP_KEYS_MAX).map(|n| format!("{base}-{n}"));
-    let free = std::iter::once(name.to_owned()).chain(free).find(|name| ring.is_free(name));
+    let free = std::iter::once(name.to_owned()).chain(free).find(|name| ring.is_name_available(name));
     // If all are taken, the ring says so.
     let new = free.unwrap_or_else(|| name.to_owned());
     if new != name {
         let reason = unfit.unwrap_or_else(|| format!("another key is already named `{name}`"));
-        client.note(format!("{reason}, so the key from the backup is named `{new}`"));
+        client.show_note(format!("{reason}, so the key from the backup is named `{new}`"));
     }
     let stored = ring.add(&new, key)?;
     copies::stop_reminding(client, stored.file.public());
@@ -441,7 +441,7 @@ pub(super) fn add_key(client: &Client, ring: &Keyring, name: &str, key: KeyFile)
 }
 
 /// Writes the settings, and returns their file. Existing settings are kept.
-fn put_settings(
+fn write_settings(
     client: &Client,
     backup: &str,
     dir: &Path,
@@ -450,32 +450,32 @@ fn put_settings(
     let see = format!(
         "`tar -xOf {} {}` prints the settings in the backup",
         typed(backup),
-        archive::SETTINGS
+        archive::SETTINGS_FILE
     );
     if let Some(present) = client.config()?.file {
         let same = config::file::read_text(&present).is_ok_and(|text| text == settings);
         if !same {
-            client.note(format!("your settings in {} stay as they are\n{see}", present.display()));
+            client.show_note(format!("your settings in {} stay as they are\n{see}", present.display()));
         }
         return Ok(Some(present));
     }
     if let Err((line, message)) = Config::parse(settings) {
-        client.note(format!(
+        client.show_note(format!(
             "the settings were not restored, because line {line} is invalid: {message}\n{see}"
         ));
         return Ok(None);
     }
     let is_service = Some(dir) == service_dir();
     let path = match is_service {
-        true => config::directories::system_file(&environment),
-        false => config::own_file(&environment).map_err(ClientError::refused)?,
+        true => config::directories::system_file(&read_env_var),
+        false => config::own_file(&read_env_var).map_err(ClientError::refused)?,
     };
     SettingsFile::open(&path)?.create(settings)?;
-    let Location { data_dir: now, source } = client.location()?;
-    if source != Source::Configuration
+    let NodeLocation { data_dir: now, source } = client.location()?;
+    if source != LocationSource::Configuration
         && client.config()?.data_dir.is_some_and(|named| named != now)
     {
-        client.note(format!(
+        client.show_note(format!(
             "the settings in {} name another data directory\n\
              Change that setting, or run further commands with --data-dir {}",
             path.display(),
@@ -486,8 +486,8 @@ fn put_settings(
 }
 
 /// Opens every page, which checks its log, and warns of pages that are too large for this machine.
-fn open_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
-    let rows = lookup::rows(client)?;
+fn open_and_check_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
+    let rows = lookup::list_page_rows(client)?;
     for row in rows.iter().filter(|row| row.is_too_large()) {
         if let Err(refusal) = client.call(calls::page(&row.summary.page_id)) {
             client.warn(refusal);
@@ -497,7 +497,7 @@ fn open_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
 }
 
 /// The participants whose changes the old node signed, and how they choose the new one.
-fn hosting(
+fn find_hosting_changes(
     client: &mut Client,
     dir: &Path,
     old: &str,
@@ -505,7 +505,7 @@ fn hosting(
     pages: Vec<PageSummary>,
 ) -> Result<Vec<HostingChange>> {
     let new = node::key::read_existing_public_key(dir).map(|key| key.to_string()).unwrap_or_default();
-    let own = Keyring::open(client)?.all()?.0;
+    let own = Keyring::open(client)?.load_all()?.0;
     let named = |key: &str| -> Option<String> {
         let key = PublicKey::parse(key).ok()?;
 
@@ -513,7 +513,7 @@ fn hosting(
         stored
             .or_else(|| Some(format!("demo:{}", demo::people().find(|(_, demo)| *demo == key)?.0)))
     };
-    let known = Acquaintances::of(client);
+    let known = KeyNames::load(client);
     let mut found = Vec::new();
     // `djdns name claim` moves a claimed name.
     let claims = client.call(calls::claims())?;
@@ -521,13 +521,13 @@ fn hosting(
         |page: &PageSummary| claims.iter().any(|claim| claim.page.to_string() == page.page_id);
     let unlisted = client.call(calls::successors::unlisted())?;
     for page in pages.into_iter().filter(|page| page.damaged.is_none() && !is_claimed(page)) {
-        if unlisted.contains(&field::id(&page.page_id)?) {
+        if unlisted.contains(&field::parse_id(&page.page_id)?) {
             continue;
         }
 
         let report = client.call(calls::page(&page.page_id))?;
         let seats = client.seat_overview(&page.page_id)?;
-        let old_node = field::key(old)?.raw();
+        let old_node = field::parse_key(old)?.raw();
         if let lent @ 1.. = seats.lenders.iter().filter(|(_, node)| *node == old_node).count() {
             client.warn(lent_to_old_node(lent, &seats.page, has_node_key.then_some(dir)));
         }
@@ -539,9 +539,9 @@ fn hosting(
         for seat in chosen {
             let own = named(&seat.key);
             found.push(HostingChange {
-                page: field::name(&page.name)?,
-                name: known.short(&seat.key),
-                participant: field::key(&seat.key)?,
+                page: field::parse_name(&page.name)?,
+                name: known.name_or_abbreviation(&seat.key),
+                participant: field::parse_key(&seat.key)?,
                 command: host_command(&page.name, own.as_deref(), &new),
                 is_own: own.is_some(),
             });

@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// How long a new machine waits for the newest statements of its member (choice: several attempts to reach a peer).
-const SYNC_PATIENCE: Duration = Duration::from_secs(30);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Client {
     /// Stores the key of a [recovery code](Client::recovery_code), for a page that this machine trusts. The key has no
@@ -36,11 +36,11 @@ impl Client {
     /// # Errors
     /// If the text is no recovery code, or if the page is here and the key is not a member. No key is stored then.
     pub fn recover_key(&mut self, page: Id, recovery_code: &str) -> Result<Identity> {
-        let secret = code::read(recovery_code).map_err(ClientError::refused)?;
+        let secret = code::parse_recovery_code(recovery_code).map_err(ClientError::refused)?;
         let key = secret.public();
         let mut person = None;
         if self.page_report(&page.to_string()).is_ok() {
-            let report = self.synced_report(page)?;
+            let report = self.wait_for_synced_report(page)?;
             let seat = report.roster.iter().find(|seat| seat.key == key.to_string());
             let seat = seat.ok_or_else(|| {
                 ClientError::refused(format!(
@@ -56,21 +56,21 @@ impl Client {
         let name = new_key_name(self, person.as_deref())?;
         // A request to join under the member's name has created a key with that name, which has signed nothing else.
         if let Some(unused) = ring.find(&name)?
-            && self.unsent_request(page).is_some_and(|(author, _)| author == unused.file.public())
-            && self.clubs_of(&unused.file.public())?.is_empty()
+            && self.find_unsent_join_request(page).is_some_and(|(author, _)| author == unused.file.public())
+            && self.list_clubs_of_key(&unused.file.public())?.is_empty()
         {
-            ring.set_aside(&unused)?;
+            ring.archive_key(&unused)?;
         }
         self.forget_reminders(page);
-        let identity = match ring.of(&key)? {
-            Some(stored) => Identity::of(stored),
+        let identity = match ring.find_by_public_key(&key)? {
+            Some(stored) => Identity::from_stored_key(stored),
             None => {
                 let file = KeyFile::plain(&secret);
-                self.save_key(&ring, &ring.free_name(&name), file, &mut || Ok(None))?
+                self.save_key(&ring, &ring.find_available_name(&name), file, &mut || Ok(None))?
             }
         };
         copies::stop_reminding(self, key);
-        dht_entry::permit(self, Some(page), true);
+        dht_entry::permit_dht(self, Some(page), true);
         Ok(identity)
     }
 
@@ -88,7 +88,7 @@ impl Client {
         member: PublicKey,
         lost: &[PublicKey],
     ) -> Result<MemberMachines> {
-        self.synced_report(page)?;
+        self.wait_for_synced_report(page)?;
         let page = page.to_string();
         let key = Some(member.to_string());
         for node in lost {
@@ -104,9 +104,9 @@ impl Client {
         }
 
         if lost.is_empty() {
-            gone_machines::replace(self, false)?;
+            gone_machines::replace_gone_machines(self, false)?;
         } else {
-            gone_machines::replace_below(self, &list.page)?;
+            gone_machines::replace_in_subpages(self, &list.page)?;
         }
         self.member_machines(&page, member)
     }
@@ -123,8 +123,8 @@ impl Client {
     /// The report of a page, once the page is in sync with a peer.
     ///
     /// A key that has signed elsewhere must first see those statements, or it would reuse their slots and sequences (P5, G11).
-    pub(crate) fn synced_report(&mut self, page: Id) -> Result<PageReport> {
-        let gives_up_at = clock::tick() + SYNC_PATIENCE;
+    pub(crate) fn wait_for_synced_report(&mut self, page: Id) -> Result<PageReport> {
+        let gives_up_at = clock::tick() + SYNC_TIMEOUT;
         loop {
             let report = self.page_report(&page.to_string())?;
             if report.summary.alongside.as_ref().is_some_and(is_in_sync) {
@@ -178,40 +178,40 @@ impl Client {
             key: key.map(str::to_owned),
             ..JoinOptions::default()
         };
-        self.send_request(&field::name(&report.summary.name)?, page, true, &options, Some(lost))
+        self.send_join_request(&field::parse_name(&report.summary.name)?, page, true, &options, Some(lost))
     }
 
     /// The key and the name of a request to join that the daemon has not sent, because a member turned out to have that name.
-    pub(crate) fn unsent_request(&mut self, page: Id) -> Option<(PublicKey, String)> {
+    pub(crate) fn find_unsent_join_request(&mut self, page: Id) -> Option<(PublicKey, String)> {
         let (_, key, name) =
-            copies::read(self).early_requests.into_iter().find(|row| row.0 == page)?;
-        let is_wanted = self.reminders().iter().any(|row| (row.page, row.key) == (page, key));
+            copies::read_recovery_state(self).early_requests.into_iter().find(|row| row.0 == page)?;
+        let is_wanted = self.read_join_reminders().iter().any(|row| (row.page, row.key) == (page, key));
         let is_sent =
             self.own_petitions().ok()?.iter().any(|own| (own.page_id, own.author) == (page, key));
         if is_sent || !is_wanted {
-            copies::change(self, |state| state.early_requests.retain(|row| row.0 != page));
+            copies::update_recovery_state(self, |state| state.early_requests.retain(|row| row.0 != page));
             return None;
         }
         self.namesakes(page, &name).iter().any(|member| *member != key).then_some((key, name))
     }
 
-    /// Waits until a page has arrived. Returns whether the request to join it is [not sent](Client::unsent_request).
-    pub(crate) fn wait_for_namesake(&mut self, page: Id) -> Result<bool> {
+    /// Waits until a page has arrived. Returns whether the request to join it is [not sent](Client::find_unsent_join_request).
+    pub(crate) fn wait_and_check_name_clash(&mut self, page: Id) -> Result<bool> {
         while self.page_report(&page.to_string()).is_err() {
             self.require_daemon()?;
             clock::pause(POLL_INTERVAL);
         }
-        Ok(self.unsent_request(page).is_some())
+        Ok(self.find_unsent_join_request(page).is_some())
     }
 
     /// A key of the user that is a member of a club and has no known copy, unless the user was reminded of it.
-    pub(crate) fn key_without_copy(&mut self) -> Option<PublicKey> {
-        let state = copies::read(self);
-        let (keys, _) = Keyring::open(self).and_then(|ring| ring.all()).ok()?;
+    pub(crate) fn find_key_without_backup(&mut self) -> Option<PublicKey> {
+        let state = copies::read_recovery_state(self);
+        let (keys, _) = Keyring::open(self).and_then(|ring| ring.load_all()).ok()?;
         keys.iter().map(|own| own.file.public()).find(|key| {
             !state.reminded.contains(key)
                 && state.replacements.iter().all(|row| row.old != *key)
-                && self.clubs_of(key).is_ok_and(|clubs| !clubs.is_empty())
+                && self.list_clubs_of_key(key).is_ok_and(|clubs| !clubs.is_empty())
         })
     }
 }

@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use super::{Client, ClientError, Result};
 use crate::{
     api::{
-        proposal::Voted,
-        report::machines::{Machines, MachinesOf, PageMachines},
+        proposal::VotedProposals,
+        report::machines::{MachinesReport, MachinesQuery, PageMachines},
         review::Timeline,
-        sentence::Review,
+        sentence::ChangeReview,
     },
     control::calls,
     id::Id,
@@ -18,14 +18,14 @@ use crate::{
 
 /// Reviews by the id of their proposal, batch or petition.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Reviews(HashMap<Id, Review>);
+pub(crate) struct ReviewsById(HashMap<Id, ChangeReview>);
 
-impl Reviews {
-    pub(crate) fn get(&self, id: Id) -> Option<&Review> {
+impl ReviewsById {
+    pub(crate) fn get(&self, id: Id) -> Option<&ChangeReview> {
         self.0.get(&id)
     }
 
-    pub(crate) fn extend(&mut self, more: Reviews) {
+    pub(crate) fn extend(&mut self, more: ReviewsById) {
         self.0.extend(more.0);
     }
 
@@ -35,45 +35,45 @@ impl Reviews {
     }
 }
 
-impl From<Vec<Review>> for Reviews {
-    fn from(reviews: Vec<Review>) -> Reviews {
-        Reviews(reviews.into_iter().map(|review| (review.id, review)).collect())
+impl From<Vec<ChangeReview>> for ReviewsById {
+    fn from(reviews: Vec<ChangeReview>) -> ReviewsById {
+        ReviewsById(reviews.into_iter().map(|review| (review.id, review)).collect())
     }
 }
 
 impl Client {
     /// Whether enough nodes of a page can sign, now or when they are next online.
     pub(crate) fn can_be_sealed(&mut self, page: &str) -> Result<bool> {
-        Ok(!self.machines_of(page)?.seal.is_blocked())
+        Ok(!self.fetch_page_seal_status(page)?.seal.is_blocked())
     }
 
     /// How far the next seal of a page is.
-    pub(crate) fn machines_of(&mut self, page: &str) -> Result<PageMachines> {
-        let mut machines = self.page_machines(MachinesOf::Page(page.to_owned()))?;
+    pub(crate) fn fetch_page_seal_status(&mut self, page: &str) -> Result<PageMachines> {
+        let mut machines = self.fetch_machines_report(MachinesQuery::Page(page.to_owned()))?;
         machines.pages.pop().ok_or(ClientError::UnexpectedResponse)
     }
 
     /// The machines of pages, as this node sees them.
-    pub(crate) fn page_machines(&mut self, of: MachinesOf) -> Result<Machines> {
+    pub(crate) fn fetch_machines_report(&mut self, of: MachinesQuery) -> Result<MachinesReport> {
         self.call(calls::machines(of))
     }
 
     /// Describes proposals, batches and petitions of a page.
-    pub(crate) fn reviews(
+    pub(crate) fn fetch_reviews(
         &mut self,
         page: &str,
         ids: impl IntoIterator<Item = Id>,
-    ) -> Result<Reviews> {
-        self.reviews_for(page, &Vec::from_iter(ids), &[])
+    ) -> Result<ReviewsById> {
+        self.fetch_reviews_for_viewers(page, &Vec::from_iter(ids), &[])
     }
 
-    /// [`Client::reviews`] with the votes of `viewers`.
-    pub(crate) fn reviews_for(
+    /// [`Client::fetch_reviews`] with the votes of `viewers`.
+    pub(crate) fn fetch_reviews_for_viewers(
         &mut self,
         page: &str,
         ids: &[Id],
         viewers: &[RawKey],
-    ) -> Result<Reviews> {
+    ) -> Result<ReviewsById> {
         let mut reviews = Vec::new();
         for part in ids.chunks(REVIEWS_MAX) {
             reviews.extend(self.call(calls::reviews(page, part.to_vec(), viewers.to_vec()))?);
@@ -82,29 +82,29 @@ impl Client {
     }
 
     /// Describes `count` proposals of a batch, beginning with number `from`. Also returns the size of the batch.
-    pub(crate) fn batch_reviews(
+    pub(crate) fn fetch_batch_reviews(
         &mut self,
         page: &str,
         batch: Id,
         from: usize,
         count: usize,
-    ) -> Result<(Vec<Review>, usize)> {
+    ) -> Result<(Vec<ChangeReview>, usize)> {
         self.call(calls::batch_members(page, batch, from, count))
     }
 
     /// The proposals that these keys have voted on lately.
-    pub(crate) fn voted(&mut self, keys: Vec<RawKey>) -> Result<Vec<Voted>> {
+    pub(crate) fn list_voted_proposals(&mut self, keys: Vec<RawKey>) -> Result<Vec<VotedProposals>> {
         self.call(calls::voted(keys))
     }
 
     /// Describes the final changes of a page, newest first, from the seals below a height.
-    pub(crate) fn timeline(
+    pub(crate) fn fetch_timeline(
         &mut self,
         page: &str,
         below: Option<u64>,
         count: usize,
         is_recent: bool,
-    ) -> Result<Timeline<Review>> {
+    ) -> Result<Timeline<ChangeReview>> {
         self.call(calls::timeline(page, below, count, is_recent))
     }
 }

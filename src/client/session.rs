@@ -12,11 +12,11 @@ use std::{
 
 use self::daemon_link::DaemonLink;
 use super::{
-    OutputMode, Question,
+    OutputMode, QuestionKind,
     error::{ClientError, Result},
-    location::{self, Location, Source, service_dir},
+    location::{self, NodeLocation, LocationSource, service_dir},
     options::Options,
-    ui::{Passphrase, Progress, Silent, Ui},
+    ui::{Passphrase, ProgressReporter, Silent, Ui},
 };
 use crate::{
     api::{
@@ -64,20 +64,20 @@ pub struct Client {
     restart_offer: Option<PathBuf>,
     /// Until when no further submission checks whether it can leave this machine.
     pub(super) unsent_checked_until: Tick,
-    /// Shared with the clients that [`Client::sharing_link`] makes.
-    link: Arc<Mutex<Option<Link>>>,
+    /// Shared with the clients that [`Client::new_sharing_connection`] makes.
+    link: Arc<Mutex<Option<NodeConnection>>>,
 }
 
 /// Attempts to open a data directory that another command has locked, and the pause between them.
-pub(crate) const LOCK_TRIES: usize = 100;
-pub(crate) const LOCK_PAUSE: Duration = Duration::from_millis(30);
+pub(crate) const LOCK_ATTEMPTS_MAX: usize = 100;
+pub(crate) const LOCK_RETRY_DELAY: Duration = Duration::from_millis(30);
 
-fn is_locked(error: &anyhow::Error) -> bool {
+fn is_lock_error(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(StoreError::Locked { .. }))
 }
 
 /// The failure of a daemon that listens but cannot be reached.
-fn unreachable(dir: &Path, error: &io::Error) -> ClientError {
+fn daemon_unreachable_error(dir: &Path, error: &io::Error) -> ClientError {
     let is_denied = error.kind() == io::ErrorKind::PermissionDenied;
     if is_denied && service_dir() == Some(dir) {
         let user = users::find(|user| user.id == users::effective_id());
@@ -109,13 +109,13 @@ fn unreachable(dir: &Path, error: &io::Error) -> ClientError {
 }
 
 /// The data directory of the system's service.
-pub(crate) const SERVICE: &str = SERVICE_DATA_DIR;
+pub(crate) const SERVICE_DIR: &str = SERVICE_DATA_DIR;
 
 /// Where the data directory comes from without any setting.
-pub(crate) const DEFAULT: &str = Source::Default.label();
+pub(crate) const DEFAULT_DIR_SOURCE: &str = LocationSource::Default.label();
 
 /// The refusal of a command that only reads, where there is no data yet.
-fn nothing_in(dir: &Path) -> ClientError {
+fn no_data_error(dir: &Path) -> ClientError {
     if let Some(cause) = path_error::obstacle(dir) {
         return ClientError::not_found(ActionError::DataDirUnusable { cause, advice: None });
     }
@@ -124,7 +124,7 @@ fn nothing_in(dir: &Path) -> ClientError {
 }
 
 /// The node that answers requests.
-enum Link {
+enum NodeConnection {
     /// The daemon of the data directory.
     Daemon(DaemonLink),
     /// This process, which opened the data directory itself or is the daemon.
@@ -163,13 +163,13 @@ impl Client {
     }
 
     /// A client inside the daemon. It has no keys, and reads no configuration and no other file of a user.
-    pub(crate) fn in_daemon(session: Box<dyn Session>) -> Client {
-        let link = Arc::new(Mutex::new(Some(Link::Direct(session))));
+    pub(crate) fn new_inside_daemon(session: Box<dyn Session>) -> Client {
+        let link = Arc::new(Mutex::new(Some(NodeConnection::Direct(session))));
         Client { is_in_daemon: true, link, ..Client::new(Options::default()) }
     }
 
     /// Fails inside the daemon. Every way to a user's files begins here.
-    fn require_user(&self) -> Result<()> {
+    fn require_outside_daemon(&self) -> Result<()> {
         if self.is_in_daemon {
             return Err(ClientError::refused(
                 "the daemon has no access to a user's keys and settings",
@@ -190,7 +190,7 @@ impl Client {
     }
 
     /// A silent client that uses this client's connection. A separate client would wait for this client's lock.
-    pub(crate) fn sharing_link(&self) -> Client {
+    pub(crate) fn new_sharing_connection(&self) -> Client {
         let is_in_daemon = self.is_in_daemon;
         let link = self.link.clone();
         Client { is_in_daemon, link, ..Client::new(self.options.clone()) }
@@ -202,22 +202,22 @@ impl Client {
 
     /// The directory of identity keys.
     pub(crate) fn key_dir(&self) -> Result<PathBuf> {
-        self.require_user()?;
+        self.require_outside_daemon()?;
         match &self.options.key_dir {
             Some(dir) => Ok(dir.clone()),
-            None => config::key_dir(&environment).map_err(ClientError::refused),
+            None => config::key_dir(&read_env_var).map_err(ClientError::refused),
         }
     }
 
     /// The configuration of this client's node.
     pub(crate) fn config(&self) -> Result<Config> {
-        self.require_user()?;
+        self.require_outside_daemon()?;
         self.load_config().map_err(ClientError::refused)
     }
 
     /// [`Client::config`] with a typed error, for a client outside the daemon.
     pub(super) fn load_config(&self) -> Result<Config, config::ConfigError> {
-        location::load_config(&self.options, &environment)
+        location::load_config(&self.options, &read_env_var)
     }
 
     /// The data directory: the named directory, or else the user's own if it has a node, or else that of the system's service on
@@ -230,30 +230,30 @@ impl Client {
     }
 
     /// The data directory, and the option, variable or file that names it.
-    pub(crate) fn data_dir_from(&self) -> Result<(PathBuf, &'static str)> {
+    pub(crate) fn data_dir_with_source(&self) -> Result<(PathBuf, &'static str)> {
         self.location().map(|location| (location.data_dir, location.source.label()))
     }
 
     /// The node that this client means.
-    pub(crate) fn location(&self) -> Result<Location> {
-        self.require_user()?;
-        Location::find(&self.options, &environment).map_err(ClientError::refused)
+    pub(crate) fn location(&self) -> Result<NodeLocation> {
+        self.require_outside_daemon()?;
+        NodeLocation::find(&self.options, &read_env_var).map_err(ClientError::refused)
     }
 
     /// The named data directory, or else the user's own, even if this client means the system's service.
     pub(crate) fn own_data_dir(&self) -> Result<PathBuf> {
-        self.require_user()?;
-        Ok(Location::own(&self.options, &environment).map_err(ClientError::refused)?.data_dir)
+        self.require_outside_daemon()?;
+        Ok(NodeLocation::find_without_service(&self.options, &read_env_var).map_err(ClientError::refused)?.data_dir)
     }
 
     /// The node, for a command that uses its files without the daemon.
     ///
     /// # Errors
     /// If only root and the system's service may use these files.
-    pub(crate) fn location_of_files(&self) -> Result<Location> {
+    pub(crate) fn location_for_file_access(&self) -> Result<NodeLocation> {
         let location = self.location()?;
         if location.is_foreign_service() && !privileges::is_root() {
-            let own_dir = self.own_data_dir().ok().filter(|_| location.source == Source::Service);
+            let own_dir = self.own_data_dir().ok().filter(|_| location.source == LocationSource::Service);
             return Err(ActionError::ServiceFilesDenied { own_dir }.into());
         }
         Ok(location)
@@ -262,12 +262,12 @@ impl Client {
     /// The data directory, for a command that reads its files.
     ///
     /// # Errors
-    /// As [`Client::location_of_files`], and when it has no pages.
-    pub(crate) fn dir_with_pages(&self) -> Result<PathBuf> {
-        let dir = self.location_of_files()?.data_dir;
-        self.check_not_gone(&dir)?;
+    /// As [`Client::location_for_file_access`], and when it has no pages.
+    pub(crate) fn existing_data_dir(&self) -> Result<PathBuf> {
+        let dir = self.location_for_file_access()?.data_dir;
+        self.check_data_dir_mounted(&dir)?;
         if node::is_new(&dir) {
-            return Err(nothing_in(&dir));
+            return Err(no_data_error(&dir));
         }
         Ok(dir)
     }
@@ -277,7 +277,7 @@ impl Client {
     /// # Errors
     /// The node's refusal, or why there is no node to ask.
     pub(crate) fn call<T>(&mut self, call: TypedCall<T>) -> Result<T> {
-        call.send(|request| self.ask(request))
+        call.send(|request| self.send_node_request(request))
     }
 
     /// Sends a call for a remark. It is not worth an error, or the restart of an older daemon.
@@ -289,25 +289,25 @@ impl Client {
     }
 
     /// Whether the node is a daemon from before a version. It offers no restart.
-    pub(crate) fn is_daemon_before(&self, version: &str) -> Result<bool> {
-        match self.connect_to_at_least(version) {
+    pub(crate) fn is_daemon_older_than(&self, version: &str) -> Result<bool> {
+        match self.connect_with_min_version(version) {
             Err(ClientError::OlderDaemon) => Ok(true),
             connected => connected.map(|()| false),
         }
     }
 
-    fn ask(&mut self, request: Request) -> Result<Answer> {
+    fn send_node_request(&mut self, request: Request) -> Result<Answer> {
         let since = match &request {
-            Request::Internal(request) => Some(request.since()),
+            Request::Internal(request) => Some(request.introduced_in_version()),
             _ => None,
         };
         self.connect_or_restart(since)?;
 
-        let mut progress = self.progress();
+        let mut progress = self.start_progress();
         let on_progress = &mut |label: &str, done, total| progress.update(label, done, total);
         match &mut *lock(&self.link) {
-            Some(Link::Daemon(daemon)) => Ok(daemon.ask(&request, on_progress)?),
-            Some(Link::Direct(session)) => Ok(session.handle(request, on_progress)?),
+            Some(NodeConnection::Daemon(daemon)) => Ok(daemon.ask(&request, on_progress)?),
+            Some(NodeConnection::Direct(session)) => Ok(session.handle(request, on_progress)?),
             None => Err(ClientError::UnexpectedResponse),
         }
     }
@@ -315,10 +315,10 @@ impl Client {
     /// Connects to the node. If the daemon is older than the version that introduced a call, it offers the restart.
     fn connect_or_restart(&mut self, since: Option<&str>) -> Result<()> {
         let result = match since {
-            Some(version) => self.connect_to_at_least(version),
+            Some(version) => self.connect_with_min_version(version),
             None => self.connect_to_node(),
         };
-        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.may_ask(Question::Consent) {
+        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.may_ask(QuestionKind::Consent) {
             return result;
         }
         let Some(program) = self.restart_offer.take() else { return result };
@@ -327,20 +327,20 @@ impl Client {
             return result;
         }
         self.restart_daemon(&program)?;
-        self.connect_to_current()
+        self.connect_to_current_version()
     }
 
     /// Connects to the node, and fails if it is an older daemon.
-    pub(crate) fn connect_to_current(&self) -> Result<()> {
-        self.connect_to_at_least(env!("CARGO_PKG_VERSION"))
+    pub(crate) fn connect_to_current_version(&self) -> Result<()> {
+        self.connect_with_min_version(env!("CARGO_PKG_VERSION"))
     }
 
     /// Connects to the node, and fails if it is a daemon from before the version `needed`.
-    fn connect_to_at_least(&self, needed: &str) -> Result<()> {
+    fn connect_with_min_version(&self, needed: &str) -> Result<()> {
         self.connect_to_node()?;
 
         let is_too_old =
-            |link: &mut Link| matches!(link, Link::Daemon(daemon) if daemon.is_before(needed));
+            |link: &mut NodeConnection| matches!(link, NodeConnection::Daemon(daemon) if daemon.is_before(needed));
         // The connection is closed, because the user restarts that daemon next.
         match lock(&self.link).take_if(is_too_old) {
             Some(_) => Err(ClientError::OlderDaemon),
@@ -356,12 +356,12 @@ impl Client {
         let mut link = match slot.take() {
             Some(link) => link,
             None => {
-                let mut progress = self.progress();
-                self.open_link(&mut |label, done, total| progress.update(label, done, total))?
+                let mut progress = self.start_progress();
+                self.open_node_connection(&mut |label, done, total| progress.update(label, done, total))?
             }
         };
 
-        if let Link::Daemon(daemon) = &mut link
+        if let NodeConnection::Daemon(daemon) = &mut link
             && !daemon.greet_once()?
         {
             // A daemon that is ending closes the connection too, but does not report its status afterwards.
@@ -374,9 +374,9 @@ impl Client {
 
     /// Forgets a connection that the daemon has closed, so that the client connects again.
     fn drop_closed_connection(&self) {
-        let is_closed = |link: &mut Link| match link {
-            Link::Daemon(daemon) => !daemon.is_usable(clock::tick()),
-            Link::Direct(_) => false,
+        let is_closed = |link: &mut NodeConnection| match link {
+            NodeConnection::Daemon(daemon) => !daemon.is_usable(clock::tick()),
+            NodeConnection::Direct(_) => false,
         };
         lock(&self.link).take_if(is_closed);
     }
@@ -391,7 +391,7 @@ impl Client {
     }
 
     /// Lets the next call offer to restart an older daemon as `program`. `None` withdraws the offer.
-    pub(crate) fn offer_restart(&mut self, program: Option<PathBuf>) {
+    pub(crate) fn set_restart_offer(&mut self, program: Option<PathBuf>) {
         self.restart_offer = program;
     }
 
@@ -419,9 +419,9 @@ impl Client {
     pub fn daemon_runs(&mut self) -> Result<bool> {
         self.drop_closed_connection();
 
-        if !self.is_in_daemon && !matches!(*lock(&self.link), Some(Link::Daemon(_))) {
+        if !self.is_in_daemon && !matches!(*lock(&self.link), Some(NodeConnection::Daemon(_))) {
             let Some(connection) = self.connect_to_daemon()? else { return Ok(false) };
-            *lock(&self.link) = Some(Link::Daemon(DaemonLink::new(connection)));
+            *lock(&self.link) = Some(NodeConnection::Daemon(DaemonLink::new(connection)));
         }
         Ok(true)
     }
@@ -431,14 +431,14 @@ impl Client {
         self.connect_at(&self.location()?)
     }
 
-    fn connect_at(&self, location: &Location) -> Result<Option<Connection>> {
+    fn connect_at(&self, location: &NodeLocation) -> Result<Option<Connection>> {
         let dir = &location.data_dir;
-        self.note_in_use(dir);
+        self.record_data_dir_in_use(dir);
 
-        let connection = Connection::connect(dir).map_err(|error| unreachable(dir, &error))?;
+        let connection = Connection::connect(dir).map_err(|error| daemon_unreachable_error(dir, &error))?;
 
-        if connection.is_some() && location.source == Source::Service {
-            self.hint(format!("using the system service, whose data is in {SERVICE}"));
+        if connection.is_some() && location.source == LocationSource::Service {
+            self.show_hint(format!("using the system service, whose data is in {SERVICE_DIR}"));
         }
         Ok(connection)
     }
@@ -449,60 +449,60 @@ impl Client {
     }
 
     /// Allows this command to create the data directory.
-    pub(crate) fn allow_creating(&mut self) {
+    pub(crate) fn allow_creating_data_dir(&mut self) {
         self.may_create = true;
     }
 
-    /// [`Client::allow_creating`] on a new machine: the user has chosen no directory, and there is no system service.
-    pub(crate) fn allow_creating_by_default(&mut self) -> Result<()> {
-        if self.location()?.source == Source::Default {
-            self.allow_creating();
+    /// [`Client::allow_creating_data_dir`] on a new machine: the user has chosen no directory, and there is no system service.
+    pub(crate) fn allow_creating_default_dir(&mut self) -> Result<()> {
+        if self.location()?.source == LocationSource::Default {
+            self.allow_creating_data_dir();
         }
         Ok(())
     }
 
-    fn open_link(&self, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<Link> {
+    fn open_node_connection(&self, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<NodeConnection> {
         let location = self.location()?;
         if let Some(connection) = self.connect_at(&location)? {
-            return Ok(Link::Daemon(DaemonLink::new(connection)));
+            return Ok(NodeConnection::Daemon(DaemonLink::new(connection)));
         }
 
         // Other users cannot open the service's files, and root would leave files that the service cannot open.
-        let is_named_by_root = location.source != Source::Service && privileges::is_root();
+        let is_named_by_root = location.source != LocationSource::Service && privileges::is_root();
         if location.is_foreign_service() && !is_named_by_root {
             return Err(ClientError::NoDaemon { data_dir: location.data_dir });
         }
-        self.check_not_gone(&location.data_dir)?;
+        self.check_data_dir_mounted(&location.data_dir)?;
         // To read from a directory that does not exist is a typing error, or comes too early.
         if !self.may_create && node::is_new(&location.data_dir) {
-            return Err(nothing_in(&location.data_dir));
+            return Err(no_data_error(&location.data_dir));
         }
 
-        let link = self.open(&location.data_dir, on_progress)?;
-        self.note_in_use(&location.data_dir);
+        let link = self.open_data_dir(&location.data_dir, on_progress)?;
+        self.record_data_dir_in_use(&location.data_dir);
         Ok(link)
     }
 
     /// Opens the data directory in this process.
     ///
     /// Waits for another command that has it locked, and connects to a daemon that started meanwhile.
-    fn open(&self, dir: &Path, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<Link> {
+    fn open_data_dir(&self, dir: &Path, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<NodeConnection> {
         let program = self.options.program.as_deref().unwrap_or("a program that uses djdns");
-        for _ in 0..LOCK_TRIES {
+        for _ in 0..LOCK_ATTEMPTS_MAX {
             match Node::open(dir, program, on_progress) {
-                Err(error) if is_locked(&error) => {}
-                opened => return Ok(self.direct(&opened?)),
+                Err(error) if is_lock_error(&error) => {}
+                opened => return Ok(self.open_in_process_session(&opened?)),
             }
-            clock::pause(LOCK_PAUSE);
+            clock::pause(LOCK_RETRY_DELAY);
             match Connection::connect(dir) {
-                Ok(Some(connection)) => return Ok(Link::Daemon(DaemonLink::new(connection))),
+                Ok(Some(connection)) => return Ok(NodeConnection::Daemon(DaemonLink::new(connection))),
                 Err(error) if client::is_silence(&error) => {
-                    return Err(unreachable(dir, &error));
+                    return Err(daemon_unreachable_error(dir, &error));
                 }
                 _ => {}
             }
         }
-        Ok(self.direct(&Node::open(dir, program, on_progress)?))
+        Ok(self.open_in_process_session(&Node::open(dir, program, on_progress)?))
     }
 
     /// Closes the connection, so that other commands can use the data directory. The next request
@@ -516,15 +516,15 @@ impl Client {
     /// Lets other commands use a data directory that this process has opened. A connection to the daemon stays.
     pub(crate) fn release_data_dir(&self) {
         if !self.is_in_daemon {
-            lock(&self.link).take_if(|link| matches!(link, Link::Direct(_)));
+            lock(&self.link).take_if(|link| matches!(link, NodeConnection::Direct(_)));
         }
     }
 
     /// Takes the connection to the daemon out of this client. The next request connects again.
     pub(crate) fn take_daemon_connection(&mut self) -> Option<Connection> {
         match lock(&self.link).take()? {
-            Link::Daemon(daemon) => Some(daemon.into_connection()),
-            Link::Direct(_) => None,
+            NodeConnection::Daemon(daemon) => Some(daemon.into_connection()),
+            NodeConnection::Direct(_) => None,
         }
     }
 
@@ -532,23 +532,23 @@ impl Client {
     ///
     /// It makes no seal that became due meanwhile. Otherwise every copy of a data directory that a command
     /// only reads would fork its pages.
-    fn direct(&self, node: &Arc<Node>) -> Link {
+    fn open_in_process_session(&self, node: &Arc<Node>) -> NodeConnection {
         if let Ok(config) = self.config() {
             node.set_content_max(config.content.bytes_max());
             hooks::Settings::load(&config).unwrap_or_default().apply(node);
         }
         for notice in node.notices_except_damage() {
-            self.hint(notice);
+            self.show_hint(notice);
         }
-        Link::Direct(Box::new(NodeSession::in_process(node)))
+        NodeConnection::Direct(Box::new(NodeSession::in_process(node)))
     }
 
     /// Whether the user may be asked a question of this kind. An option that gives the answer, such as `--yes`, is up to the caller.
-    pub(crate) fn may_ask(&self, question: Question) -> bool {
+    pub(crate) fn may_ask(&self, question: QuestionKind) -> bool {
         let suits_output = match question {
-            Question::Consent => true,
-            Question::Dialogue => self.output_mode != OutputMode::Json,
-            Question::Optional => self.output_mode == OutputMode::Text,
+            QuestionKind::Consent => true,
+            QuestionKind::Dialogue => self.output_mode != OutputMode::Json,
+            QuestionKind::Optional => self.output_mode == OutputMode::Text,
         };
         suits_output && self.ui().can_confirm()
     }
@@ -566,18 +566,18 @@ impl Client {
     }
 
     /// Begins to report the progress of a task.
-    pub(crate) fn progress(&self) -> Progress {
-        Progress::new(self.ui.clone())
+    pub(crate) fn start_progress(&self) -> ProgressReporter {
+        ProgressReporter::new(self.ui.clone())
     }
 
     /// Shows a command for copying.
-    pub(crate) fn suggest(&self, command: &str) {
+    pub(crate) fn suggest_command(&self, command: &str) {
         self.ui.suggest(command);
     }
 }
 
 /// Reads a variable of the process's environment.
-pub(crate) fn environment(name: &str) -> Option<OsString> {
+pub(crate) fn read_env_var(name: &str) -> Option<OsString> {
     std::env::var_os(name)
 }
 
@@ -622,10 +622,10 @@ mod tests {
             server::serve(&listener, &mut || Box::new(Versioned(version)) as Box<dyn Session>);
         });
 
-        let mut client = Client::in_daemon(Box::new(Flushing));
+        let mut client = Client::new_inside_daemon(Box::new(Flushing));
         let connection = Connection::connect(dir.path()).unwrap().unwrap();
-        *lock(&client.link) = Some(Link::Daemon(DaemonLink::new(connection)));
-        match client.ask(Request::Internal(request)) {
+        *lock(&client.link) = Some(NodeConnection::Daemon(DaemonLink::new(connection)));
+        match client.send_node_request(Request::Internal(request)) {
             Ok(_) => true,
             Err(ClientError::OlderDaemon) => false,
             Err(error) => panic!("{error}"),
@@ -643,8 +643,8 @@ mod tests {
 
     #[test]
     fn a_client_in_the_daemon_has_no_files() {
-        let mut client = Client::in_daemon(Box::new(Flushing));
-        for client in [&client, &client.sharing_link()] {
+        let mut client = Client::new_inside_daemon(Box::new(Flushing));
+        for client in [&client, &client.new_sharing_connection()] {
             assert!(
                 client.keys().is_err() && client.config().is_err() && client.data_dir().is_err()
             );

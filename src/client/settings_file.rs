@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Client, ClientError, Result, session::environment};
+use super::{Client, ClientError, Result, session::read_env_var};
 use crate::{
     clock,
     config::{self, directories, edit::SettingName, variables},
@@ -24,10 +24,10 @@ use crate::{
 
 /// Attempts to get the lock, and the pause between them (choice: 30 s, for many commands that each sync a slow disk).
 const LOCK_TRIES_MAX: usize = 3000;
-const LOCK_PAUSE: Duration = Duration::from_millis(10);
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// A setting with its new value, which is written as in a variable. `None` removes the setting.
-pub(crate) type Change<'a> = (SettingName, Option<&'a str>);
+pub(crate) type SettingChange<'a> = (SettingName, Option<&'a str>);
 
 /// A configuration file that no other command changes while this value exists. The file need not exist.
 pub(crate) struct SettingsFile {
@@ -42,8 +42,8 @@ pub(crate) struct SettingsFile {
 impl SettingsFile {
     /// Creates the file's folder, waits for other commands, and reads the file.
     pub(crate) fn open(path: &Path) -> Result<SettingsFile> {
-        let failed = |error: io::Error| ClientError::file("written", path, &error);
-        let is_shared = path == directories::system_file(&environment);
+        let failed = |error: io::Error| ClientError::from_file_error("written", path, &error);
+        let is_shared = path == directories::system_file(&read_env_var);
         create_folder(folder_of(path), is_shared).map_err(failed)?;
 
         // The file itself cannot hold the lock, because it is replaced.
@@ -53,7 +53,7 @@ impl SettingsFile {
         let text = match config::file::read_text(path) {
             Ok(text) => Some(text),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
-            Err(error) => return Err(ClientError::file("read", path, &error)),
+            Err(error) => return Err(ClientError::from_file_error("read", path, &error)),
         };
         Ok(SettingsFile { path: path.to_owned(), text, is_shared, _lock })
     }
@@ -62,7 +62,7 @@ impl SettingsFile {
     ///
     /// # Errors
     /// If the daemon would not start with the new settings, or would start without its data.
-    pub(crate) fn change(self, client: &Client, changes: &[Change<'_>]) -> Result<bool> {
+    pub(crate) fn apply_changes(self, client: &Client, changes: &[SettingChange<'_>]) -> Result<bool> {
         let before = self.text.as_deref().unwrap_or_default();
 
         let mut text = before.to_owned();
@@ -72,7 +72,7 @@ impl SettingsFile {
                 let path = self.path.display();
                 ClientError::invalid(format!("{name} was not changed in {path}: {why}"))
             })?;
-            if let Some(variable) = variables::origin(&name.to_string(), &environment) {
+            if let Some(variable) = variables::origin(&name.to_string(), &read_env_var) {
                 client.warn(format!("{variable} overrides this setting"));
             }
         }
@@ -80,10 +80,10 @@ impl SettingsFile {
             return Ok(false);
         }
 
-        let draft = checks::Draft { path: &self.path, before, text: &text, changes };
+        let draft = checks::SettingsDraft { path: &self.path, before, text: &text, changes };
         let config = draft.check(client)?;
         self.save(&text)?;
-        draft.warn(client, &config, self.is_shared);
+        draft.warn_of_faults(client, &config, self.is_shared);
         Ok(true)
     }
 
@@ -94,17 +94,17 @@ impl SettingsFile {
     pub(crate) fn create(self, text: &str) -> Result<()> {
         if self.text.is_some() {
             let error = io::Error::new(ErrorKind::AlreadyExists, "it already exists");
-            return Err(ClientError::file("written", &self.path, &error));
+            return Err(ClientError::from_file_error("written", &self.path, &error));
         }
         self.save(text)
     }
 
     fn save(&self, text: &str) -> Result<()> {
-        let create: Create = if self.is_shared { create_shared } else { create_for_user };
+        let create: Create = if self.is_shared { create_world_readable } else { create_private_file };
 
         pending_file::replace_text(&self.path, text, create)
             .and_then(|()| file_system::sync_dir(folder_of(&self.path)))
-            .map_err(|error| ClientError::file("written", &self.path, &error))
+            .map_err(|error| ClientError::from_file_error("written", &self.path, &error))
     }
 }
 
@@ -122,14 +122,14 @@ fn create_folder(folder: &Path, is_shared: bool) -> io::Result<()> {
 }
 
 /// Creates a file that every user can read, whatever the umask is.
-fn create_shared(path: &Path) -> io::Result<File> {
+fn create_world_readable(path: &Path) -> io::Result<File> {
     let file = permissions::create_public(path)?;
     permissions::make_public(path)?;
     Ok(file)
 }
 
 /// Creates a private file, because settings may include the password of a proxy.
-fn create_for_user(path: &Path) -> io::Result<File> {
+fn create_private_file(path: &Path) -> io::Result<File> {
     let file = permissions::create_private(path)?;
 
     // After `sudo`, the user whose folder this is has to be able to read the file.
@@ -146,7 +146,7 @@ fn lock_folder(folder: &Path) -> io::Result<Option<File>> {
     for _ in 0..LOCK_TRIES_MAX {
         match file_system::try_lock_dir(folder) {
             Ok(lock) => return Ok(Some(lock)),
-            Err(TryLockError::WouldBlock) => clock::pause(LOCK_PAUSE),
+            Err(TryLockError::WouldBlock) => clock::pause(LOCK_RETRY_DELAY),
             // Not every file system has locks. If the folder cannot be used at all, the change reports that.
             Err(TryLockError::Error(_)) => return Ok(None),
         }

@@ -55,7 +55,7 @@ impl ProposeOptions {
     }
 
     /// The reason of the proposer's approval; `None` if the proposer does not vote.
-    pub(crate) fn approval(&self) -> Option<String> {
+    pub(crate) fn approval_reason(&self) -> Option<String> {
         (!self.no_vote).then(|| self.reason.clone().unwrap_or_default())
     }
 }
@@ -71,7 +71,7 @@ pub struct KeyRef(pub(crate) String);
 impl KeyRef {
     /// Looks the key up.
     pub(crate) fn resolve(&self, client: &mut Client) -> Result<PublicKey> {
-        signing::public_key(client, &self.0)
+        signing::resolve_key_with_demo_note(client, &self.0)
     }
 }
 

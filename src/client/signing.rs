@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use super::{
     Client, ClientError, Proposal, Result, key_prefix,
     keys::{
-        file::KeyFileRefusal,
-        people::People,
+        file::KeyFileError,
+        people::AddressBook,
         ring::{Keyring, StoredKey},
         spelling,
     },
@@ -17,15 +17,15 @@ use super::{
 use crate::{
     api::{
         error::{
-            action::{ActionError, FullSlots, MoreSlots, Sealing},
+            action::{ActionError, ExhaustedSlots, SlotIncreaseProposal, FinalityEstimate},
             submit::SubmitError,
         },
-        excerpt::{ExcerptOf, Subject},
+        excerpt::{ExcerptQuery, ExcerptSubject},
         proposal::ProposalState,
         report::PageReport,
         request::{Draft, Failure, FailureKind},
         review::ReplacedKey,
-        shares::Shares,
+        shares::PowerShares,
     },
     control::calls,
     demo,
@@ -46,29 +46,29 @@ use crate::{
 };
 
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).
-const OVERTAKEN_MAX: usize = 50;
+const CONFLICT_RETRIES_MAX: usize = 50;
 
 /// Explains to a user with several keys how to choose one.
-const SAY_AS: &str = "Choose one with --as";
+const CHOOSE_KEY_HINT: &str = "Choose one with --as";
 
 /// The prefix of demonstration identities.
-const DEMO: &str = "demo:";
+const DEMO_KEY_PREFIX: &str = "demo:";
 
 /// The secret key that `--as` names, or the user's only key.
 ///
 /// # Errors
 /// When there is no such key, or its file cannot be decrypted.
-pub(crate) fn signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
+pub(crate) fn unlock_signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
     let ring = Keyring::open(client)?;
     let name = name.map(pasted::key);
     let name = name.as_deref();
     let stored = match name {
-        None => Some(ring.only(SAY_AS)?),
+        None => Some(ring.sole_key(CHOOSE_KEY_HINT)?),
         Some(name) => match PublicKey::parse(name) {
-            Ok(public) => ring.of(&public)?,
+            Ok(public) => ring.find_by_public_key(&public)?,
             Err(_) => match ring.find(name)? {
                 Some(stored) => Some(stored),
-                None => key_prefix::own(&ring, name)?.or_else(|| named_after(&ring, name)),
+                None => key_prefix::find_own_key(&ring, name)?.or_else(|| find_key_named_after(&ring, name)),
             },
         },
     };
@@ -79,38 +79,38 @@ pub(crate) fn signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
         }
         let phrase = client.ask_passphrase(&stored.name)?;
         return stored.file.unlock(&phrase).map_err(|refusal| match refusal {
-            KeyFileRefusal::WrongPassphrase => ClientError::WrongPassphrase { path: stored.path },
+            KeyFileError::WrongPassphrase => ClientError::WrongPassphrase { path: stored.path },
             _ => ClientError::refused(format!("{}: {refusal}", stored.path.display())),
         });
     }
 
     // If there is no key file of that name, `alice` means `demo:alice`.
     let name = name.unwrap_or_default();
-    let demo = name.strip_prefix(DEMO).unwrap_or(name);
+    let demo = name.strip_prefix(DEMO_KEY_PREFIX).unwrap_or(name);
     match demo::key(demo) {
         Some(key) => {
-            client.note(format!("signing with the public demonstration key of {demo}"));
+            client.show_note(format!("signing with the public demonstration key of {demo}"));
             Ok(key)
         }
-        None => Err(ring.missing(Some(name))),
+        None => Err(ring.missing_key_error(Some(name))),
     }
 }
 
 /// The user's only key that is named after this person, such as `cleo-2` after `Cléo`.
-fn named_after(ring: &Keyring, person: &str) -> Option<StoredKey> {
-    let (mut keys, _) = ring.all().ok()?;
+fn find_key_named_after(ring: &Keyring, person: &str) -> Option<StoredKey> {
+    let (mut keys, _) = ring.load_all().ok()?;
     keys.retain(|key| spelling::is_named_after(&key.name, person));
     keys.pop().filter(|_| keys.is_empty() && is_name(person))
 }
 
-/// The public key that a text names, as [`key_named`], with a remark if it is a demonstration key.
+/// The public key that a text names, as [`resolve_public_key`], with a remark if it is a demonstration key.
 ///
 /// # Errors
-/// As [`key_named`].
-pub(crate) fn public_key(client: &mut Client, text: &str) -> Result<PublicKey> {
-    let key = key_named(client, text)?;
+/// As [`resolve_public_key`].
+pub(crate) fn resolve_key_with_demo_note(client: &mut Client, text: &str) -> Result<PublicKey> {
+    let key = resolve_public_key(client, text)?;
     if demo::key(text).is_some_and(|demo| demo.public() == key) {
-        client.note(format!("`{text}` is the public demonstration key of {text}"));
+        client.show_note(format!("`{text}` is the public demonstration key of {text}"));
     }
     Ok(key)
 }
@@ -122,28 +122,28 @@ pub(crate) fn public_key(client: &mut Client, text: &str) -> Result<PublicKey> {
 ///
 /// # Errors
 /// When it is none of these.
-pub(crate) fn key_named(client: &mut Client, text: &str) -> Result<PublicKey> {
+pub(crate) fn resolve_public_key(client: &mut Client, text: &str) -> Result<PublicKey> {
     let text: &str = &pasted::key(text);
-    if let Some(name) = text.strip_prefix(DEMO) {
+    if let Some(name) = text.strip_prefix(DEMO_KEY_PREFIX) {
         let known = demo::key(name).map(|key| key.public());
         return known
             .ok_or_else(|| ClientError::invalid(format!("the demonstration has no key `{name}`")));
     }
     match PublicKey::parse(text) {
         Ok(key) => Ok(key),
-        Err(refusal) => match own_or_demo(client, text)? {
+        Err(refusal) => match find_key_by_local_name(client, text)? {
             Some(key) => Ok(key),
-            None => match key_prefix::meant(client, text)? {
+            None => match key_prefix::find_known_key(client, text)? {
                 Some(key) => Ok(key),
-                None => Err(unconfirmed(client, text).unwrap_or_else(|| no_key(text, &refusal))),
+                None => Err(self_chosen_name_error(client, text).unwrap_or_else(|| invalid_key_error(text, &refusal))),
             },
         },
     }
 }
 
 /// The refusal of a name that only its owner uses: anyone can choose any name.
-fn unconfirmed(client: &mut Client, name: &str) -> Option<ClientError> {
-    let mut keys = names(client);
+fn self_chosen_name_error(client: &mut Client, name: &str) -> Option<ClientError> {
+    let mut keys = fetch_self_chosen_names(client);
     keys.retain(|(_, known)| known == name);
     let mut keys: Vec<String> = keys.into_iter().map(|(key, _)| key).collect();
     keys.sort_unstable();
@@ -153,12 +153,12 @@ fn unconfirmed(client: &mut Client, name: &str) -> Option<ClientError> {
 }
 
 /// The names that participants of stored pages give themselves, with their keys.
-pub(crate) fn names(client: &mut Client) -> Vec<(String, String)> {
+pub(crate) fn fetch_self_chosen_names(client: &mut Client) -> Vec<(String, String)> {
     client.call(calls::names()).unwrap_or_default()
 }
 
-fn no_key(text: &str, refusal: &KeyRefusal) -> ClientError {
-    if let Some(too_short) = key_prefix::too_short(text) {
+fn invalid_key_error(text: &str, refusal: &KeyRefusal) -> ClientError {
+    if let Some(too_short) = key_prefix::prefix_too_short_error(text) {
         return too_short;
     }
     if text.starts_with("did:") {
@@ -168,13 +168,13 @@ fn no_key(text: &str, refusal: &KeyRefusal) -> ClientError {
 }
 
 /// The user's key with this name, or else another person's, or the demonstration's.
-fn own_or_demo(client: &Client, name: &str) -> Result<Option<PublicKey>> {
+fn find_key_by_local_name(client: &Client, name: &str) -> Result<Option<PublicKey>> {
     let own = Keyring::open(client)?.find(name)?.map(|stored| stored.file.public());
-    let friend = People::open(client)?.key(name);
+    let friend = AddressBook::open(client)?.key_for_name(name);
     if let (Some(own), Some(friend)) = (own, friend)
         && own != friend
     {
-        client.hint(format!("`{name}` is your own key here, and also your name for {friend}"));
+        client.show_hint(format!("`{name}` is your own key here, and also your name for {friend}"));
     }
     let own = own.or(friend);
     Ok(own.or_else(|| demo::key(name).map(|key| key.public())))
@@ -184,72 +184,72 @@ fn own_or_demo(client: &Client, name: &str) -> Result<Option<PublicKey>> {
 ///
 /// # Errors
 /// When there is no such key.
-pub(crate) fn identity(client: &mut Client, name: Option<&str>) -> Result<PublicKey> {
+pub(crate) fn signer_public_key(client: &mut Client, name: Option<&str>) -> Result<PublicKey> {
     let Some(name) = name else {
-        return Ok(Keyring::open(client)?.only(SAY_AS)?.file.public());
+        return Ok(Keyring::open(client)?.sole_key(CHOOSE_KEY_HINT)?.file.public());
     };
-    key_named(client, name)
+    resolve_public_key(client, name)
 }
 
 /// Whether this is a demonstration key, whose secret half is public.
-pub(crate) fn is_demonstration(key: &PublicKey) -> bool {
+pub(crate) fn is_demo_key(key: &PublicKey) -> bool {
     demo::people().any(|(_, demo)| demo == *key)
 }
 
 /// Names for public keys in tables and messages.
-pub(crate) struct Acquaintances(text::people::People);
+pub(crate) struct KeyNames(text::people::People);
 
-impl Acquaintances {
+impl KeyNames {
     /// The names of the user's keys, of people, and of the demonstration's keys. Participants whom this user has not
     /// named have the name that they give themselves, with their key if that name could be mistaken for another name.
     /// Unreadable files are skipped.
-    pub(crate) fn of(client: &mut Client) -> Acquaintances {
-        Acquaintances::with_keys(client).shortened()
+    pub(crate) fn load(client: &mut Client) -> KeyNames {
+        KeyNames::load_with_key_suffixes(client).without_key_suffixes()
     }
 
-    /// As [`Acquaintances::of`], but every name that a participant has chosen comes with the key.
-    pub(crate) fn with_keys(client: &mut Client) -> Acquaintances {
-        let names = names(client);
-        client.follow_replaced_keys(&names);
-        Acquaintances::with(client, names)
+    /// As [`KeyNames::load`], but every name that a participant has chosen comes with the key.
+    pub(crate) fn load_with_key_suffixes(client: &mut Client) -> KeyNames {
+        let names = fetch_self_chosen_names(client);
+        client.move_names_to_new_keys(&names);
+        KeyNames::from_chosen_names(client, names)
     }
 
-    pub(crate) fn shortened(self) -> Acquaintances {
-        Acquaintances(self.0.shortened())
+    pub(crate) fn without_key_suffixes(self) -> KeyNames {
+        KeyNames(self.0.shortened())
     }
 
-    /// [`Acquaintances::of`] for reports about these operations of a page, at a cost that other pages do not raise.
+    /// [`KeyNames::load`] for reports about these operations of a page, at a cost that other pages do not raise.
     pub(crate) fn for_operations(
         client: &mut Client,
         page: &str,
         operations: &[Proposal],
-    ) -> Acquaintances {
+    ) -> KeyNames {
         // A change of participants may name a person who is known only from another page.
         let suffices = operations.iter().all(Proposal::changes_records);
-        let known = suffices.then(|| Acquaintances::on_page(client, page)).flatten();
-        known.unwrap_or_else(|| Acquaintances::of(client))
+        let known = suffices.then(|| KeyNames::for_page(client, page)).flatten();
+        known.unwrap_or_else(|| KeyNames::load(client))
     }
 
-    /// [`Acquaintances::of`] for these keys. Other pages are searched only if a key has no name on this page.
-    pub(crate) fn for_keys(client: &mut Client, page: &str, keys: &BTreeSet<String>) -> Acquaintances {
-        let suffices = |known: &Acquaintances| keys.iter().all(|key| known.0.known(key).is_some());
-        let known = Acquaintances::on_page(client, page).filter(suffices);
-        known.unwrap_or_else(|| Acquaintances::of(client))
+    /// [`KeyNames::load`] for these keys. Other pages are searched only if a key has no name on this page.
+    pub(crate) fn for_keys(client: &mut Client, page: &str, keys: &BTreeSet<String>) -> KeyNames {
+        let suffices = |known: &KeyNames| keys.iter().all(|key| known.0.known(key).is_some());
+        let known = KeyNames::for_page(client, page).filter(suffices);
+        known.unwrap_or_else(|| KeyNames::load(client))
     }
 
     /// The user's names, and the people of one page.
-    fn on_page(client: &mut Client, page: &str) -> Option<Acquaintances> {
-        let excerpt = client.call(calls::excerpt(ExcerptOf::only(page, Subject::People))).ok()?;
-        Some(Acquaintances::with(client, excerpt.people?).shortened())
+    fn for_page(client: &mut Client, page: &str) -> Option<KeyNames> {
+        let excerpt = client.call(calls::excerpt(ExcerptQuery::only(page, ExcerptSubject::People))).ok()?;
+        Some(KeyNames::from_chosen_names(client, excerpt.people?).without_key_suffixes())
     }
 
     /// The names that this user knows, and then the names that people give themselves.
-    pub(crate) fn with(client: &Client, names: Vec<(String, String)>) -> Acquaintances {
-        let demo = demo::people().map(|(name, key)| (key, format!("{DEMO}{name}")));
-        let own = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
-        let own = spelling::own_names(&own.0, &names).into_iter();
+    pub(crate) fn from_chosen_names(client: &Client, names: Vec<(String, String)>) -> KeyNames {
+        let demo = demo::people().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
+        let own = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
+        let own = spelling::own_key_display_names(&own.0, &names).into_iter();
         let people =
-            People::open(client).map(|people| people.shown(client, &names)).unwrap_or_default();
+            AddressBook::open(client).map(|people| people.display_names(client, &names)).unwrap_or_default();
         let known = own.chain(people).chain(demo).map(|(key, name)| (key.to_string(), name));
 
         // The node has checked these keys, and parsing a hundred thousand would take a second.
@@ -258,12 +258,12 @@ impl Acquaintances {
             let name = [&name, " (", letters, "…)"].concat();
             Some((key, name))
         });
-        Acquaintances(text::people::People::new(known.chain(chosen)))
+        KeyNames(text::people::People::new(known.chain(chosen)))
     }
 
     /// See [`text::people::People::with_replaced`].
-    pub(crate) fn with_replaced(&self, replaced: &[ReplacedKey]) -> Acquaintances {
-        Acquaintances(self.0.with_replaced(replaced).into_owned())
+    pub(crate) fn with_replaced_keys(&self, replaced: &[ReplacedKey]) -> KeyNames {
+        KeyNames(self.0.with_replaced(replaced).into_owned())
     }
 
     /// The names, for sentences.
@@ -278,23 +278,23 @@ impl Acquaintances {
 
     /// A single name.
     #[cfg(test)]
-    pub(crate) fn just(key: PublicKey, name: &str) -> Acquaintances {
-        Acquaintances(text::people::People::new([(key.to_string(), name.to_owned())]))
+    pub(crate) fn just(key: PublicKey, name: &str) -> KeyNames {
+        KeyNames(text::people::People::new([(key.to_string(), name.to_owned())]))
     }
 
     /// A short text for a key: its name, or its first letters.
-    pub(crate) fn short(&self, key: &str) -> String {
-        self.name(key).map_or_else(|| Acquaintances::stub(key), str::to_owned)
+    pub(crate) fn name_or_abbreviation(&self, key: &str) -> String {
+        self.name(key).map_or_else(|| KeyNames::abbreviate_key(key), str::to_owned)
     }
 
-    /// [`Acquaintances::short`] of a checked key.
-    pub(crate) fn person(&self, key: &PublicKey) -> String {
+    /// [`KeyNames::name_or_abbreviation`] of a checked key.
+    pub(crate) fn display_name(&self, key: &PublicKey) -> String {
         self.0.person(key)
     }
 
     /// The first letters of a key.
-    pub(crate) fn stub(key: &str) -> String {
-        crate::api::report::connections::stub(key)
+    pub(crate) fn abbreviate_key(key: &str) -> String {
+        crate::api::report::connections::abbreviate_key(key)
     }
 
     /// The name of a key, if it has one.
@@ -307,18 +307,18 @@ impl Acquaintances {
 ///
 /// # Errors
 /// When the key is not a participant, no slot is free, or the node refuses.
-pub(crate) fn draft(
+pub(crate) fn fetch_participant_draft(
     client: &mut Client,
     page: &str,
     author: &PublicKey,
     owners: Vec<Owner>,
     slots: usize,
 ) -> Result<Draft> {
-    let draft = drafted(client, page, author, owners, slots)?;
+    let draft = fetch_draft_unchecked(client, page, author, owners, slots)?;
     require_participant(client, page, author, &draft)?;
 
     if slots > 0 && draft.slots.is_empty() {
-        return Err(full(client, page, &draft)?);
+        return Err(no_free_slot_error(client, page, &draft)?);
     }
     Ok(draft)
 }
@@ -334,53 +334,53 @@ pub(super) fn require_participant(
         return Ok(());
     }
 
-    if let Some(waiting) = pending_join::waiting(client, draft.page, Some(*author))? {
+    if let Some(waiting) = pending_join::find_pending_join(client, draft.page, Some(*author))? {
         let petition = waiting.id;
         return Err(ClientError::AdmissionPending { page: draft.name.to_string(), petition });
     }
 
     let key = author.to_string();
     Err(ClientError::NotParticipant {
-        key: Acquaintances::of(client).name(&key).unwrap_or(&key).to_owned(),
+        key: KeyNames::load(client).name(&key).unwrap_or(&key).to_owned(),
         page: draft.name.to_string(),
         command_page: typed(page).to_string(),
     })
 }
 
-/// [`draft`] for changes of names, which never take the author's last free slot.
+/// [`fetch_participant_draft`] for changes of names, which never take the author's last free slot.
 ///
 /// That slot stays free for a change of `open_operations_max`, which gives more slots.
 ///
 /// # Errors
-/// As [`draft`].
-pub(crate) fn draft_names(
+/// As [`fetch_participant_draft`].
+pub(crate) fn fetch_draft_for_names(
     client: &mut Client,
     page: &str,
     author: &PublicKey,
     owners: Vec<Owner>,
     slots: usize,
 ) -> Result<Draft> {
-    let mut draft = draft(client, page, author, owners, slots + 1)?;
-    let usable = usable(&draft).min(slots);
+    let mut draft = fetch_participant_draft(client, page, author, owners, slots + 1)?;
+    let usable = count_usable_slots(&draft).min(slots);
     if usable == 0 {
-        return Err(full(client, page, &draft)?);
+        return Err(no_free_slot_error(client, page, &draft)?);
     }
     draft.slots.truncate(usable);
     Ok(draft)
 }
 
 /// The number of free slots in a draft that changes of names may take.
-pub(crate) fn usable(draft: &Draft) -> usize {
+pub(crate) fn count_usable_slots(draft: &Draft) -> usize {
     // With one slot per participant, none could be left free.
-    let kept = usize::from(parameter(draft, "open_operations_max") > 1);
+    let kept = usize::from(page_parameter(draft, "open_operations_max") > 1);
     draft.slots.len().saturating_sub(kept)
 }
 
-/// [`draft`] without its checks, for keys that are not participants.
+/// [`fetch_participant_draft`] without its checks, for keys that are not participants.
 ///
 /// # Errors
 /// The node's refusal.
-pub(crate) fn drafted(
+pub(crate) fn fetch_draft_unchecked(
     client: &mut Client,
     page: &str,
     author: &PublicKey,
@@ -391,45 +391,45 @@ pub(crate) fn drafted(
 }
 
 /// One of the page's parameters.
-pub(crate) fn parameter(draft: &Draft, name: &str) -> u32 {
+pub(crate) fn page_parameter(draft: &Draft, name: &str) -> u32 {
     draft.parameters.iter().find(|(known, _)| known == name).map_or(0, |(_, value)| *value)
 }
 
 /// The proposal that gives every participant this many slots.
-pub(crate) fn more_slots(page: &str, draft: &Draft, slots: u32) -> MoreSlots {
+pub(crate) fn suggest_slot_increase(page: &str, draft: &Draft, slots: u32) -> SlotIncreaseProposal {
     let slots = slots.min(OPEN_OPERATIONS_MAX);
-    let needed_bp = parameter(draft, "track2_bp");
-    MoreSlots { page: page.to_owned(), slots, needed_bp }
+    let needed_bp = page_parameter(draft, "track2_bp");
+    SlotIncreaseProposal { page: page.to_owned(), slots, needed_bp }
 }
 
 /// The refusal when no slot is free.
-pub(super) fn full(client: &mut Client, page: &str, draft: &Draft) -> Result<ClientError> {
-    let full = full_slots(page, draft, &client.call(calls::page(page))?);
+pub(super) fn no_free_slot_error(client: &mut Client, page: &str, draft: &Draft) -> Result<ClientError> {
+    let full = describe_exhausted_slots(page, draft, &client.call(calls::page(page))?);
     Ok(ClientError::NoFreeSlot { slots: full.slots, message: full.to_string() })
 }
 
-fn full_slots(page: &str, draft: &Draft, report: &PageReport) -> FullSlots {
-    let holds = |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.word() == word);
-    let slots = parameter(draft, "open_operations_max");
-    let seconds = parameter(draft, "seal_interval");
-    let shares = Shares::of(report.roster.iter().map(|seat| seat.power));
+fn describe_exhausted_slots(page: &str, draft: &Draft, report: &PageReport) -> ExhaustedSlots {
+    let holds = |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.as_str() == word);
+    let slots = page_parameter(draft, "open_operations_max");
+    let seconds = page_parameter(draft, "seal_interval");
+    let shares = PowerShares::of(report.roster.iter().map(|seat| seat.power));
     let quorum = report.quorum;
     let sealing = if report.own_seats >= quorum {
-        Sealing::Alone { seconds }
+        FinalityEstimate::Alone { seconds }
     } else if report.hosted >= quorum {
-        Sealing::WhileOnline { seconds, shares, quorum }
+        FinalityEstimate::WhileOnline { seconds, shares, quorum }
     } else {
-        Sealing::AfterSignatures { shares, quorum }
+        FinalityEstimate::AfterSignatures { shares, quorum }
     };
     let has_accepted = holds(ProposalState::Ratified) || holds(ProposalState::Passed);
-    FullSlots {
+    ExhaustedSlots {
         name: draft.name.clone(),
         slots,
         reserved: draft.slots.len(),
         occupied: draft.occupied.clone(),
         sealing: has_accepted.then_some(sealing),
         has_open: holds(ProposalState::Open),
-        more: more_slots(page, draft, slots.saturating_mul(2)),
+        more: suggest_slot_increase(page, draft, slots.saturating_mul(2)),
     }
 }
 
@@ -437,21 +437,21 @@ fn full_slots(page: &str, draft: &Draft, report: &PageReport) -> FullSlots {
 ///
 /// # Errors
 /// When it is not a valid statement.
-pub(crate) fn operation(
+pub(crate) fn sign_operation(
     draft: &Draft,
     key: &SecretKey,
     slot: u32,
     change: Change,
 ) -> Result<Statement> {
     let operation = Operation { author: key.public().raw(), slot, base: draft.seal, change };
-    sign(&draft.page, Body::Operation(operation), key)
+    sign_statement(&draft.page, Body::Operation(operation), key)
 }
 
 /// Signs batches of the author's own operations, as few as possible (G5b).
 ///
 /// # Errors
 /// When all of the author's slots for batches are taken.
-pub(crate) fn batches(
+pub(crate) fn sign_batches(
     draft: &Draft,
     key: &SecretKey,
     mut operations: Vec<Id>,
@@ -468,7 +468,7 @@ pub(crate) fn batches(
         let author = key.public().raw();
         let operations = operations.to_vec();
         let batch = Batch { author, slot, base: draft.seal, operations };
-        sign(&draft.page, Body::Batch(batch), key)
+        sign_statement(&draft.page, Body::Batch(batch), key)
     };
     operations.chunks(BATCH_ROWS_MAX).enumerate().map(batch).collect()
 }
@@ -477,7 +477,7 @@ pub(crate) fn batches(
 ///
 /// # Errors
 /// When a ballot is not a valid statement, for example because the reason is too long.
-pub(crate) fn ballots(
+pub(crate) fn sign_ballots(
     draft: &Draft,
     key: &SecretKey,
     mut targets: Vec<Id>,
@@ -487,14 +487,14 @@ pub(crate) fn ballots(
     targets.sort_unstable();
     targets.dedup();
     let parts = targets.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), reason.to_owned()));
-    ballots_in_sequence(draft, key, choice, parts)
+    sign_ballot_sequence(draft, key, choice, parts)
 }
 
 /// Signs the approval of requests: for each request, a ballot on its operations that cites it (G13).
 ///
 /// # Errors
 /// When a ballot is not a valid statement.
-pub(crate) fn citing_ballots(
+pub(crate) fn sign_citing_ballots(
     draft: &Draft,
     key: &SecretKey,
     requests: &[(RequestCitation, Vec<Id>)],
@@ -503,11 +503,11 @@ pub(crate) fn citing_ballots(
     let parts = requests.iter().flat_map(|(citation, operations)| {
         operations.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), citation.format_ballot_reason(reason)))
     });
-    ballots_in_sequence(draft, key, Choice::Approve, parts)
+    sign_ballot_sequence(draft, key, Choice::Approve, parts)
 }
 
 /// Signs a ballot for each list of targets, with its reason.
-pub(super) fn ballots_in_sequence(
+pub(super) fn sign_ballot_sequence(
     draft: &Draft,
     key: &SecretKey,
     choice: Choice,
@@ -530,73 +530,73 @@ pub(super) fn ballots_in_sequence(
             rows: targets.iter().map(|target| (*target, choice)).collect(),
             reason,
         };
-        sign(&draft.page, Body::Ballot(ballot), key)
+        sign_statement(&draft.page, Body::Ballot(ballot), key)
     };
     parts.enumerate().map(ballot).collect()
 }
 
-fn sign(page: &Id, body: Body, key: &SecretKey) -> Result<Statement> {
+fn sign_statement(page: &Id, body: Body, key: &SecretKey) -> Result<Statement> {
     Statement::sign(page, body, key).map_err(ClientError::refused)
 }
 
 /// Submits statements. When this returns, all are on disk, or none was accepted.
-pub(super) fn submit(client: &mut Client, statements: &[Statement]) -> Result<()> {
-    submit_for(client, None, statements)
+pub(super) fn submit_statements(client: &mut Client, statements: &[Statement]) -> Result<()> {
+    submit_for_petition(client, None, statements)
 }
 
-/// [`submit`] for statements that take up a petition, if there is one.
-fn submit_for(client: &mut Client, petition: Option<Id>, statements: &[Statement]) -> Result<()> {
+/// [`submit_statements`] for statements that take up a petition, if there is one.
+fn submit_for_petition(client: &mut Client, petition: Option<Id>, statements: &[Statement]) -> Result<()> {
     let call = match petition {
-        Some(petition) => calls::take_up(petition, encode(statements)),
-        None => calls::submit(encode(statements)),
+        Some(petition) => calls::take_up(petition, encode_statements(statements)),
+        None => calls::submit(encode_statements(statements)),
     };
 
     client.call(call)?.map_err(|error| explain_refusal(client, &error))?;
     if let Some(first) = statements.first() {
-        client.note_if_unsent(first.page());
+        client.warn_once_if_unsent(first.page());
     }
     Ok(())
 }
 
-pub(super) fn encode(statements: &[Statement]) -> Vec<Rdata> {
+pub(super) fn encode_statements(statements: &[Statement]) -> Vec<Rdata> {
     statements.iter().map(|statement| Rdata(statement.bytes().into())).collect()
 }
 
 /// The error of a refused submission, with the names of people.
 pub(super) fn explain_refusal(client: &mut Client, error: &SubmitError) -> ClientError {
-    error.failure(Acquaintances::of(client).people()).into()
+    error.failure(KeyNames::load(client).people()).into()
 }
 
 /// Makes and submits statements, again if another command of the same author was faster.
 ///
 /// # Errors
 /// The refusal of `make` or of the node.
-pub(crate) fn submit_made(
+pub(crate) fn build_and_submit(
     client: &mut Client,
     make: &mut dyn FnMut(&mut Client) -> Result<Vec<Statement>>,
 ) -> Result<Vec<Statement>> {
-    submit_made_for(client, None, make)
+    build_and_submit_for_petition(client, None, make)
 }
 
-/// [`submit_made`] for statements that take up a petition, if there is one (G13).
+/// [`build_and_submit`] for statements that take up a petition, if there is one (G13).
 ///
 /// # Errors
 /// The refusal of `make` or of the node.
-pub(crate) fn submit_made_for(
+pub(crate) fn build_and_submit_for_petition(
     client: &mut Client,
     petition: Option<Id>,
     make: &mut dyn FnMut(&mut Client) -> Result<Vec<Statement>>,
 ) -> Result<Vec<Statement>> {
-    retry_overtaken(|| {
+    retry_on_conflict(|| {
         let statements = make(client)?;
-        submit_for(client, petition, &statements)?;
+        submit_for_petition(client, petition, &statements)?;
         Ok(statements)
     })
 }
 
 /// Repeats an attempt to submit statements while another command of the same author is faster.
-pub(super) fn retry_overtaken<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
-    for _ in 1..OVERTAKEN_MAX {
+pub(super) fn retry_on_conflict<T>(mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
+    for _ in 1..CONFLICT_RETRIES_MAX {
         match attempt() {
             Err(ClientError::Failed(Failure { kind: FailureKind::Overtaken, .. })) => {}
             result => return result,
@@ -638,7 +638,7 @@ pub(crate) mod tests {
         let check = |targets: usize, expect: &[(u64, usize)]| {
             let ids = (0..targets).map(|n| Id::hash(&[&n.to_be_bytes()])).rev().collect();
             let key = SecretKey::from_seed(&[1; 32]);
-            let ballots = ballots(&draft(7), &key, ids, Choice::Approve, "").unwrap();
+            let ballots = sign_ballots(&draft(7), &key, ids, Choice::Approve, "").unwrap();
             let shapes: Vec<(u64, usize)> = ballots
                 .iter()
                 .map(|ballot| ballot.as_ballot().unwrap())
@@ -707,7 +707,7 @@ pub(crate) mod tests {
             ..draft(1)
         };
         let check = |draft: Draft, own: u64, expect: &[&str], never: &str| {
-            let said = full_slots("ct", &draft, &report(own)).to_string();
+            let said = describe_exhausted_slots("ct", &draft, &report(own)).to_string();
             assert!(expect.iter().all(|words| said.contains(words)), "{said}");
             assert!(!said.contains(never), "{said}");
         };
@@ -723,8 +723,8 @@ pub(crate) mod tests {
         check(draft(&[("passed", 256)], &[]), 5, &["all of your 256", own, "Another"], "are on");
         let open = "Open changes wait for votes: see `djdns proposals ct`";
         check(draft(&[("open", 256)], &[]), 0, &["256 open", open], "become final");
-        assert_eq!(usable(&draft(&[], &[0])), 0, "the last is for the parameters");
-        assert_eq!(usable(&draft(&[], &[0, 1, 2])), 2);
+        assert_eq!(count_usable_slots(&draft(&[], &[0])), 0, "the last is for the parameters");
+        assert_eq!(count_usable_slots(&draft(&[], &[0, 1, 2])), 2);
     }
 
     #[test]
@@ -742,7 +742,7 @@ pub(crate) mod tests {
     fn the_same_operation_twice_is_one_row() {
         let id = Id::hash(&[b"operation"]);
         let key = SecretKey::from_seed(&[1; 32]);
-        let ballots = ballots(&draft(1), &key, vec![id, id], Choice::Reject, "no").unwrap();
+        let ballots = sign_ballots(&draft(1), &key, vec![id, id], Choice::Reject, "no").unwrap();
         assert_eq!(ballots[0].as_ballot().unwrap().rows, [(id, Choice::Reject)]);
     }
 }

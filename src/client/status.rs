@@ -11,18 +11,18 @@ use super::{
     error::{ClientError, Result},
     hooks::ClientHooks,
     keys::ring::Keyring,
-    session::{Client, environment},
-    signing::Acquaintances,
+    session::{Client, read_env_var},
+    signing::KeyNames,
 };
 use crate::{
     api::{
         inbox::PageInbox,
-        people::{OwnProposal, Setback},
+        people::{ProposalWithSetback, ProposalSetback},
         problem::{
             DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
             SettingProblem,
         },
-        report::{Removed, Superseded, connections::Connections},
+        report::{Removed, Superseded, connections::ConnectionsReport},
         status::NodeStatus,
     },
     config::paths,
@@ -81,10 +81,10 @@ pub(crate) struct UserStatus {
     pub removed: Vec<Removed>,
     /// The ids of the removals that the removed key has proposed itself.
     pub left: Vec<String>,
-    pub setbacks: Vec<OwnProposal>,
+    pub setbacks: Vec<ProposalWithSetback>,
     /// The pages on which the user lends or carries votes.
-    pub standings: Vec<crate::api::vote_flow::Standing>,
-    pub connections: Option<Connections>,
+    pub standings: Vec<crate::api::vote_flow::LoanSummary>,
+    pub connections: Option<ConnectionsReport>,
     pub web: Option<SocketAddr>,
     /// `None` unless the daemon serves https.
     pub https: Option<HttpsReport>,
@@ -113,7 +113,7 @@ impl Client {
     }
 
     /// The problem if this machine's system refuses to send to other nodes.
-    pub(crate) fn refused_sends(&mut self) -> Option<Problem> {
+    pub(crate) fn find_send_denied_problem(&mut self) -> Option<Problem> {
         self.node_status().ok()?.problems.into_iter().find(|problem| {
             matches!(
                 problem.kind,
@@ -123,9 +123,9 @@ impl Client {
         })
     }
 
-    /// [`Client::refused_sends`], or else a firewall rule that keeps other nodes out.
-    pub(crate) fn network_obstacle(&mut self) -> Option<Problem> {
-        self.refused_sends().or_else(|| {
+    /// [`Client::find_send_denied_problem`], or else a firewall rule that keeps other nodes out.
+    pub(crate) fn find_network_problem(&mut self) -> Option<Problem> {
+        self.find_send_denied_problem().or_else(|| {
             self.node_status().ok()?.problems.into_iter().find(|problem| {
                 matches!(problem.kind, ProblemKind::Daemon(DaemonProblem::FirewallBlocks { .. }))
             })
@@ -141,8 +141,8 @@ impl Client {
         let (node, web, known) = match self.user_status() {
             Ok((UserStatus { node, web, .. }, known)) => (node, web, known),
             Err(ClientError::OlderDaemon) => {
-                let node = older::read(&self.status_of_any_version()?)?;
-                (node, None, Acquaintances::with(self, Vec::new()))
+                let node = older::convert_old_status(&self.status_of_any_version()?)?;
+                (node, None, KeyNames::from_chosen_names(self, Vec::new()))
             }
             Err(error) => return Err(error),
         };
@@ -175,24 +175,24 @@ impl Client {
     }
 
     /// [`Client::status`] with all that the node reports, and the names that the user knows.
-    pub(crate) fn user_status(&mut self) -> Result<(UserStatus, Acquaintances)> {
-        self.connect_to_current()?;
+    pub(crate) fn user_status(&mut self) -> Result<(UserStatus, KeyNames)> {
+        self.connect_to_current_version()?;
         let mut node = self.node_status()?;
         self.drop_reader_problems_of_members(&mut node.problems)?;
         let mut superseded = Vec::new();
         let mut removed = Vec::new();
         let mut left = Vec::new();
 
-        let (keys, errors) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
+        let (keys, errors) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         let missing = self.missing_keys().into_iter().map(InternalProblem::KeyMissing);
-        node.problems.extend(missing.map(|problem| Problem::from(problem).with(Remedy::RepairFromBackup)));
+        node.problems.extend(missing.map(|problem| Problem::from(problem).with_remedy(Remedy::RepairFromBackup)));
         let unusable =
             errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
         node.problems.extend(unusable.map(Problem::new).chain(self.user_file_problems()));
         for key in keys.iter().take(KEYS_MAX) {
-            if let Ok(own) = self.inbox_of(key.file.public().raw()) {
+            if let Ok(own) = self.inbox_for_key(key.file.public().raw()) {
                 superseded.extend(own.pages.iter().flat_map(PageInbox::superseded_rows));
-                node.problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted(page)));
+                node.problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted_problem(page)));
                 let author = key.file.public().to_string();
                 let own_removals = own.removed.iter().filter(|removal| removal.by == author);
                 left.extend(own_removals.map(|removal| removal.id.clone()));
@@ -200,10 +200,10 @@ impl Client {
             }
         }
         let public: Vec<_> = keys.iter().take(KEYS_MAX).map(|key| key.file.public()).collect();
-        let standings = self.standings(&public)?;
+        let standings = self.fetch_loan_summaries(&public)?;
         super::vote_flow::apply_to_status(&standings, &mut node);
         let setbacks =
-            self.setbacks_of(keys.iter().map(|key| key.file.public().raw()).collect())?;
+            self.list_setbacks_for_keys(keys.iter().map(|key| key.file.public().raw()).collect())?;
         node.problems.retain(|problem| match &problem.kind {
             ProblemKind::VotesAwaited { selector, .. }
             | ProblemKind::RequestsWaiting { selector, .. } => {
@@ -215,14 +215,14 @@ impl Client {
             .iter()
             .map(|removal: &Removed| ProblemKind::KeyRemoved { selector: removal.page.clone() });
         let news = news.chain(setbacks.iter().map(setback_problem));
-        node.problems.extend(news.map(|kind| Problem::new(kind).with(Remedy::ShowInbox)));
+        node.problems.extend(news.map(|kind| Problem::new(kind).with_remedy(Remedy::ShowInbox)));
         let old_keys = self.old_key_problems().into_iter();
         node.problems.extend(old_keys.map(InternalProblem::OldKey).map(Problem::from));
         node.problems.extend(self.seat_problems());
         if !keys.is_empty() {
             self.add_renewal_problems(&mut node.problems)?;
         }
-        let unused = unused_settings(self, &node);
+        let unused = find_ineffective_settings(self, &node);
         node.problems.extend(unused.into_iter().map(Problem::from));
         if node.daemon.is_some() {
             node.problems.extend(self.notice_problems());
@@ -230,7 +230,7 @@ impl Client {
         }
         node.problems.extend(Features::machine_problems(node.data_dir.as_ref()));
         node.problems.sort_by_key(Problem::area);
-        let known = Acquaintances::with_keys(self);
+        let known = KeyNames::load_with_key_suffixes(self);
         let connections = self.connections(known.people())?;
         let web = Features::web_address(self)?;
         let https = Features::https_report(self)?;
@@ -251,32 +251,32 @@ impl Client {
     }
 }
 
-fn setback_problem(own: &OwnProposal) -> ProblemKind {
+fn setback_problem(own: &ProposalWithSetback) -> ProblemKind {
     let selector = own.change.page.name.to_string();
     match own.setback {
-        Setback::Outranked | Setback::Superseded => ProblemKind::ProposalSuperseded { selector },
+        ProposalSetback::Outranked | ProposalSetback::Superseded => ProblemKind::ProposalSuperseded { selector },
         _ => ProblemKind::ProposalSetBack { selector },
     }
 }
 
 /// The notices that no daemon reports: a `~` in the directory of an option or variable, and the configuration while none runs.
-fn unused_settings(client: &Client, status: &NodeStatus) -> Vec<SettingProblem> {
+fn find_ineffective_settings(client: &Client, status: &NodeStatus) -> Vec<SettingProblem> {
     let config = client.config();
     let dir = Path::new(&status.data_dir);
     let mut notices = Vec::new();
     if !config.as_ref().is_ok_and(|config| config.data_dir.as_deref() == Some(dir)) {
-        let literal = paths::unexpanded(Path::new(""), dir, &environment);
+        let literal = paths::unexpanded(Path::new(""), dir, &read_env_var);
         notices.extend(
             literal.map(|path| SettingProblem::LiteralDirectory { is_for_keys: false, path }),
         );
     }
-    let keys = environment("DJDNS_KEYS").unwrap_or_default();
-    let literal = paths::unexpanded(Path::new(""), Path::new(&keys), &environment);
+    let keys = read_env_var("DJDNS_KEYS").unwrap_or_default();
+    let literal = paths::unexpanded(Path::new(""), Path::new(&keys), &read_env_var);
     notices
         .extend(literal.map(|path| SettingProblem::LiteralDirectory { is_for_keys: true, path }));
     match status.daemon.is_none().then(|| client.load_config()) {
         None => {}
-        Some(Ok(config)) => notices.extend(config.problems(&environment)),
+        Some(Ok(config)) => notices.extend(config.problems(&read_env_var)),
         Some(Err(error)) => notices.push(SettingProblem::InFile((&error).into())),
     }
     notices

@@ -4,15 +4,15 @@
 
 pub(crate) mod seen;
 
-use super::{Client, Result, signing::Acquaintances};
+use super::{Client, Result, signing::KeyNames};
 use crate::{
     api::{
-        history::Row,
-        lookup::Explained,
+        history::HistoryRow,
+        lookup::NameExplanation,
         report::history::RowKind,
         review::FinalChange,
-        sentence::Review,
-        timeline::{EventCards, LastChange, ProposedEntry, Unseen},
+        sentence::ChangeReview,
+        timeline::{EventCards, LastChange, ProposedEntry, UnseenChanges},
     },
     control::calls,
     id::Id,
@@ -27,8 +27,8 @@ const ENTRIES_PER_REQUEST: usize = 512;
 const EVENTS_PER_REQUEST: usize = 200;
 
 /// The last final changes behind the answer for a name: its own change, and that of a wildcard or a delegation that answers for it.
-pub(crate) fn last_changes(client: &mut Client, explained: &Explained) -> Vec<LastChange<Review>> {
-    let mut changes: Vec<LastChange<Review>> = Vec::new();
+pub(crate) fn fetch_last_changes(client: &mut Client, explained: &NameExplanation) -> Vec<LastChange<ChangeReview>> {
+    let mut changes: Vec<LastChange<ChangeReview>> = Vec::new();
     let (Some(page), Some(source)) = (&explained.page, &explained.owner) else { return changes };
 
     let mut owners = vec![source.clone()];
@@ -39,7 +39,7 @@ pub(crate) fn last_changes(client: &mut Client, explained: &Explained) -> Vec<La
 
         let LastChange { operation, row } = *last;
         let row = row.map(FinalChange::described);
-        let is_listed = |other: &LastChange<Review>| match (&other.row, &row) {
+        let is_listed = |other: &LastChange<ChangeReview>| match (&other.row, &row) {
             (Some(other), Some(row)) => other.review.id == row.review.id,
             _ => other.operation == operation,
         };
@@ -51,7 +51,7 @@ pub(crate) fn last_changes(client: &mut Client, explained: &Explained) -> Vec<La
 }
 
 /// The proposals that these rows of a page's history are about. `None` with a daemon before 0.8.
-pub(crate) fn event_cards(client: &mut Client, page: &str, rows: &[Row]) -> Option<EventCards> {
+pub(crate) fn fetch_event_cards(client: &mut Client, page: &str, rows: &[HistoryRow]) -> Option<EventCards> {
     use RowKind::{Ballot, Batch, Operation, Seal};
     let rows = rows.iter().filter(|row| matches!(row.kind, Operation | Batch | Ballot | Seal));
     let events = Vec::from_iter(rows.map(|row| row.id));
@@ -69,32 +69,32 @@ pub(crate) fn event_cards(client: &mut Client, page: &str, rows: &[Row]) -> Opti
 /// For each club, about `count` changes that one key has not seen, or by default the user's keys.
 ///
 /// They stay unseen until the caller saves their marks.
-pub(crate) fn unseen(
+pub(crate) fn fetch_unseen_changes(
     client: &mut Client,
     key: Option<&str>,
     count: usize,
-) -> Result<Vec<Unseen<Review>>> {
-    let call = calls::timeline::unseen(client.reader_keys(key)?, seen::read(client), count);
+) -> Result<Vec<UnseenChanges<ChangeReview>>> {
+    let call = calls::timeline::unseen(client.selected_or_own_keys(key)?, seen::read_seen_heights(client), count);
 
     let mut pages = Vec::new();
     let mut without_news = Vec::new();
     for page in client.call_if_possible(call).unwrap_or_default() {
-        let Unseen { name, selector, mark, changes, has_more } = page;
+        let UnseenChanges { name, selector, mark, changes, has_more } = page;
         if changes.is_empty() {
             without_news.push(mark);
             continue;
         }
         let changes = changes.into_iter().map(FinalChange::described).collect();
-        pages.push(Unseen { name, selector, mark, changes, has_more });
+        pages.push(UnseenChanges { name, selector, mark, changes, has_more });
     }
 
     // The next search need not read these seals again.
-    seen::try_to_save(client, &without_news);
+    seen::save_ignoring_errors(client, &without_news);
     Ok(pages)
 }
 
 /// A file or a folder that may be older than the page.
-pub(crate) struct OlderCopy<'a> {
+pub(crate) struct PossiblyStaleInput<'a> {
     /// Begins the warning, such as "this folder".
     pub subject: &'a str,
     pub remedy: String,
@@ -103,9 +103,9 @@ pub(crate) struct OlderCopy<'a> {
     pub author: Option<PublicKey>,
 }
 
-impl OlderCopy<'_> {
+impl PossiblyStaleInput<'_> {
     /// Warns of the work of other people that these entries would undo.
-    pub(crate) fn warn(self, client: &mut Client, entries: impl IntoIterator<Item = ProposedEntry>) {
+    pub(crate) fn warn_of_undone_work(self, client: &mut Client, entries: impl IntoIterator<Item = ProposedEntry>) {
         let mut entries = entries.into_iter().peekable();
         let mut undone = Vec::new();
         while entries.peek().is_some() {
@@ -118,12 +118,12 @@ impl OlderCopy<'_> {
             return;
         }
 
-        let known = Acquaintances::of(client);
+        let known = KeyNames::load(client);
         let fact = words![self.subject, " would undo changes by ", undone_work::people(&undone)];
         let mut advice = Advice::from(fact.line(known.reader()));
         for work in undone_work::by_author(self.name, &undone) {
             advice = advice.then(&words!["It undoes ", work].line(known.reader()));
         }
-        client.advise(advice.then(&self.remedy));
+        client.warn_with_remedy(advice.then(&self.remedy));
     }
 }

@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::{Client, ClientError, Result, report_fields};
 use crate::{
     api::report::{Carried, states::CarryOutcome},
-    client::{ExportFormat, ExportOptions, pages::export::Output},
+    client::{ExportFormat, ExportOptions, pages::export::ExportWriter},
     control::calls::transfer,
     id::{Id, Kind},
     limits::{CONTROL_PART_BYTES, TREE_LINKS_MAX},
@@ -22,13 +22,13 @@ use crate::{
 };
 
 /// The kind of a record with a page id and that page's attestations.
-const ATTESTATIONS: u8 = 0x30;
+const ATTESTATIONS_RECORD_KIND: u8 = 0x30;
 /// The problems that an import lists (choice: half a screen).
 const PROBLEMS_MAX: usize = 10;
 
 /// The result of an import.
 #[derive(Default, Serialize)]
-pub(crate) struct CarriedTree {
+pub(crate) struct TreeImportReport {
     pub pages: Vec<Carried>,
     /// The pages that no taken page links to. The file may be older than their parents here.
     pub unlinked: usize,
@@ -47,7 +47,7 @@ pub(crate) fn export(
     out: &mut dyn Write,
 ) -> Result<()> {
     let top = client.page_report(top)?.summary;
-    let mut queue = VecDeque::from([report_fields::id(&top.page_id)?]);
+    let mut queue = VecDeque::from([report_fields::parse_id(&top.page_id)?]);
     let mut attestations = Vec::new();
     let mut missing = 0;
     let mut unproved = Vec::new();
@@ -68,11 +68,11 @@ pub(crate) fn export(
         }
     }
 
-    let last = bundle::write(attestations.iter().map(|record| (ATTESTATIONS, &record[..])));
-    Output(out).write(&last.map_err(ClientError::refused)?)?;
-    client.note(format!("the file has {}", counted(attestations.len(), "page")));
+    let last = bundle::write(attestations.iter().map(|record| (ATTESTATIONS_RECORD_KIND, &record[..])));
+    ExportWriter(out).write(&last.map_err(ClientError::refused)?)?;
+    client.show_note(format!("the file has {}", counted(attestations.len(), "page")));
     if missing > 0 {
-        client.warn(left_out("file", missing, &report_fields::name(&top.name)?));
+        client.warn(left_out("file", missing, &report_fields::parse_name(&top.name)?));
     }
     if !unproved.is_empty() {
         client.warn(unproved_subpages(&unproved));
@@ -80,7 +80,7 @@ pub(crate) fn export(
     Ok(())
 }
 
-pub(crate) fn is_tree(file: &[u8]) -> bool {
+pub(crate) fn is_tree_file(file: &[u8]) -> bool {
     bundle::split_first(file).is_some_and(|(_, rest)| bundle::is_bundle(rest))
 }
 
@@ -88,10 +88,10 @@ pub(crate) fn is_tree(file: &[u8]) -> bool {
 ///
 /// # Errors
 /// Only if the daemon cannot be asked, or the disk of the data directory is not mounted.
-pub(crate) fn carry(client: &mut Client, file: &[u8]) -> Result<CarriedTree> {
-    client.check_not_gone(&client.data_dir()?)?;
+pub(crate) fn import_tree(client: &mut Client, file: &[u8]) -> Result<TreeImportReport> {
+    client.check_data_dir_mounted(&client.data_dir()?)?;
 
-    let mut tree = CarriedTree::default();
+    let mut tree = TreeImportReport::default();
     let mut linked = HashSet::new();
     let mut rest = file;
 
@@ -99,7 +99,7 @@ pub(crate) fn carry(client: &mut Client, file: &[u8]) -> Result<CarriedTree> {
         let offset = file.len() - rest.len();
         rest = after;
         let problems_before = tree.problems.len();
-        match carry_part(client, part, offset == 0, &mut linked, &mut tree) {
+        match import_tree_bundle(client, part, offset == 0, &mut linked, &mut tree) {
             Ok(true) if rest.is_empty() => return Ok(tree),
             Ok(_) => {}
             Err(error) if !error.is_refusal() => return Err(error),
@@ -117,15 +117,15 @@ pub(crate) fn carry(client: &mut Client, file: &[u8]) -> Result<CarriedTree> {
 }
 
 /// Returns whether this was the bundle with the attestations.
-fn carry_part(
+fn import_tree_bundle(
     client: &mut Client,
     part: &[u8],
     is_top: bool,
     linked: &mut HashSet<Id>,
-    tree: &mut CarriedTree,
+    tree: &mut TreeImportReport,
 ) -> Result<bool> {
     let mut records = bundle::records(part).map_err(ClientError::refused)?.peekable();
-    if records.peek().is_some_and(|(kind, _)| *kind == ATTESTATIONS) {
+    if records.peek().is_some_and(|(kind, _)| *kind == ATTESTATIONS_RECORD_KIND) {
         for (_, record) in records.take(TREE_LINKS_MAX as usize) {
             let (page, signed) =
                 codec::decode(record, CONTROL_PART_BYTES).map_err(ClientError::refused)?;
@@ -144,7 +144,7 @@ fn carry_part(
     // The import makes any page a chosen page, so this is asked first.
     let follows_link =
         !is_top && client.call_if_possible(transfer::follows_link(page)) == Some(true);
-    let carried = client.import_report(part, None)?;
+    let carried = client.import_with_report(part, None)?;
     if follows_link {
         client.call(transfer::note_in_tree(page))?;
     }

@@ -122,14 +122,14 @@ pub struct Silent;
 impl Ui for Silent {}
 
 /// Reports the progress of a task, and its end when dropped.
-pub(crate) struct Progress {
+pub(crate) struct ProgressReporter {
     ui: Arc<dyn Ui>,
     has_reported: bool,
 }
 
-impl Progress {
-    pub(super) fn new(ui: Arc<dyn Ui>) -> Progress {
-        Progress { ui, has_reported: false }
+impl ProgressReporter {
+    pub(super) fn new(ui: Arc<dyn Ui>) -> ProgressReporter {
+        ProgressReporter { ui, has_reported: false }
     }
 
     /// See [`Ui::progress`].
@@ -139,7 +139,7 @@ impl Progress {
     }
 }
 
-impl Drop for Progress {
+impl Drop for ProgressReporter {
     fn drop(&mut self) {
         if self.has_reported {
             self.ui.progress_ended();

@@ -3,13 +3,13 @@
 use super::{
     Choice, Client, ClientError, ProposeOptions, Result, Reverted, SignOptions,
     propose::revert,
-    signing::{self, Acquaintances},
+    signing::{self, KeyNames},
 };
 use crate::{
     api::{
-        review::Votes,
+        review::VoteSummary,
         timeline::ProposalPlace,
-        undo::{UNDO_MARK, Undo, UndoStep},
+        undo::{UNDO_BALLOT_REASON, Undo, UndoStep},
     },
     control::calls,
     id::Id,
@@ -19,10 +19,10 @@ use crate::{
 };
 
 /// The reason that the other members read.
-const TAKEN_BACK: &str = "I take this proposal back";
+const WITHDRAWAL_REASON: &str = "I take this proposal back";
 
-/// The result of [`Client::undo`].
-pub(crate) struct Undone {
+/// The result of [`Client::execute_undo`].
+pub(crate) struct UndoOutcome {
     /// The proposals or batches that revert the change. Empty if the proposal was taken back.
     pub proposals: Vec<Id>,
     /// The result, one sentence on each line.
@@ -52,20 +52,20 @@ impl Client {
     /// Finds the step that undoes a proposal. Changes nothing.
     pub(crate) fn plan_undo(&mut self, request: UndoRequest<'_>) -> Result<UndoPlan> {
         let authors = match request.key {
-            Some(_) => vec![signing::identity(self, request.key)?.raw()],
+            Some(_) => vec![signing::signer_public_key(self, request.key)?.raw()],
             None => self.keys()?.iter().map(|identity| identity.key.raw()).collect(),
         };
 
         let undo = match request.proposal {
             Some(place) => self.call(calls::undo_proposal(place.page, place.id))?.map(|undo| *undo),
-            None => self.latest_undo(request.page, authors.clone())?,
+            None => self.plan_undo_for_keys(request.page, authors.clone())?,
         };
         let undo = undo.ok_or_else(|| ClientError::not_found(NO_PROPOSAL.to_lowercase()))?;
         Ok(UndoPlan { is_own: authors.contains(&undo.proposal.author), undo })
     }
 
     /// The step that undoes the latest proposal of these keys. `None` if they have no proposal to undo.
-    pub(crate) fn latest_undo(
+    pub(crate) fn plan_undo_for_keys(
         &mut self,
         page: Option<&str>,
         authors: Vec<RawKey>,
@@ -75,7 +75,7 @@ impl Client {
     }
 
     /// Takes the step of a plan, unless the votes or the user's proposals have changed since.
-    pub(crate) fn undo(&mut self, plan: (Id, &str), request: UndoRequest<'_>) -> Result<Undone> {
+    pub(crate) fn execute_undo(&mut self, plan: (Id, &str), request: UndoRequest<'_>) -> Result<UndoOutcome> {
         let UndoPlan { undo, is_own } = self.plan_undo(request)?;
         if (undo.proposal.id, undo.step.word()) != plan {
             let proposal = if request.proposal.is_some() { "the" } else { "your latest" };
@@ -97,7 +97,7 @@ impl Client {
             ),
             UndoStep::Revert { .. } => {
                 // The mark makes the next undo skip the latest proposal, so it must stand on no other revert.
-                let mark = request.proposal.is_none().then_some(UNDO_MARK);
+                let mark = request.proposal.is_none().then_some(UNDO_BALLOT_REASON);
                 let reason = request.reason.or(mark).map(str::to_owned);
                 let options = ProposeOptions { key, reason, ..ProposeOptions::default() };
                 return self.propose_revert(page, &id, &options);
@@ -107,23 +107,23 @@ impl Client {
             }
         };
 
-        let reason = Some(request.reason.unwrap_or(TAKEN_BACK).to_owned());
+        let reason = Some(request.reason.unwrap_or(WITHDRAWAL_REASON).to_owned());
         self.vote(page, &[id], choice, &SignOptions { key, reason })?;
-        Ok(Undone { proposals: Vec::new(), message: message.to_owned() })
+        Ok(UndoOutcome { proposals: Vec::new(), message: message.to_owned() })
     }
 
-    fn propose_revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<Undone> {
-        let (proposals, left_out) = match revert::without_notes(self, page, id, options)? {
+    fn propose_revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<UndoOutcome> {
+        let (proposals, left_out) = match revert::revert_silently(self, page, id, options)? {
             Reverted::Proposal(proposal) => (vec![proposal.id], 0),
             Reverted::Batch(batch) => (batch.vote_on, batch.left_out),
         };
-        let people = Acquaintances::of(self);
-        let reviews = self.reviews(page, proposals.clone())?;
+        let people = KeyNames::load(self);
+        let reviews = self.fetch_reviews(page, proposals.clone())?;
         let mut lines = Vec::new();
         for review in proposals.iter().filter_map(|id| reviews.get(*id)) {
             let reader = Reader { people: people.people(), own: Some(&review.author) };
             lines.push(format!("You proposed {}.", review.description.aim().line(reader)));
-            let outlook = review.votes.as_ref().map(Votes::outlook).unwrap_or_default();
+            let outlook = review.votes.as_ref().map(VoteSummary::outlook).unwrap_or_default();
             lines.extend(outlook.iter().map(|text| text.line(reader)));
             lines.extend(outlook.is_empty().then(|| "The change has enough votes.".to_owned()));
         }
@@ -132,6 +132,6 @@ impl Client {
             lines
                 .push(format!("You have too many open proposals, so the undo leaves out {names}."));
         }
-        Ok(Undone { proposals, message: lines.join("\n") })
+        Ok(UndoOutcome { proposals, message: lines.join("\n") })
     }
 }

@@ -11,14 +11,14 @@ use std::{
 
 use super::{
     Client, ClientError, Result, SystemOptions,
-    hooks::{ClientHooks, SystemItem},
+    hooks::{ClientHooks, SystemInstalledItem},
     participant,
-    session::{daemon_status, environment},
+    session::{daemon_status, read_env_var},
 };
 use crate::{
     api::{
-        report::machines::MachinesOf,
-        uninstall::{Deleting, Installation, Item, ItemKind, ItemObstacle, Uninstalled},
+        report::machines::MachinesQuery,
+        uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport},
     },
     config::{self, in_use},
     control::calls,
@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// The list of the files of the Debian package, and the unit of a service that was installed by hand.
-const PACKAGE_LIST: &str = "var/lib/dpkg/info/djdns.list";
+const DEBIAN_FILE_LIST: &str = "var/lib/dpkg/info/djdns.list";
 const SYSTEM_UNIT: &str = "etc/systemd/system/djdns.service";
 
 /// Timeout for a connection to a nameserver on this machine (choice: far longer than that takes).
@@ -38,10 +38,10 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Client {
     /// Finds everything of this user's djdns, and changes nothing. The system's service and its data belong to its package.
-    pub(crate) fn installation(&mut self, system: &SystemOptions) -> Result<Installation> {
+    pub(crate) fn inspect_installation(&mut self, system: &SystemOptions) -> Result<Installation> {
         let program = env::current_exe().map_err(ClientError::refused)?;
         let data_dir = path::absolute(self.own_data_dir()?).map_err(ClientError::refused)?;
-        let item = |kind, path: Option<&Path>| Item {
+        let item = |kind, path: Option<&Path>| InstalledItem {
             kind,
             path: path.map(Path::to_owned),
             obstacle: None,
@@ -49,43 +49,43 @@ impl Client {
         let mut items = Vec::new();
 
         let needs_root = system.root.is_none() && !privileges::is_root();
-        let obstacle = needs_root.then_some(ItemObstacle::NeedsRoot);
+        let obstacle = needs_root.then_some(RemovalObstacle::NeedsRoot);
         for found in Features::system_items(self, system)? {
-            if !needs_root || depends_on(&found, &data_dir) {
-                items.push(Item { obstacle, ..item(found.kind, None) });
+            if !needs_root || depends_on_data_dir(&found, &data_dir) {
+                items.push(InstalledItem { obstacle, ..item(found.kind, None) });
             }
         }
         items
-            .extend(self.login_entries()?.iter().map(|entry| item(ItemKind::AtLogin, Some(entry))));
+            .extend(self.login_entries()?.iter().map(|entry| item(InstalledItemKind::AtLogin, Some(entry))));
         if let Some(entry) = menu::entry(&program) {
-            let obstacle = removal_obstacle(&entry);
-            items.push(Item { obstacle, ..item(ItemKind::Menu, Some(&entry)) });
+            let obstacle = find_removal_obstacle(&entry);
+            items.push(InstalledItem { obstacle, ..item(InstalledItemKind::Menu, Some(&entry)) });
         }
-        items.extend(daemon_status(&data_dir).map(|_| item(ItemKind::RunningDaemon, None)));
+        items.extend(daemon_status(&data_dir).map(|_| item(InstalledItemKind::RunningDaemon, None)));
         if let Some(log) = autostart::launch_agent_log() {
             let files = [log.with_extension("old"), log].into_iter().filter(|file| file.is_file());
-            items.extend(files.map(|file| item(ItemKind::Log, Some(&file))));
+            items.extend(files.map(|file| item(InstalledItemKind::Log, Some(&file))));
         }
-        items.extend((!node::is_new(&data_dir)).then(|| item(ItemKind::Data, Some(&data_dir))));
-        let settings = config::own_file(&environment).ok().filter(|file| file.is_file());
-        items.extend(settings.map(|file| item(ItemKind::Settings, Some(&file))));
+        items.extend((!node::is_new(&data_dir)).then(|| item(InstalledItemKind::Data, Some(&data_dir))));
+        let settings = config::own_file(&read_env_var).ok().filter(|file| file.is_file());
+        items.extend(settings.map(|file| item(InstalledItemKind::Settings, Some(&file))));
         let key_dir = self.key_dir()?;
-        if !self.key_files().is_empty() || files::has_files_beside_keys(&key_dir) {
-            items.push(item(ItemKind::Keys, Some(&key_dir)));
+        if !self.key_files().is_empty() || files::has_own_key_dir_files(&key_dir) {
+            items.push(item(InstalledItemKind::Keys, Some(&key_dir)));
         }
         if program.is_file() {
             let obstacle =
-                program_obstacle(&program, system.root.as_deref().unwrap_or(Path::new("/")));
-            items.push(Item { obstacle, ..item(ItemKind::Program, Some(&program)) });
+                find_program_obstacle(&program, system.root.as_deref().unwrap_or(Path::new("/")));
+            items.push(InstalledItem { obstacle, ..item(InstalledItemKind::Program, Some(&program)) });
         }
 
-        let clubs = self.sharing_link().own_clubs();
+        let clubs = self.new_sharing_connection().own_clubs();
         if let Err(error @ ClientError::OlderDaemon) = &clubs {
             self.warn(format!("it is unknown whether you are a member of a club, because {error}"));
         }
         let clubs = clubs.unwrap_or_default();
         for (_, page) in &clubs {
-            if let Some(preview) = self.sharing_link().preview_loss(page, None) {
+            if let Some(preview) = self.new_sharing_connection().preview_key_or_machine_loss(page, None) {
                 self.warn(preview);
             }
         }
@@ -94,58 +94,58 @@ impl Client {
         Ok(Installation { items, clubs, program })
     }
 
-    /// Removes the [`Client::installation`]. Keys and data stay unless `deleting` names them.
+    /// Removes the [`Client::inspect_installation`]. Keys and data stay unless `deleting` names them.
     pub(crate) fn uninstall(
         &mut self,
-        deleting: Deleting,
+        deleting: DeletionScope,
         system: &SystemOptions,
-    ) -> Result<Uninstalled> {
-        let installation = self.installation(system)?;
+    ) -> Result<UninstallReport> {
+        let installation = self.inspect_installation(system)?;
         if installation.needs_root_first() {
             return Err(ClientError::refused(format!(
                 "nothing was removed\n{ROOT_FIRST}\nRun `{}`, then uninstall again",
                 installation.root_command()
             )));
         }
-        let (removed, kept): (Vec<Item>, Vec<Item>) =
-            installation.items.into_iter().partition(|item| item.is_removed(deleting));
+        let (removed, kept): (Vec<InstalledItem>, Vec<InstalledItem>) =
+            installation.items.into_iter().partition(|item| item.will_be_removed(deleting));
         let mut foreign = Vec::new();
         for item in &removed {
-            foreign.extend(self.remove_item(item, system)?);
+            foreign.extend(self.remove_installed_item(item, system)?);
         }
         if deleting.data || deleting.keys {
             // The folder of the settings and the keys. This fails if it has other files.
-            let _ = config::own_file(&environment).map(|file| file.parent().map(fs::remove_dir));
+            let _ = config::own_file(&read_env_var).map(|file| file.parent().map(fs::remove_dir));
         }
-        Ok(Uninstalled { removed, kept, foreign })
+        Ok(UninstallReport { removed, kept, foreign })
     }
 
     /// Returns the files of other programs that remain in the item's directory.
-    fn remove_item(&mut self, item: &Item, system: &SystemOptions) -> Result<Vec<PathBuf>> {
+    fn remove_installed_item(&mut self, item: &InstalledItem, system: &SystemOptions) -> Result<Vec<PathBuf>> {
         let path = item.path.clone().unwrap_or_default();
-        let failed = |error| ClientError::file("removed", &path, &error);
+        let failed = |error| ClientError::from_file_error("removed", &path, &error);
         let data_dir = path::absolute(self.own_data_dir()?).map_err(ClientError::refused)?;
         match item.kind {
-            ItemKind::Nameserver | ItemKind::HttpsRoot => {
+            InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot => {
                 Features::remove_system_items(self, system)?;
             }
-            ItemKind::AtLogin => drop(self.remove_login_entries()?),
-            ItemKind::Menu => menu::remove(&path).map_err(failed)?,
+            InstalledItemKind::AtLogin => drop(self.remove_login_entries()?),
+            InstalledItemKind::Menu => menu::remove(&path).map_err(failed)?,
             // On Windows and macOS the daemon may have been the service, which has ended.
-            ItemKind::RunningDaemon if daemon_status(&data_dir).is_none() => {}
-            ItemKind::RunningDaemon => self.stop_daemon()?,
-            ItemKind::Data => {
+            InstalledItemKind::RunningDaemon if daemon_status(&data_dir).is_none() => {}
+            InstalledItemKind::RunningDaemon => self.stop_daemon()?,
+            InstalledItemKind::Data => {
                 let marker = self.data_dir_marker().filter(|marker| marker.is_for(&path));
                 let remaining = files::delete_data(&path)?;
-                marker.map_or(Ok(()), |marker| remove_marker(&marker.path))?;
+                marker.map_or(Ok(()), |marker| remove_in_use_marker(&marker.path))?;
                 return Ok(remaining);
             }
-            ItemKind::Settings => {
+            InstalledItemKind::Settings => {
                 file_system::remove_file(&path).map_err(failed)?;
-                remove_marker(&in_use::path_of(&path))?;
+                remove_in_use_marker(&in_use::path_of(&path))?;
             }
-            ItemKind::Keys => return files::delete_keys(&path, &self.key_files()),
-            ItemKind::Log | ItemKind::Program => {
+            InstalledItemKind::Keys => return files::delete_keys(&path, &self.key_files()),
+            InstalledItemKind::Log | InstalledItemKind::Program => {
                 file_system::remove_file(&path).map_err(failed)?;
             }
         }
@@ -154,16 +154,16 @@ impl Client {
 
     /// The user's key files. Other programs name their files `*.key` too, so only readable keys count.
     fn key_files(&self) -> Vec<PathBuf> {
-        self.sharing_link().keys().unwrap_or_default().into_iter().map(|key| key.file).collect()
+        self.new_sharing_connection().keys().unwrap_or_default().into_iter().map(|key| key.file).collect()
     }
 
     /// The names and ids of the clubs in which the user is a member.
     pub(crate) fn own_clubs(&mut self) -> Result<Vec<(String, String)>> {
         let keys = self.keys()?.iter().map(|identity| identity.key.raw()).collect();
         let mut clubs = Vec::new();
-        for page in self.call(calls::machines(MachinesOf::Own(keys)))?.pages {
+        for page in self.call(calls::machines(MachinesQuery::Own(keys)))?.pages {
             // The only member of a club cannot leave it.
-            if page.participants > 1 && !participant::members(self, &page.page_id)?.is_empty() {
+            if page.participants > 1 && !participant::own_participant_keys(self, &page.page_id)?.is_empty() {
                 clubs.push((bare(&page.page), page.page_id));
             }
         }
@@ -172,7 +172,7 @@ impl Client {
 }
 
 /// Whether a part of the machine's set-up needs the daemon of this directory, and not another account's daemon.
-fn depends_on(item: &SystemItem, data_dir: &Path) -> bool {
+fn depends_on_data_dir(item: &SystemInstalledItem, data_dir: &Path) -> bool {
     if let Some(recorded) = &item.data_dir {
         let resolved = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
         return resolved(recorded) == resolved(data_dir);
@@ -195,30 +195,30 @@ fn depends_on(item: &SystemItem, data_dir: &Path) -> bool {
     !has_left && !item.dns.iter().any(is_answered)
 }
 
-fn program_obstacle(program: &Path, root: &Path) -> Option<ItemObstacle> {
+fn find_program_obstacle(program: &Path, root: &Path) -> Option<RemovalObstacle> {
     let names_it = |file: &str| {
         let text = fs::read_to_string(root.join(file)).unwrap_or_default();
         text.split(['\n', ' ', '=', '"']).any(|word| Path::new(word) == program)
     };
     if Platform::CURRENT == Platform::Windows {
-        Some(ItemObstacle::Running)
-    } else if names_it(PACKAGE_LIST) {
-        Some(ItemObstacle::Packaged)
+        Some(RemovalObstacle::Running)
+    } else if names_it(DEBIAN_FILE_LIST) {
+        Some(RemovalObstacle::Packaged)
     } else if names_it(SYSTEM_UNIT) {
-        Some(ItemObstacle::SystemService)
+        Some(RemovalObstacle::SystemService)
     } else {
-        removal_obstacle(program)
+        find_removal_obstacle(program)
     }
 }
 
-fn removal_obstacle(file: &Path) -> Option<ItemObstacle> {
-    file.parent().is_some_and(permissions::is_write_denied).then_some(ItemObstacle::NeedsRoot)
+fn find_removal_obstacle(file: &Path) -> Option<RemovalObstacle> {
+    file.parent().is_some_and(permissions::is_write_denied).then_some(RemovalObstacle::NeedsRoot)
 }
 
 /// Lets the configured data directory be set up again.
-fn remove_marker(marker: &Path) -> Result<()> {
+fn remove_in_use_marker(marker: &Path) -> Result<()> {
     if !marker.exists() {
         return Ok(());
     }
-    file_system::remove_file(marker).map_err(|error| ClientError::file("removed", marker, &error))
+    file_system::remove_file(marker).map_err(|error| ClientError::from_file_error("removed", marker, &error))
 }

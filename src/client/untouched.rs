@@ -8,16 +8,16 @@ use crate::{
 };
 
 /// Whether all pages are demonstrations in which no key has signed anything, and no other page is trusted.
-pub(crate) fn is_untouched(store: &Store) -> bool {
+pub(crate) fn has_only_pristine_demo(store: &Store) -> bool {
     let (Ok(pages), Ok(trusted)) = (store.pages(), store.anchors()) else { return false };
     let trusts_others = match anchors::parse_anchors(&trusted) {
         Ok(anchors) => anchors.values().any(|page| !pages.contains(page)),
         Err(_) => true,
     };
-    !trusts_others && pages.iter().all(|page| is_as_founded(store, page))
+    !trusts_others && pages.iter().all(|page| is_unchanged_demo_page(store, page))
 }
 
-fn is_as_founded(store: &Store, page: &Id) -> bool {
+fn is_unchanged_demo_page(store: &Store, page: &Id) -> bool {
     let mut is_demonstration = false;
     let mut is_changed = false;
     let read = store.read(page, Cursor::START, &mut |record| match record.kind {

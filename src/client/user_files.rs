@@ -14,7 +14,7 @@ use super::{Client, ClientError, Result};
 use crate::{
     api::{
         problem::{Problem, ProblemKind},
-        user_files::{DAMAGED_SUFFIX, NOTICES, UserFile},
+        user_files::{DAMAGED_SUFFIX, NOTICES_DIR, UserFile},
     },
     id::Id,
     os::{file_system, permissions},
@@ -26,10 +26,10 @@ pub(crate) const SENT_LISTS_MAX: usize = 16;
 
 impl UserFile {
     /// The files that may be in a key directory: the fixed names, and the newest lists of sent notices.
-    pub(crate) fn all(dir: &Path) -> Vec<UserFile> {
+    pub(crate) fn list_all(dir: &Path) -> Vec<UserFile> {
         let mut sent = Vec::new();
-        for entry in fs::read_dir(dir.join(NOTICES)).into_iter().flatten().flatten() {
-            let file = UserFile::named(&format!("{NOTICES}/{}", entry.file_name().display()));
+        for entry in fs::read_dir(dir.join(NOTICES_DIR)).into_iter().flatten().flatten() {
+            let file = UserFile::from_name(&format!("{NOTICES_DIR}/{}", entry.file_name().display()));
             let changed = entry.metadata().and_then(|metadata| metadata.modified()).ok();
             if let Some(file @ UserFile::SentNotices(_)) = file {
                 sent.insert(sent.partition_point(|(other, _)| *other > changed), (changed, file));
@@ -79,7 +79,7 @@ impl UserFile {
     }
 
     /// The paths that show a loss: the damaged or missing file, and a damaged copy that was kept.
-    pub(crate) fn losses(self, dir: &Path) -> Vec<PathBuf> {
+    pub(crate) fn loss_evidence_paths(self, dir: &Path) -> Vec<PathBuf> {
         let path = self.path(dir);
         let is_missing =
             self == UserFile::Retired && !path.exists() && UserFile::RetiredMark.path(dir).exists();
@@ -90,14 +90,14 @@ impl UserFile {
     }
 
     /// Ends the warnings about a loss. The last damaged version is kept under another name.
-    pub(crate) fn settle_losses(self, dir: &Path) -> io::Result<()> {
-        for path in self.losses(dir).iter().filter(|path| path.exists()) {
+    pub(crate) fn dismiss_losses(self, dir: &Path) -> io::Result<()> {
+        for path in self.loss_evidence_paths(dir).iter().filter(|path| path.exists()) {
             file_system::rename(
                 path,
                 &self.path(dir).with_added_extension(format!("old{DAMAGED_SUFFIX}")),
             )?;
         }
-        if self == UserFile::Retired && !self.losses(dir).is_empty() {
+        if self == UserFile::Retired && !self.loss_evidence_paths(dir).is_empty() {
             fs::remove_file(UserFile::RetiredMark.path(dir))?;
         }
         Ok(())
@@ -137,8 +137,8 @@ impl Client {
     pub(crate) fn user_file_problems(&self) -> Vec<Problem> {
         let Ok(dir) = self.key_dir() else { return Vec::new() };
         let mut problems = Vec::new();
-        for file in UserFile::all(&dir) {
-            for path in file.losses(&dir) {
+        for file in UserFile::list_all(&dir) {
+            for path in file.loss_evidence_paths(&dir) {
                 let name = file.name();
                 let path = path.display().to_string();
                 problems.push(Problem::new(ProblemKind::UserFileDamaged { name, path }));
@@ -156,7 +156,7 @@ impl Client {
     pub(crate) fn write_user_file(&self, file: UserFile, bytes: &[u8]) -> Result<()> {
         let dir = self.key_dir()?;
         file.replace(&dir, bytes)
-            .map_err(|error| ClientError::file("written", &file.path(&dir), &error))
+            .map_err(|error| ClientError::from_file_error("written", &file.path(&dir), &error))
     }
 
     /// [`Client::write_user_file`] beside another action, which a failure must not end.
@@ -168,12 +168,12 @@ impl Client {
 }
 
 /// The ids in a file that has an id on each line. Damaged lines are skipped.
-pub(crate) fn ids(bytes: &[u8]) -> Vec<Id> {
+pub(crate) fn parse_id_lines(bytes: &[u8]) -> Vec<Id> {
     String::from_utf8_lossy(bytes).lines().filter_map(Id::from_hex).collect()
 }
 
 /// The contents of a file with these ids.
-pub(crate) fn id_lines(ids: &[Id]) -> Vec<u8> {
+pub(crate) fn format_id_lines(ids: &[Id]) -> Vec<u8> {
     ids.iter().flat_map(|id| format!("{id}\n").into_bytes()).collect()
 }
 

@@ -3,16 +3,16 @@
 use std::collections::HashSet;
 
 use super::{
-    Batch, Client, ClientError, NoteKind, Petition, Proposal, Question, Result, SignOptions, parse,
+    Batch, Client, ClientError, NoteKind, Petition, Proposal, QuestionKind, Result, SignOptions, parse,
     participant,
-    signing::{self, Acquaintances},
+    signing::{self, KeyNames},
 };
 use crate::{
     api::{
         draft::Draft,
         error::{action::ActionError, owner::OwnerNote},
         vote::{
-            BallotDraft, Caution, NameScope, NotVotable, Overview, Replacement, TallyReport,
+            BallotDraft, VoteCaution, NameScope, NotVotableReason, TallyOverview, BatchReplacement, TallyReport,
             TallyRequest,
         },
     },
@@ -44,7 +44,7 @@ const TALLY_TARGETS_MAX: usize = 1000;
 
 /// A voter's choice on a page.
 #[derive(Clone, Copy)]
-struct Vote<'a> {
+struct VoteSpec<'a> {
     page: &'a str,
     key: &'a SecretKey,
     choice: Choice,
@@ -54,7 +54,7 @@ struct Vote<'a> {
 }
 
 /// Restores a mark that a vote overwrites, by a further ballot (G5).
-struct Marking {
+struct MarkRestoringBallot {
     operations: Vec<Id>,
     choice: Choice,
     reason: String,
@@ -62,7 +62,7 @@ struct Marking {
 
 /// How [`Client::vote_and_describe`] treats its user.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Voting {
+pub(crate) struct VoteMode {
     /// The people whose names are needed to show the tally. `None` if it is not shown.
     pub names: Option<NameScope>,
     /// Whether she is asked before she approves a proposal that its author has taken back. Otherwise she gets a warning.
@@ -70,10 +70,10 @@ pub(crate) struct Voting {
 }
 
 /// The result of [`Client::vote_and_describe`].
-pub(crate) struct Voted {
+pub(crate) struct VoteOutcome {
     pub tally: Tally,
     /// The data that is needed to show the tally.
-    pub overviews: Vec<Overview>,
+    pub overviews: Vec<TallyOverview>,
     /// False if no target could get the approval.
     pub is_cast: bool,
     /// The batches of which the approval covers only a part.
@@ -94,7 +94,7 @@ impl Client {
         choice: Choice,
         options: &SignOptions,
     ) -> Result<Tally> {
-        Ok(self.vote_and_describe(page, ids, choice, options, Voting::default())?.tally)
+        Ok(self.vote_and_describe(page, ids, choice, options, VoteMode::default())?.tally)
     }
 
     /// [`Client::vote`] for a command or a form.
@@ -104,17 +104,17 @@ impl Client {
         ids: &[impl AsRef<str>],
         choice: Choice,
         options: &SignOptions,
-        Voting { names, asks }: Voting,
-    ) -> Result<Voted> {
-        let key = participant::signer(self, page, options.key.as_deref())?;
+        VoteMode { names, asks }: VoteMode,
+    ) -> Result<VoteOutcome> {
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let reason = options.reason.as_deref().unwrap_or_default();
-        self.finish_with_unlocked(&key);
+        self.finish_admissions_with_key(&key);
 
-        self.cast_by_prefixes(&Vote { page, key: &key, choice, reason, asks }, ids, names)
+        self.vote_by_id_prefixes(&VoteSpec { page, key: &key, choice, reason, asks }, ids, names)
     }
 
     /// [`Client::vote`] with an unlocked key.
-    pub(crate) fn vote_with(
+    pub(crate) fn vote_with_key(
         &mut self,
         page: &str,
         ids: &[impl AsRef<str>],
@@ -122,12 +122,12 @@ impl Client {
         reason: &str,
         key: &SecretKey,
     ) -> Result<Tally> {
-        let vote = Vote { page, key, choice, reason, asks: false };
-        Ok(self.cast_by_prefixes(&vote, ids, None)?.tally)
+        let vote = VoteSpec { page, key, choice, reason, asks: false };
+        Ok(self.vote_by_id_prefixes(&vote, ids, None)?.tally)
     }
 
     /// Approves operations and batches whose ids are known.
-    pub(super) fn approve(
+    pub(super) fn approve_by_ids(
         &mut self,
         page: &str,
         targets: &[Id],
@@ -139,35 +139,35 @@ impl Client {
         if targets.len() <= BALLOT_ROWS_MAX {
             companions = self.call(calls::owners::companions(page, targets.to_vec()))?;
         }
-        let draft = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
+        let draft = signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
         signing::require_participant(self, page, &key.public(), &draft)?;
 
-        let vote = Vote { page, key, choice: Choice::Approve, reason, asks: false };
+        let vote = VoteSpec { page, key, choice: Choice::Approve, reason, asks: false };
         let mut targets = targets.to_vec();
-        targets.extend(self.covered_companions(companions, vote.choice));
+        targets.extend(self.include_owner_record_changes(companions, vote.choice));
 
         let report = TallyRequest { page: page.to_owned(), targets: Vec::new(), names: None };
-        self.cast(&vote, &targets, &[], draft, &report).map(drop)
+        self.cast_ballot(&vote, &targets, &[], draft, &report).map(drop)
     }
 
-    fn cast_by_prefixes(
+    fn vote_by_id_prefixes(
         &mut self,
-        vote: &Vote<'_>,
+        vote: &VoteSpec<'_>,
         ids: &[impl AsRef<str>],
         names: Option<NameScope>,
-    ) -> Result<Voted> {
+    ) -> Result<VoteOutcome> {
         let ballot = self.prepare_ballot(vote, ids)?;
         signing::require_participant(self, vote.page, &vote.key.public(), &ballot.draft)?;
-        let covered = self.covered(vote, &ballot)?;
+        let covered = self.resolve_vote_targets(vote, &ballot)?;
         let is_approval = vote.choice == Choice::Approve;
         let mut partial = if is_approval { ballot.partial.clone() } else { Vec::new() };
-        let corrected = if is_approval { partly_corrected(&ballot) } else { Vec::new() };
+        let corrected = if is_approval { find_partly_approved_batches(&ballot) } else { Vec::new() };
         // An older daemon calls a batch corrected even if its author has only dropped a name.
-        if !corrected.is_empty() && !self.is_daemon_before("0.9.0")? {
+        if !corrected.is_empty() && !self.is_daemon_older_than("0.9.0")? {
             partial.extend(corrected);
         }
 
-        let markings = markings(vote, &ballot);
+        let markings = find_marks_to_restore(vote, &ballot);
 
         let mut seen = HashSet::new();
         let mut targets = ballot.targets;
@@ -180,7 +180,7 @@ impl Client {
             let request =
                 TallyRequest { page: vote.page.to_owned(), targets: part.to_vec(), names };
             let report = match draft.take() {
-                Some(draft) => self.cast(vote, &covered, &markings, draft, &request)?,
+                Some(draft) => self.cast_ballot(vote, &covered, &markings, draft, &request)?,
                 None => self.call(calls::vote::tally(request))?,
             };
 
@@ -189,46 +189,46 @@ impl Client {
             tally.batches.extend(list.batches);
             overviews.extend(report.overview);
         }
-        Ok(Voted { tally, overviews, is_cast: !covered.is_empty(), partial })
+        Ok(VoteOutcome { tally, overviews, is_cast: !covered.is_empty(), partial })
     }
 
-    fn prepare_ballot(&mut self, vote: &Vote<'_>, ids: &[impl AsRef<str>]) -> Result<BallotDraft> {
+    fn prepare_ballot(&mut self, vote: &VoteSpec<'_>, ids: &[impl AsRef<str>]) -> Result<BallotDraft> {
         if ids.is_empty() {
             return Err(ClientError::invalid("a vote needs the id of a proposal"));
         }
 
         let mut prefixes = Vec::new();
         for id in ids {
-            prefixes.push(parse::prefix(id.as_ref()).map_err(ClientError::invalid)?);
+            prefixes.push(parse::parse_id_prefix(id.as_ref()).map_err(ClientError::invalid)?);
         }
 
         match self.call(calls::vote::prepare(vote.page, vote.key.public().raw(), prefixes))? {
             Ok(ballot) => Ok(*ballot),
-            Err(NotVotable::Petition(petition)) => Err(instead_of(&petition).into()),
-            Err(NotVotable::Closed { id, state }) => {
-                let Vote { page, choice, reason, .. } = *vote;
+            Err(NotVotableReason::Petition(petition)) => Err(vote_on_petition_error(&petition).into()),
+            Err(NotVotableReason::Closed { id, state }) => {
+                let VoteSpec { page, choice, reason, .. } = *vote;
                 Err(ClientError::refused(standing::closed(id, state, page, choice, reason)))
             }
         }
     }
 
     /// The operations and batches that get the vote. The user is told where they differ from her targets.
-    fn covered(&mut self, vote: &Vote<'_>, ballot: &BallotDraft) -> Result<Vec<Id>> {
+    fn resolve_vote_targets(&mut self, vote: &VoteSpec<'_>, ballot: &BallotDraft) -> Result<Vec<Id>> {
         let is_approval = vote.choice == Choice::Approve;
         if is_approval {
-            self.confirm_taken_back(vote, &ballot.taken_back)?;
+            self.confirm_withdrawn_targets(vote, &ballot.taken_back)?;
         }
 
         let mut targets = ballot.targets.clone();
-        targets.extend(self.covered_companions(ballot.companions.clone(), vote.choice));
+        targets.extend(self.include_owner_record_changes(ballot.companions.clone(), vote.choice));
 
         for caution in &ballot.cautions {
-            if is_approval || matches!(caution, Caution::Part { .. }) {
+            if is_approval || matches!(caution, VoteCaution::Part { .. }) {
                 self.warn(standing::caution(*caution, vote.page));
             }
         }
         if !is_approval {
-            self.follow_corrections(vote, ballot, &mut targets);
+            self.adjust_for_corrected_batches(vote, ballot, &mut targets);
             return Ok(targets);
         }
 
@@ -251,13 +251,13 @@ impl Client {
     }
 
     /// Adjusts the targets of a withdrawal or a rejection to the batches that were corrected since.
-    fn follow_corrections(&self, vote: &Vote<'_>, ballot: &BallotDraft, targets: &mut Vec<Id>) {
+    fn adjust_for_corrected_batches(&self, vote: &VoteSpec<'_>, ballot: &BallotDraft, targets: &mut Vec<Id>) {
         let replacements =
             if vote.choice == Choice::Withdraw { &ballot.replacements[..] } else { &[] };
 
         // She may know only the earlier id, and must not stay a supporter of the change.
-        for &Replacement { batch, later, author } in replacements {
-            self.note_of_kind(NoteKind::Result, standing::replacement_withdrawn(batch, later));
+        for &BatchReplacement { batch, later, author } in replacements {
+            self.show_note_of_kind(NoteKind::Result, standing::replacement_withdrawn(batch, later));
             targets.push(later);
 
             // Another ballot of the author would erase the mark by which voters know that the batch is replaced.
@@ -275,7 +275,7 @@ impl Client {
 
             // A daemon before 0.9 names no replacements.
             if vote.choice == Choice::Withdraw {
-                self.note_of_kind(
+                self.show_note_of_kind(
                     NoteKind::Result,
                     standing::replacement_withdrawn(*target, *later),
                 );
@@ -287,17 +287,17 @@ impl Client {
     }
 
     /// Asks or warns before an approval of proposals that their authors have taken back.
-    fn confirm_taken_back(&mut self, vote: &Vote<'_>, targets: &[(Id, PublicKey)]) -> Result<()> {
+    fn confirm_withdrawn_targets(&mut self, vote: &VoteSpec<'_>, targets: &[(Id, PublicKey)]) -> Result<()> {
         if targets.is_empty() {
             return Ok(());
         }
 
-        let known = Acquaintances::of(self);
-        let reviews = self.reviews(vote.page, targets.iter().map(|(id, _)| *id))?;
+        let known = KeyNames::load(self);
+        let reviews = self.fetch_reviews(vote.page, targets.iter().map(|(id, _)| *id))?;
         for (id, author) in targets {
-            let author = known.person(author);
+            let author = known.display_name(author);
             let warning = standing::taken_back(*id, &author, reviews.get(*id), known.reader());
-            if !vote.asks || !self.may_ask(Question::Optional) {
+            if !vote.asks || !self.may_ask(QuestionKind::Optional) {
                 self.warn(warning);
             } else if !self.confirm(&format!("{warning}\nApprove it anyway?"))? {
                 return Err(ClientError::refused("no vote was cast"));
@@ -307,28 +307,28 @@ impl Client {
     }
 
     /// Signs and submits a ballot, followed by the `markings`. If another command of the voter was faster, it signs again with a new draft.
-    fn cast(
+    fn cast_ballot(
         &mut self,
-        vote: &Vote<'_>,
+        vote: &VoteSpec<'_>,
         targets: &[Id],
-        markings: &[Marking],
+        markings: &[MarkRestoringBallot],
         draft: Draft,
         report: &TallyRequest,
     ) -> Result<Box<TallyReport>> {
-        let Vote { page, key, choice, reason, .. } = *vote;
+        let VoteSpec { page, key, choice, reason, .. } = *vote;
 
         let mut first_draft = Some(draft);
-        signing::retry_overtaken(|| {
+        signing::retry_on_conflict(|| {
             let mut draft = match first_draft.take() {
                 Some(draft) => draft,
-                None => signing::draft(self, page, &key.public(), Vec::new(), 0)?,
+                None => signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?,
             };
 
-            let mut ballots = signing::ballots(&draft, key, targets.to_vec(), choice, reason)?;
-            for Marking { operations, choice, reason } in markings {
+            let mut ballots = signing::sign_ballots(&draft, key, targets.to_vec(), choice, reason)?;
+            for MarkRestoringBallot { operations, choice, reason } in markings {
                 if let Some(last) = ballots.last().and_then(Statement::as_ballot) {
                     draft.sequence = last.sequence.saturating_add(1);
-                    ballots.extend(signing::ballots(
+                    ballots.extend(signing::sign_ballots(
                         &draft,
                         key,
                         operations.clone(),
@@ -338,7 +338,7 @@ impl Client {
                 }
             }
 
-            let result = self.call(calls::vote::cast(signing::encode(&ballots), report.clone()))?;
+            let result = self.call(calls::vote::cast(signing::encode_statements(&ballots), report.clone()))?;
             let cast = result.map_err(|error| signing::explain_refusal(self, &error))?;
             if cast.is_unsent {
                 self.warn_of_unsent();
@@ -348,7 +348,7 @@ impl Client {
     }
 
     /// The changes of owners' records that a vote covers too (G15). The user is told about each new owner.
-    fn covered_companions(&self, companions: Vec<OwnerRecordChange>, choice: Choice) -> Vec<Id> {
+    fn include_owner_record_changes(&self, companions: Vec<OwnerRecordChange>, choice: Choice) -> Vec<Id> {
         let mut covered = Vec::new();
         for companion in companions {
             if companion.can_pass_alone && choice == Choice::Approve {
@@ -357,7 +357,7 @@ impl Client {
 
             covered.push(companion.id);
             if companion.before != companion.after {
-                self.note(self.about_owner(&OwnerNote::VoteCovers(companion)));
+                self.show_note(self.format_owner_note(&OwnerNote::VoteCovers(companion)));
             }
         }
         covered
@@ -365,26 +365,26 @@ impl Client {
 }
 
 /// The marks that have to outlast a vote.
-fn markings(vote: &Vote<'_>, ballot: &BallotDraft) -> Vec<Marking> {
+fn find_marks_to_restore(vote: &VoteSpec<'_>, ballot: &BallotDraft) -> Vec<MarkRestoringBallot> {
     // An approval leaves the dropped operations out. Another vote on the whole batch overwrites their marks.
     if vote.choice != Choice::Approve {
         let operations = ballot.dropped.clone();
-        return vec![Marking { operations, choice: Choice::Withdraw, reason: REPLACED_REASON.to_owned() }];
+        return vec![MarkRestoringBallot { operations, choice: Choice::Withdraw, reason: REPLACED_REASON.to_owned() }];
     }
 
     let mut markings = Vec::new();
     for (marks, operations) in &ballot.marks {
         let reason = append_mark(vote.reason, marks);
-        markings.push(Marking { operations: operations.clone(), choice: vote.choice, reason });
+        markings.push(MarkRestoringBallot { operations: operations.clone(), choice: vote.choice, reason });
     }
     markings
 }
 
 /// The corrected batches of which an approval covers only the changes that they share with their corrections.
-fn partly_corrected(ballot: &BallotDraft) -> Vec<Id> {
+fn find_partly_approved_batches(ballot: &BallotDraft) -> Vec<Id> {
     let mut partial = Vec::new();
     for caution in &ballot.cautions {
-        if let Caution::Corrected { target, .. } = caution
+        if let VoteCaution::Corrected { target, .. } = caution
             && ballot.remainders.iter().any(|(id, rest)| id == target && !rest.is_empty())
         {
             partial.push(*target);
@@ -394,7 +394,7 @@ fn partly_corrected(ballot: &BallotDraft) -> Vec<Id> {
 }
 
 /// The error of a vote on a petition.
-fn instead_of(petition: &Petition) -> ActionError {
+fn vote_on_petition_error(petition: &Petition) -> ActionError {
     let Petition { id, state, proposal, proposal_state, .. } = *petition;
     let page = petition.page.to_string();
     ActionError::VoteOnPetition { page, petition: id, state, proposal, proposal_state }
@@ -409,7 +409,7 @@ mod tests {
     fn a_petition_leads_to_its_operation() {
         let check = |state, proposal_state, expect: &str| {
             let said =
-                instead_of(&Petition { proposal_state, ..Petition::example(1, state) }).to_string();
+                vote_on_petition_error(&Petition { proposal_state, ..Petition::example(1, state) }).to_string();
             assert!(said.starts_with("`01010101` is a request, "), "{said}");
             assert!(said.ends_with(expect), "{said}");
         };

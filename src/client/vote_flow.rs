@@ -1,12 +1,12 @@
 //! Where lent votes go, and which absences endanger the user's pages (G7, G12).
 
-use super::{Client, Result, signing::Acquaintances};
+use super::{Client, Result, signing::KeyNames};
 use crate::{
     api::{
         news::{ClubNews, NewsItem, NewsKind},
         problem::{InternalProblem, Problem, ProblemKind},
         status::NodeStatus,
-        vote_flow::{Carriers, FlowEvent, Standing},
+        vote_flow::{VoteDistribution, VoteFlowEvent, LoanSummary},
     },
     control::calls,
     id::Id,
@@ -16,7 +16,7 @@ use crate::{
 
 impl Client {
     /// The pages on which these keys lend or carry votes, or which absences endanger. Empty without keys.
-    pub(crate) fn standings(&mut self, keys: &[PublicKey]) -> Result<Vec<Standing>> {
+    pub(crate) fn fetch_loan_summaries(&mut self, keys: &[PublicKey]) -> Result<Vec<LoanSummary>> {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
@@ -24,26 +24,26 @@ impl Client {
     }
 
     /// Who carries the votes of a page.
-    pub(crate) fn carriers(&mut self, page: &str) -> Result<Carriers> {
+    pub(crate) fn fetch_vote_distribution(&mut self, page: &str) -> Result<VoteDistribution> {
         self.call(calls::vote_flow::carriers(page))
     }
 
     /// The news about loans and absences. Without keys, the warnings for all members.
-    pub(super) fn flow_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
+    pub(super) fn vote_loan_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
         let standings = self.call(calls::vote_flow::standings(keys.to_vec()))?;
-        Ok(standings.iter().map(news).collect())
+        Ok(standings.iter().map(build_news).collect())
     }
 
     /// The lines of an inbox about loans and absences: for one key, or by default for the user's keys.
-    pub(crate) fn flow_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
-        let keys = self.reader_keys(key)?;
-        let standings = self.standings(&keys)?;
+    pub(crate) fn vote_loan_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
+        let keys = self.selected_or_own_keys(key)?;
+        let standings = self.fetch_loan_summaries(&keys)?;
         if standings.is_empty() {
             return Ok(Vec::new());
         }
 
-        let known = Acquaintances::of(self);
-        let own = only_key(&keys);
+        let known = KeyNames::load(self);
+        let own = sole_key(&keys);
         let reader = Reader { people: known.people(), own: own.as_deref() };
 
         let mut notices = Vec::new();
@@ -56,7 +56,7 @@ impl Client {
                 link: None,
             }));
 
-            let club = news(standing);
+            let club = build_news(standing);
             let warnings = club.items.iter().filter(|item| item.kind.is_waiting());
             notices.extend(warnings.map(|item| Notice::of(&club, item, None, reader)));
         }
@@ -65,7 +65,7 @@ impl Client {
 }
 
 /// The key that sentences address as "you".
-pub(crate) fn only_key(keys: &[PublicKey]) -> Option<String> {
+pub(crate) fn sole_key(keys: &[PublicKey]) -> Option<String> {
     match keys {
         [only] => Some(only.to_string()),
         _ => None,
@@ -73,27 +73,27 @@ pub(crate) fn only_key(keys: &[PublicKey]) -> Option<String> {
 }
 
 /// An item's id stays the same until the item has something new to say.
-fn news(standing: &Standing) -> ClubNews {
-    let item = |source: &Id, subject: &str, event: FlowEvent| NewsItem {
+fn build_news(standing: &LoanSummary) -> ClubNews {
+    let item = |source: &Id, subject: &str, event: VoteFlowEvent| NewsItem {
         id: Id::hash(&[source.as_bytes(), subject.as_bytes()]),
         kind: NewsKind::Flow(Box::new(event)),
     };
     let mut items = Vec::new();
 
     if let Some(warning) = &standing.lock {
-        items.push(item(&standing.page_id, &warning.subject(), FlowEvent::Lock(warning.clone())));
+        items.push(item(&standing.page_id, &warning.subject(), VoteFlowEvent::Lock(warning.clone())));
     }
     if let Some(voters) = &standing.silent {
-        items.push(item(&standing.page_id, &voters.subject(), FlowEvent::Silence(voters.clone())));
+        items.push(item(&standing.page_id, &voters.subject(), VoteFlowEvent::Silence(voters.clone())));
     }
     for loan in &standing.loans {
         for fault in &loan.faults {
-            items.push(item(&loan.id, &fault.subject(), FlowEvent::Fault(fault.clone())));
+            items.push(item(&loan.id, &fault.subject(), VoteFlowEvent::Fault(fault.clone())));
         }
     }
     for carried in &standing.carried {
         for loan in &carried.loans {
-            let event = FlowEvent::Lent { loan: *loan, carried: carried.share };
+            let event = VoteFlowEvent::Lent { loan: *loan, carried: carried.share };
             items.push(item(&loan.id, &carried.delegate.to_string(), event));
         }
     }
@@ -102,7 +102,7 @@ fn news(standing: &Standing) -> ClubNews {
 }
 
 /// Adds the faults of the user's loans to a status, and leaves out the votes for which the user is not asked.
-pub(super) fn apply_to_status(standings: &[Standing], status: &mut NodeStatus) {
+pub(super) fn apply_to_status(standings: &[LoanSummary], status: &mut NodeStatus) {
     for standing in standings {
         let faults = standing.loans.iter().flat_map(|loan| &loan.faults);
         status.problems.extend(faults.map(|fault| {

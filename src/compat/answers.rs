@@ -2,10 +2,10 @@
 
 use crate::{
     api::{
-        excerpt::Excerpt,
-        light::LightAnswer,
+        excerpt::PageExcerpt,
+        light::LightCopyAnswer,
         page::{PageAnswer, PageRow},
-        report::machines::{NextSeal, SealNeeds},
+        report::machines::{NextSealStatus, SealRequirements},
         request::{Answer, Failure, UnexpectedAnswer},
     },
     features::agents::api::{AgentAnswer, PolicyReport},
@@ -20,7 +20,7 @@ pub(crate) fn with_sentences(answer: Answer) -> Result<Answer, Failure> {
             Answer::Pages(rows.into_iter().map(PageRow::into_summary).collect())
         }
         Answer::HistoryRows(rows) => {
-            Answer::Excerpt(Box::new(Excerpt { history: Some(rows.into()), ..Excerpt::default() }))
+            Answer::Excerpt(Box::new(PageExcerpt { history: Some(rows.into()), ..PageExcerpt::default() }))
         }
         Answer::EffectData(effect) => Answer::Effect((*effect).into()),
         Answer::NotSubmitted(error) => return Err(error.failure(&People::unnamed())),
@@ -47,17 +47,17 @@ fn page_report(data: PageAnswer) -> Option<Answer> {
         PageAnswer::Verified { .. } => Answer::Verified(data.into_verified()?),
         PageAnswer::Joining(_) => Answer::Joining(data.into_joining()?),
         PageAnswer::Compared(..) => Answer::Compared(data.into_comparison()),
-        PageAnswer::LightCopies(_) => Answer::Light(LightAnswer::Copies(data.into_light_copies()?)),
+        PageAnswer::LightCopies(_) => Answer::Light(LightCopyAnswer::Copies(data.into_light_copies()?)),
         PageAnswer::CopyChosen { .. } => {
             let (before, words) = data.into_copy_choice()?;
-            Answer::Light(LightAnswer::Chosen { before, words })
+            Answer::Light(LightCopyAnswer::Chosen { before, words })
         }
     })
 }
 
-fn fill_in(seal: &mut NextSeal) {
-    let Some(SealNeeds { shares, quorum, delay, obstacle }) = seal.needs.take() else { return };
-    seal.quorum = shares.members(quorum);
+fn fill_in(seal: &mut NextSealStatus) {
+    let Some(SealRequirements { shares, quorum, delay, obstacle }) = seal.needs.take() else { return };
+    seal.quorum = shares.describe_as_members(quorum);
     seal.delay = delay.map(|problem| problem.to_string());
     seal.obstacle = obstacle.map(|obstacle| quorum::obstacle(&obstacle, &People::unnamed()).to_string());
 }

@@ -2,9 +2,9 @@
 
 use crate::{
     api::{
-        effect::Effect,
+        effect::AppliedChanges,
         excerpt::HistoryPart,
-        history::{Contents, Row, Rows},
+        history::{HistoryRowContents, HistoryRow, HistoryRows},
         report::{
             Rival,
             effect::{self, ChangedEntry},
@@ -16,16 +16,16 @@ use crate::{
     util::plural::texts,
 };
 
-impl From<Rows> for HistoryPart {
-    fn from(Rows { rows, next }: Rows) -> HistoryPart {
+impl From<HistoryRows> for HistoryPart {
+    fn from(HistoryRows { rows, next }: HistoryRows) -> HistoryPart {
         HistoryPart { events: rows.into_iter().map(Event::from).collect(), next }
     }
 }
 
-impl From<Row> for Event {
-    fn from(row: Row) -> Event {
+impl From<HistoryRow> for Event {
+    fn from(row: HistoryRow) -> Event {
         let people = &People::unnamed();
-        let applied = |(id, contents): &(Id, Contents)| (id.to_string(), contents.summary(people));
+        let applied = |(id, contents): &(Id, HistoryRowContents)| (id.to_string(), contents.summary(people));
         Event {
             kind: row.kind.into(),
             id: row.id.to_string(),
@@ -50,8 +50,8 @@ impl From<Row> for Event {
     }
 }
 
-impl From<Effect> for effect::Effect {
-    fn from(effect: Effect) -> effect::Effect {
+impl From<AppliedChanges> for effect::Effect {
+    fn from(effect: AppliedChanges) -> effect::Effect {
         let people = &People::unnamed();
         let change = effect.summary();
         let others = effect.obstacles(people);

@@ -2,14 +2,14 @@
 
 use crate::{
     api::{
-        lookup::{AnswerRecord, Explained, Forwarded, Lookup, Origin, Step},
+        lookup::{AnswerRecord, NameExplanation, ForwardTrace, LookupResult, AnswerOrigin, LookupPathPage},
         report::{AnswerRow, Explanation, ForwardedStep, PageStep, Resolution},
     },
     dns::Source,
     text::people::People,
 };
 
-pub(crate) fn resolution(lookup: Lookup) -> Resolution {
+pub(crate) fn resolution(lookup: LookupResult) -> Resolution {
     Resolution {
         name: lookup.name.to_string(),
         rtype: lookup.rtype.to_string(),
@@ -24,7 +24,7 @@ pub(crate) fn resolution(lookup: Lookup) -> Resolution {
     }
 }
 
-pub(crate) fn explanation(explained: Explained) -> Explanation {
+pub(crate) fn explanation(explained: NameExplanation) -> Explanation {
     Explanation {
         name: explained.name.to_string(),
         why: explained.sentences(&People::unnamed()),
@@ -40,19 +40,19 @@ fn row(AnswerRecord { name, rtype, ttl, data }: AnswerRecord) -> AnswerRow {
     AnswerRow { name: name.to_string(), rtype: rtype.to_string(), ttl, data }
 }
 
-fn forwarded(Forwarded { origin, by }: Forwarded) -> ForwardedStep {
+fn forwarded(ForwardTrace { origin, by }: ForwardTrace) -> ForwardedStep {
     let source = match origin {
-        Origin::Override => Source::Override,
-        Origin::Cache => Source::Cache,
-        Origin::Expired => Source::Stale,
-        Origin::Upstream => Source::Forwarded,
-        Origin::Failed => Source::Failed,
+        AnswerOrigin::Override => Source::Override,
+        AnswerOrigin::Cache => Source::Cache,
+        AnswerOrigin::Expired => Source::Stale,
+        AnswerOrigin::Upstream => Source::Forwarded,
+        AnswerOrigin::Failed => Source::Failed,
     };
     let (upstream, age) = by.unzip();
     ForwardedStep { source: source.word().to_owned(), upstream, age }
 }
 
-fn step(step: &Step) -> PageStep {
+fn step(step: &LookupPathPage) -> PageStep {
     PageStep {
         name: step.name.to_string(),
         page_id: step.page.to_string(),

@@ -1,7 +1,7 @@
 //! Released methods of [`Node`] that have been renamed, or that return sentences.
 
 use crate::{
-    api::{page::Condition, request::Failure},
+    api::{page::PageCondition, request::Failure},
     content::replicas::Keep,
     governance::Governance,
     id::Id,
@@ -11,7 +11,7 @@ use crate::{
 #[doc(hidden)]
 impl Node {
     pub fn awaited_words(&self, page: &Governance) -> Option<String> {
-        Condition { damage: None, awaited_seal: self.awaited_seal(page) }.awaited_seal()
+        PageCondition { damage: None, awaited_seal: self.awaited_seal(page) }.awaited_seal()
     }
 
     pub fn forked_words(&self, id: &Id) -> Option<String> {

@@ -4,7 +4,7 @@ use super::proposals::{answer, reports};
 use crate::{
     api::{
         decisions::ProposalAnswer,
-        petition::{Origin, PetitionState},
+        petition::{PetitionOrigin, PetitionState},
         report::{HostWord, PetitionReport},
         request::{Answer, Failure},
     },
@@ -43,7 +43,7 @@ pub fn petition_report(
 ) -> PetitionReport {
     let PetitionStatus { source, state, received, operation, refusal, expires, hosts } = status;
     let progress = PetitionProgress {
-        origin: Origin::Sent,
+        origin: PetitionOrigin::Sent,
         state: PetitionState::Unknown,
         received: Timestamp(received),
         operation,
@@ -54,7 +54,7 @@ pub fn petition_report(
     let edit = Edit::split_from_message(petition.asking()).1;
     let found = petitions::report_with_progress(page, petition, edit.as_ref(), progress, Timestamp(now));
     // The page may show that the petition was taken up.
-    let state = if found.state == PetitionState::Unknown { state } else { found.state.word() };
+    let state = if found.state == PetitionState::Unknown { state } else { found.state.as_str() };
     PetitionReport { source, state: state.to_owned(), hosts, ..PetitionReport::from(&found) }
 }
 

@@ -4,15 +4,15 @@ use crate::{
     api::{
         decisions::ProposalAnswer,
         inbox::{Inbox, PageInbox},
-        petition::{Origin, Petition},
-        proposal::{Batch, Proposal, ProposalList, Voted},
+        petition::{PetitionOrigin, Petition},
+        proposal::{Batch, Proposal, ProposalList, VotedProposals},
         report::{
             BallotReport, BatchChange, BatchReport, HostWord, InboxPage, InboxReport,
             OperationReport, PetitionReport, ROSTER, Rival,
         },
         request::Answer,
         review::VotedPage,
-        sentence::Review,
+        sentence::ChangeReview,
     },
     text::{self, change::diff::strings, people::People},
 };
@@ -77,9 +77,9 @@ impl From<&Proposal> for OperationReport {
             voters: proposal.approvers,
             voters_needed: proposal.approvers_needed,
             votes_needed: proposal.votes_needed,
-            state: proposal.state.word().to_owned(),
+            state: proposal.state.as_str().to_owned(),
             reason: proposal.cause.to_string(),
-            height: proposal.ended_at(),
+            height: proposal.end_height(),
             expires: proposal.expires_at.map(|at| at.0),
             seconds_left: proposal.expires_in.map(|left| left.as_secs()),
             awaited: proposal.awaited.iter().map(ToString::to_string).collect(),
@@ -104,7 +104,7 @@ impl From<&Batch> for BatchReport {
             id: batch.id.to_string(),
             author: batch.author.to_string(),
             operations: batch.size(),
-            states: batch.states.iter().map(|(state, n)| (state.word().to_owned(), *n)).collect(),
+            states: batch.states.iter().map(|(state, n)| (state.as_str().to_owned(), *n)).collect(),
             approve_least: batch.approving[0],
             approve_most: batch.approving[1],
             reject_least: batch.rejecting[0],
@@ -122,7 +122,7 @@ impl From<&Petition> for PetitionReport {
     fn from(petition: &Petition) -> PetitionReport {
         let hosts = petition.responses.iter().map(|response| HostWord {
             host: response.host.to_string(),
-            said: response.state.word().to_owned(),
+            said: response.state.as_str().to_owned(),
             at: response.at.0,
             words: response.reason.clone(),
         });
@@ -139,13 +139,13 @@ impl From<&Petition> for PetitionReport {
             created: petition.created.0,
             received: petition.received.0,
             source: match petition.origin {
-                Origin::Local => "local".to_owned(),
-                Origin::Sent => "sent".to_owned(),
-                Origin::Peer(address) => address.to_string(),
+                PetitionOrigin::Local => "local".to_owned(),
+                PetitionOrigin::Sent => "sent".to_owned(),
+                PetitionOrigin::Peer(address) => address.to_string(),
             },
-            state: petition.state_word().to_owned(),
+            state: petition.state_label().to_owned(),
             operation: petition.proposal.map(|id| id.to_string()),
-            operation_state: petition.proposal_state.map(|state| state.word().to_owned()),
+            operation_state: petition.proposal_state.map(|state| state.as_str().to_owned()),
             final_from: petition.final_from.map(|at| at.0),
             refused_by: petition.refused_by.map(|key| key.to_string()),
             reason: petition.reason.clone(),
@@ -183,11 +183,11 @@ impl From<&Inbox> for InboxReport {
     }
 }
 
-impl From<Voted> for VotedPage<Review> {
-    fn from(Voted { page_id, changes, list }: Voted) -> VotedPage<Review> {
+impl From<VotedProposals> for VotedPage<ChangeReview> {
+    fn from(VotedProposals { page_id, changes, list }: VotedProposals) -> VotedPage<ChangeReview> {
         VotedPage {
             page_id: page_id.to_string(),
-            reviews: Review::all(changes),
+            reviews: ChangeReview::all(changes),
             batches: reports(&list.batches),
             operations: reports(&list.proposals),
             page: list.page,

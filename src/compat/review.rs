@@ -3,7 +3,7 @@
 use crate::api::{
     request::Answer,
     review::{ReviewAnswer, ReviewRequest, VotedPage, released::ReleasedReviewRequest},
-    sentence::Review,
+    sentence::ChangeReview,
 };
 
 pub(crate) fn request(released: ReleasedReviewRequest) -> ReviewRequest {
@@ -39,9 +39,9 @@ pub(crate) fn with_sentences(answer: Answer) -> Answer {
     let Answer::Changes(changes) = answer else { return answer };
 
     Answer::Review(match changes {
-        ReviewAnswer::Reviews(changes) => ReviewAnswer::Reviews(Review::all(changes)),
+        ReviewAnswer::Reviews(changes) => ReviewAnswer::Reviews(ChangeReview::all(changes)),
         ReviewAnswer::Members { reviews, total } => {
-            ReviewAnswer::Members { reviews: Review::all(reviews), total }
+            ReviewAnswer::Members { reviews: ChangeReview::all(reviews), total }
         }
         ReviewAnswer::Waiting(count) => ReviewAnswer::Waiting(count),
         ReviewAnswer::Voted(pages) => {

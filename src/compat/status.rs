@@ -6,7 +6,7 @@ use crate::{
         page::PageRow,
         problem::{Problem, ProblemArea, ProblemKind, Severity},
         report::{Anchor, PageReport, PageSummary, Status, running::Forwarding},
-        status::{NodeStatus, Upstreams},
+        status::{NodeStatus, UpstreamStatus},
     },
     daemon::{
         attached,
@@ -64,7 +64,7 @@ pub(crate) fn report(status: NodeStatus) -> Status {
 }
 
 fn forwarding(
-    Upstreams { from, all, defaults, rules, left_out }: Upstreams,
+    UpstreamStatus { from, all, defaults, rules, left_out }: UpstreamStatus,
     problems: &[Problem],
 ) -> Forwarding {
     let left_out = texts(left_out);

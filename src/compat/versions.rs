@@ -5,14 +5,14 @@
 
 use crate::{
     api::{
-        increment::Silence,
+        increment::NotSigningReason,
         internal::InternalAnswer,
-        lookup::{Reason, Verdict},
+        lookup::{AnswerReason, DnssecVerdict},
         news::NewsKind,
-        problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStop},
+        problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStall},
         request::Answer,
         seats::SeatProblem,
-        transfer::TransferAnswer,
+        transfer::PageTransferAnswer,
     },
     text::{lookup, people::People},
     util::version::is_older,
@@ -22,7 +22,7 @@ use crate::{
 pub(super) const WITHOUT_HELLO: &str = "0.4.0";
 
 fn problem_since(problem: &Problem) -> &'static str {
-    match (&problem.kind, problem.internal()) {
+    match (&problem.kind, problem.as_internal()) {
         (_, Some(InternalProblem::SilentVoters { .. }))
         | (_, Some(InternalProblem::SubpagesLeftOut { .. })) => "0.9.0",
 
@@ -57,12 +57,12 @@ fn problem_since(problem: &Problem) -> &'static str {
 }
 
 /// The version of a stop that is newer than its enum.
-fn stop_since(stop: &PageStop) -> Option<&'static str> {
+fn stop_since(stop: &PageStall) -> Option<&'static str> {
     match stop {
-        PageStop::AwaitsWitnesses { .. } | PageStop::ChangesClaimed { .. } => Some("0.9.0"),
-        PageStop::NotCatchingUp { .. }
-        | PageStop::SealOverdue { .. }
-        | PageStop::TooManyBallots { .. } => None,
+        PageStall::AwaitsWitnesses { .. } | PageStall::ChangesClaimed { .. } => Some("0.9.0"),
+        PageStall::NotCatchingUp { .. }
+        | PageStall::SealOverdue { .. }
+        | PageStall::TooManyBallots { .. } => None,
     }
 }
 
@@ -73,11 +73,11 @@ fn remedy_since(remedy: &Remedy) -> &'static str {
     }
 }
 
-fn reason_since(reason: &Reason) -> &'static str {
+fn reason_since(reason: &AnswerReason) -> &'static str {
     match reason {
-        Reason::Delegated { .. }
-        | Reason::ForeignRecords { .. }
-        | Reason::Dnssec { verdict: Verdict::Exempt, .. } => "0.5.0",
+        AnswerReason::Delegated { .. }
+        | AnswerReason::ForeignRecords { .. }
+        | AnswerReason::Dnssec { verdict: DnssecVerdict::Exempt, .. } => "0.5.0",
         _ => WITHOUT_HELLO,
     }
 }
@@ -102,9 +102,9 @@ pub(super) fn downgrade(mut answer: Answer, client: &str) -> Answer {
             explained.reasons.iter_mut().for_each(|reason| downgrade_reason(reason, client));
         }
         Answer::Internal(InternalAnswer::Transfer(
-            TransferAnswer::Exported(_, report) | TransferAnswer::Imported(report),
+            PageTransferAnswer::Exported(_, report) | PageTransferAnswer::Imported(report),
         )) => {
-            if let Some(Silence::HeldBack(problem)) = &mut report.silence {
+            if let Some(NotSigningReason::HeldBack(problem)) = &mut report.silence {
                 downgrade_problem(problem, client);
             }
         }
@@ -131,12 +131,12 @@ fn downgrade_problem(problem: &mut Problem, client: &str) {
     }
 }
 
-fn downgrade_reason(reason: &mut Reason, client: &str) {
-    if let Reason::Problem(problem) = reason {
+fn downgrade_reason(reason: &mut AnswerReason, client: &str) {
+    if let AnswerReason::Problem(problem) = reason {
         downgrade_problem(problem, client);
     } else if is_older(client, reason_since(reason)) {
         let text = lookup::sentence(reason, &[], false, &People::unnamed());
-        *reason = Reason::Extended(text.unwrap_or_default());
+        *reason = AnswerReason::Extended(text.unwrap_or_default());
     }
 }
 
@@ -146,7 +146,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        api::lookup::{AnswerStatus, Explained},
+        api::lookup::{AnswerStatus, NameExplanation},
         id::Id,
         key::SecretKey,
         page::name::Name,
@@ -167,9 +167,9 @@ mod tests {
         let page = || Name::parse("ff.ct").unwrap();
 
         let node = SecretKey::from_seed(&[1; 32]).public();
-        let claim = PageStop::ChangesClaimed { page: page(), node, duration: Duration::ZERO };
+        let claim = PageStall::ChangesClaimed { page: page(), node, duration: Duration::ZERO };
         check(InternalProblem::Stop(Box::new(claim)).into(), "0.8.0", "0.9.0");
-        let stop = PageStop::TooManyBallots { page: page(), operation: Id::ZERO };
+        let stop = PageStall::TooManyBallots { page: page(), operation: Id::ZERO };
         check(InternalProblem::Stop(Box::new(stop)).into(), "0.7.0", "0.8.0");
         let seat = SeatProblem::OnLaterMachine { page: page(), machine: "laptop".to_owned() };
         check(InternalProblem::Seats(Box::new(seat)).into(), "0.7.1", "0.8.0");
@@ -186,14 +186,14 @@ mod tests {
             progress: None,
         };
         let delegated =
-            Reason::Delegated { zone: name.clone(), servers: vec![name.clone()], response: None };
-        let explained = Explained {
+            AnswerReason::Delegated { zone: name.clone(), servers: vec![name.clone()], response: None };
+        let explained = NameExplanation {
             name,
             page: None,
             owner: None,
             status: AnswerStatus::NotFound,
             code: None,
-            reasons: vec![Reason::Problem(missing.into()), delegated],
+            reasons: vec![AnswerReason::Problem(missing.into()), delegated],
             operations: Vec::new(),
         };
         let sentences = explained.sentences(&People::unnamed());
@@ -206,8 +206,8 @@ mod tests {
         assert!(matches!(
             old.reasons[..],
             [
-                Reason::Problem(Problem { kind: ProblemKind::Foreign { .. }, .. }),
-                Reason::Extended(_)
+                AnswerReason::Problem(Problem { kind: ProblemKind::Foreign { .. }, .. }),
+                AnswerReason::Extended(_)
             ]
         ));
     }

@@ -21,7 +21,7 @@ use super::{
 };
 pub use crate::api::upstream::{LeftOut, Reason};
 use crate::{
-    api::{problem::SettingProblem, upstream::RELAY_ADDRESS},
+    api::{problem::SettingProblem, upstream::CONTAINER_NAMESERVER},
     dns::Upstream,
     limits::CONFIG_BYTES_MAX,
     os::{interfaces, resolver_settings},
@@ -294,7 +294,7 @@ pub(crate) fn listed_servers(root: &Path) -> Vec<SocketAddr> {
 /// Reads a source without the relay, which would only send a query back.
 fn conf(root: &Path, place: &Source) -> Option<ResolvConf> {
     let mut conf = parse_source(root, place)?;
-    conf.nameservers.retain(|server| server.ip != RELAY_ADDRESS);
+    conf.nameservers.retain(|server| server.ip != CONTAINER_NAMESERVER);
     Some(conf)
 }
 

@@ -11,8 +11,8 @@ use super::{
 };
 use crate::{
     api::{
-        absence::{LockStep, LockWarning, SilentVoters},
-        vote_flow::Standing,
+        absence::{LockRemedy, LockWarning, SilentVoters},
+        vote_flow::LoanSummary,
     },
     key::PublicKey,
     limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
@@ -24,20 +24,20 @@ use crate::{
 
 pub(crate) fn notice(
     console: &Console<'_>,
-    standing: &Standing,
+    standing: &LoanSummary,
     warning: &LockWarning,
     seats: &[OwnKey],
 ) -> Markup {
     let page_id = standing.page_id.to_string();
     let whole = warning.advice(&standing.page, console.people);
     let step = match &warning.step {
-        LockStep::Remove(members) if !seats.is_empty() && members.len() >= ABSENT_REMOVED_MAX => {
+        LockRemedy::Remove(members) if !seats.is_empty() && members.len() >= ABSENT_REMOVED_MAX => {
             pruning_form(console, standing, members, seats)
         }
-        LockStep::Remove(members) if !seats.is_empty() => {
+        LockRemedy::Remove(members) if !seats.is_empty() => {
             removal_form(console, standing, members, seats)
         }
-        LockStep::Vote => html! {
+        LockRemedy::Vote => html! {
             p { "Their removal is proposed. " a href={ (link("page", &[("id", &page_id)])) "#proposals" } { "See its votes" } }
         },
         _ => return advice(Tone::Notice, &whole),
@@ -53,7 +53,7 @@ pub(crate) fn notice(
 }
 
 /// Has no button that removes them, because the view of the people first shows what would remain.
-pub(crate) fn silence_notice(console: &Console<'_>, standing: &Standing, voters: &SilentVoters) -> Markup {
+pub(crate) fn silence_notice(console: &Console<'_>, standing: &LoanSummary, voters: &SilentVoters) -> Markup {
     let page_id = standing.page_id.to_string();
     let view = |name: &str| link("page", &[("id", &page_id), ("show", name)]);
     let whole = voters.advice(&standing.page, console.people);
@@ -72,7 +72,7 @@ pub(crate) fn silence_notice(console: &Console<'_>, standing: &Standing, voters:
 /// The form for more members than a warning lists.
 fn pruning_form(
     console: &Console<'_>,
-    standing: &Standing,
+    standing: &LoanSummary,
     members: &[PublicKey],
     seats: &[OwnKey],
 ) -> Markup {
@@ -92,7 +92,7 @@ fn pruning_form(
 
 fn removal_form(
     console: &Console<'_>,
-    standing: &Standing,
+    standing: &LoanSummary,
     members: &[PublicKey],
     seats: &[OwnKey],
 ) -> Markup {

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::{
         admissions,
-        petition::Origin,
+        petition::PetitionOrigin,
         report::{PageSummary, Participant},
     },
     client::{Petition, Result},
@@ -37,10 +37,10 @@ pub(super) fn key_word(key: &PublicKey) -> String {
 pub(crate) fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let id = &page.page_id;
     let mut asking = console.client.petitions(id, false)?.petitions;
-    let open = console.client.admissions(id)?;
+    let open = console.client.open_admissions(id)?;
     let report = founding::small_page(console, page);
     let seats = console.seats(id);
-    let founder = report.as_ref().and_then(admissions::founder);
+    let founder = report.as_ref().and_then(admissions::find_founder);
     let roster = report.as_ref().map_or(&[][..], |report| &report.roster);
     let is_new = |key: &str| roster.iter().all(|seat| seat.key != key);
     let coming = open.additions.iter().filter_map(|addition| PublicKey::admit(addition.key).ok());
@@ -48,7 +48,7 @@ pub(crate) fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Mark
     asking.retain(|petition| {
         let author = petition.author.to_string();
         petition.joins_as.is_some()
-            && petition.origin != Origin::Sent
+            && petition.origin != PetitionOrigin::Sent
             && is_new(&author)
             && !coming.contains(&author)
     });

@@ -73,11 +73,11 @@ impl Day {
     fn queries(&self) -> Chart<'_> {
         // The two rare sources appear once they have answered.
         let is_shown = |(n, (.., words)): &(usize, (&str, u8, &[&str]))| {
-            *n < 3 || self.sum(&|hour| hour.responses(words)) > 0
+            *n < 3 || self.sum(&|hour| hour.count_responses(words)) > 0
         };
         let series =
             SOURCES.into_iter().enumerate().filter(is_shown).map(|(_, (label, colour, words))| {
-                self.series(label, colour, &|hour| Some(hour.responses(words) as f64))
+                self.series(label, colour, &|hour| Some(hour.count_responses(words) as f64))
             });
         self.chart("Queries per hour", Unit::Queries, series.collect())
     }
@@ -94,7 +94,7 @@ impl Day {
 
     fn cache(&self) -> Chart<'_> {
         let series = self.series("From the cache", 2, &|hour| {
-            hit_rate(hour.responses(HITS), hour.responses(MISSES))
+            hit_rate(hour.count_responses(HITS), hour.count_responses(MISSES))
         });
         self.chart("Share of internet names answered from the cache", Unit::Percent, vec![series])
     }
@@ -110,8 +110,8 @@ impl Day {
             self.sum(&|hour| hour.latencies.iter().map(|latency| latency.microseconds).sum());
         let responses = self.sum(&|hour| hour.latencies.iter().map(|latency| latency.count).sum());
         let hits = hit_rate(
-            self.sum(&|hour| hour.responses(HITS)),
-            self.sum(&|hour| hour.responses(MISSES)),
+            self.sum(&|hour| hour.count_responses(HITS)),
+            self.sum(&|hour| hour.count_responses(MISSES)),
         );
         let traffic = self.sum(&|hour| hour.received_bytes + hour.sent_bytes);
         let shown = |unit: Unit, value: Option<f64>| {
@@ -119,7 +119,7 @@ impl Day {
         };
         html! {
             div .stats {
-                (ui::stat("Queries", &number(self.sum(&HourReport::queries))))
+                (ui::stat("Queries", &number(self.sum(&HourReport::count_queries))))
                 (ui::stat("Average response", &shown(Unit::Microseconds, ratio(microseconds, responses))))
                 (ui::stat("Cache hits", &shown(Unit::Percent, hits)))
                 (ui::stat("Traffic with peers", &Unit::Bytes.format(traffic as f64)))
@@ -153,7 +153,7 @@ pub(crate) fn summary(console: &mut Console<'_>) -> Markup {
     });
     let Some(day) = day else { return html! {} };
 
-    let queries = day.sum(&HourReport::queries);
+    let queries = day.sum(&HourReport::count_queries);
     let body = html! {
         p { span .figure { (number(queries)) } span .dim { " in the last 24 hours" } }
         @if queries > 0 { div .compact { (day.queries().figure()) } }
@@ -203,7 +203,7 @@ fn charts(day: &Day, stats: &Stats, now: Timestamp) -> Markup {
     });
     html! {
         (day.figures())
-        @if day.sum(&HourReport::queries) == 0 {
+        @if day.sum(&HourReport::count_queries) == 0 {
             (ui::notice(Tone::Dim, "No queries yet", html! {
                 p { "Queries arrive once this machine or other devices use djdns as their resolver. " a href="./" { "Home" } " shows how." }
             }))

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api::{
         admissions,
-        report::{PageReport, PageSummary, connections::stub},
+        report::{PageReport, PageSummary, connections::abbreviate_key},
     },
     client::pages::lookup,
     governance::founding::FRIENDS_MAX,
@@ -49,7 +49,7 @@ fn start_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
         input .friends type="number" name="count" required min="1" max=(FRIENDS_MAX) value=(form.value("count", "3"))
             aria-invalid=[invalid("count")];
     };
-    let pages = lookup::all(console.client).unwrap_or_default();
+    let pages = lookup::list_all_pages(console.client).unwrap_or_default();
     let has_parents = pages.iter().any(|page| page.linked && !page.demonstration);
 
     html! {
@@ -137,12 +137,12 @@ fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
 
 /// The first letters of a key, which the founder and a friend can compare.
 pub(crate) fn code(key: &impl ToString) -> Markup {
-    html! { code { (stub(&key.to_string()).trim_end_matches('…')) } }
+    html! { code { (abbreviate_key(&key.to_string()).trim_end_matches('…')) } }
 }
 
 /// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.
 pub(crate) fn state(page: &PageReport, people: &People) -> Option<String> {
-    let (founder, friends) = admissions::founder(page)?;
+    let (founder, friends) = admissions::find_founder(page)?;
     let founder = people.name(founder);
     let admitted = page.summary.participants - 1;
     let without_node = page.roster.iter().filter(|seat| seat.node.is_none());
@@ -195,7 +195,7 @@ pub(crate) fn small_page(console: &mut Console<'_>, page: &PageSummary) -> Optio
 
 /// The user's key that founded the page. Empty if there is none, or the founding has ended.
 pub(crate) fn founder_keys(page: &PageReport, seats: &[OwnKey]) -> Vec<OwnKey> {
-    let founder = admissions::founder(page).map(|(key, _)| key);
+    let founder = admissions::find_founder(page).map(|(key, _)| key);
     seats.iter().filter(|own| founder == Some(own.key.as_str())).cloned().collect()
 }
 

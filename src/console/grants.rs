@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     api::{
-        grants::{Grant, LeftGrants},
+        grants::{AccessGrant, RemovedMemberGrants},
         report::PageReport,
     },
     client::Result,
@@ -30,10 +30,10 @@ pub(super) fn shown(
     }
 
     let id = page.summary.page_id.as_str();
-    let left = console.client.left_grants(id)?;
+    let left = console.client.list_removed_member_grants(id)?;
     let chosen = match holder {
         "" => None,
-        holder => Some(console.client.holdings(id, holder)?),
+        holder => Some(console.client.list_member_grants(id, holder)?),
     };
 
     Ok(html! {
@@ -54,13 +54,13 @@ pub(super) fn shown(
     })
 }
 
-fn kept(console: &Console<'_>, page: &PageReport, seats: &[OwnKey], left: &LeftGrants) -> Markup {
+fn kept(console: &Console<'_>, page: &PageReport, seats: &[OwnKey], left: &RemovedMemberGrants) -> Markup {
     let member = left.member.to_string();
     let body = html! {
         p .dim { "What this machine has granted ends at once. The members vote on the rest." }
         @for grant in &left.grants {
             form .cluster method="post" action="do" {
-                (hidden("page", &page.summary.page_id)) (hidden("member", &member)) (hidden("grant", &grant.subject()))
+                (hidden("page", &page.summary.page_id)) (hidden("member", &member)) (hidden("grant", &grant.selector()))
                 p { (line(console, grant, &left.member)) }
                 (signature(seats))
                 button .danger .small name="act" value="end-grant" { "End" }
@@ -73,6 +73,6 @@ fn kept(console: &Console<'_>, page: &PageReport, seats: &[OwnKey], left: &LeftG
     card(&format!("What {name} holds after the removal"), html! {}, body)
 }
 
-fn line(console: &Console<'_>, grant: &Grant, member: &PublicKey) -> Markup {
+fn line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Markup {
     plain(&held(grant, &member.to_string()).line(console.people.reader()))
 }

@@ -9,7 +9,7 @@ use super::{
     ui::{self, command},
 };
 use crate::{
-    api::tree::{Hierarchy, Storage, TreeRow},
+    api::tree::{PageHierarchy, PageStorageState, TreeRow},
     text::{bare, tree},
     time::Timestamp,
     util::plural::size,
@@ -20,7 +20,7 @@ const ROWS_SHOWN: usize = 200;
 
 /// The pages whose names contain `find`, without the ids that are listed `elsewhere`. Empty unless a real page links to another page.
 pub(super) fn rows<'h>(
-    hierarchy: &'h Hierarchy,
+    hierarchy: &'h PageHierarchy,
     find: &str,
     elsewhere: &BTreeSet<&str>,
 ) -> Vec<&'h TreeRow> {
@@ -36,7 +36,7 @@ pub(super) fn rows<'h>(
 }
 
 /// A card with these [`rows`] of the hierarchy. Empty without rows.
-pub(super) fn card(hierarchy: &Hierarchy, rows: &[&TreeRow], now: Timestamp) -> Markup {
+pub(super) fn card(hierarchy: &PageHierarchy, rows: &[&TreeRow], now: Timestamp) -> Markup {
     if rows.is_empty() {
         return html! {};
     }
@@ -80,7 +80,7 @@ fn page(row: &TreeRow, now: Timestamp) -> Markup {
 
     html! {
         div .row-title {
-            @if row.storage == Storage::Whole { a href=(link("page", &[("id", &row.page.to_string())])) { (plain(&name)) } }
+            @if row.storage == PageStorageState::Whole { a href=(link("page", &[("id", &row.page.to_string())])) { (plain(&name)) } }
             @else { (plain(&name)) }
         }
         div .row-details { (plain(&details.join(" · "))) }

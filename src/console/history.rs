@@ -6,20 +6,20 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey,
-    markup::{Tone, bare, counted, domain, link, number, plain, short, time},
-    proposals::{Place, Reviews, Voice, body, details, hidden},
+    markup::{Tone, bare, counted, domain, link, number, plain, abbreviate_id, time},
+    proposals::{Place, ReviewsById, Voice, body, details, hidden},
     ui::{Icon, avatar, card, command, icon, notice, row, tile},
 };
 use crate::{
     api::{
-        change::Tense,
-        excerpt::{HistoryOf, Position},
-        history::Row,
-        lookup::Explained,
+        change::ChangeTense,
+        excerpt::{HistoryQuery, HistoryCursor},
+        history::HistoryRow,
+        lookup::NameExplanation,
         report::{PageSummary, history::RowKind},
         review::{FinalChange, Timeline},
-        sentence::Review,
-        timeline::Unseen,
+        sentence::ChangeReview,
+        timeline::UnseenChanges,
     },
     client::{
         Result,
@@ -40,7 +40,7 @@ const LARGE_PAGE: usize = 10_000;
 pub(crate) fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
     let changes = console
         .client
-        .timeline(&page.page_id, None, most, true)
+        .fetch_timeline(&page.page_id, None, most, true)
         .map_or(Vec::new(), |timeline| timeline.changes);
     // Without seats, the rows offer no undo.
     let place = Place { page: &page.name, id: &page.page_id, back: "", seats: &[] };
@@ -52,13 +52,13 @@ pub(crate) fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize)
 }
 
 /// The rows that have set or removed a name, as items of a `ul.rows`.
-pub(crate) fn of_name(console: &mut Console<'_>, explained: &Explained, seats: &[OwnKey]) -> Markup {
+pub(crate) fn of_name(console: &mut Console<'_>, explained: &NameExplanation, seats: &[OwnKey]) -> Markup {
     let Some(step) = &explained.page else { return html! {} };
     let id = step.page.to_string();
     let name = step.name.to_string();
     let place = Place { page: &name, id: &id, back: "", seats };
 
-    let changes = timeline::last_changes(console.client, explained);
+    let changes = timeline::fetch_last_changes(console.client, explained);
     html! {
         @for last in &changes {
             @match &last.row {
@@ -71,11 +71,11 @@ pub(crate) fn of_name(console: &mut Console<'_>, explained: &Explained, seats: &
 
 /// A card for each club with the changes that the user has not marked as seen.
 pub(crate) fn unseen(console: &mut Console<'_>) -> Markup {
-    let pages = console.load(|client| timeline::unseen(client, None, SHOWN));
+    let pages = console.load(|client| timeline::fetch_unseen_changes(client, None, SHOWN));
     html! { @for page in &pages { (unseen_card(console, page)) } }
 }
 
-fn unseen_card(console: &mut Console<'_>, page: &Unseen<Review>) -> Markup {
+fn unseen_card(console: &mut Console<'_>, page: &UnseenChanges<ChangeReview>) -> Markup {
     let id = page.mark.page.to_string();
     let name = page.name.to_string();
     let seats = console.seats(&id);
@@ -86,7 +86,7 @@ fn unseen_card(console: &mut Console<'_>, page: &Unseen<Review>) -> Markup {
         ul .rows .history { @for change in &page.changes { (change_row(console, place, change)) } }
         @if page.has_more { p { a href=(history) { "Earlier changes" } } }
         form method="post" action="do" {
-            (hidden("mark", &seen::line(&page.mark))) (hidden("back", "inbox"))
+            (hidden("mark", &seen::format_line(&page.mark))) (hidden("back", "inbox"))
             button .secondary .small name="act" value="mark-seen" { "Mark as seen" }
         }
     };
@@ -109,7 +109,7 @@ pub(crate) fn section(
     }
     let below = query.get("below").parse().ok();
     let Timeline { changes, next, founded, has_gap } =
-        console.client.timeline(&page.page_id, below, SHOWN, false)?;
+        console.client.fetch_timeline(&page.page_id, below, SHOWN, false)?;
     let place = Place { page: &page.name, id: &page.page_id, back: "", seats };
     let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
     let founding =
@@ -140,7 +140,7 @@ pub(crate) fn section(
     })
 }
 
-fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<Review>) -> Markup {
+fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<ChangeReview>) -> Markup {
     let people = console.people.with_replaced(&change.replaced_keys);
     let voice = Voice::of(console).with_people(&people);
 
@@ -156,7 +156,7 @@ fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<Revi
 fn undo(console: &Console<'_>, place: Place<'_>, id: &str) -> Markup {
     let form = console.form(&format!("undo-{id}"));
     html! {
-        details .fold .undo id={ "undo-" (short(id)) } open[form.is_refused()] {
+        details .fold .undo id={ "undo-" (abbreviate_id(id)) } open[form.is_refused()] {
             summary { "Undo" }
             div {
                 form method="post" action="do" {
@@ -164,7 +164,7 @@ fn undo(console: &Console<'_>, place: Place<'_>, id: &str) -> Markup {
                     (hidden("back", place.back)) (form.signature(place.seats))
                     button .secondary .small { (icon(Icon::Undo)) "Propose to undo this change" }
                 }
-                (command(&["propose", bare(place.page), "revert", &short(id)]))
+                (command(&["propose", bare(place.page), "revert", &abbreviate_id(id)]))
             }
         }
     }
@@ -177,17 +177,17 @@ fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Resu
         let log = numbers.next()??;
         let end = numbers.next()??;
         let sent = numbers.next()??;
-        Some(Position { log, end, sent: usize::try_from(sent).ok()? })
+        Some(HistoryCursor { log, end, sent: usize::try_from(sent).ok()? })
     };
-    let of = HistoryOf { from: position(query.get("events")), count: SHOWN, diff: false };
-    let part = console.client.history_part(&page.page_id, of)?;
+    let of = HistoryQuery { from: position(query.get("events")), count: SHOWN, diff: false };
+    let part = console.client.fetch_history_chunk(&page.page_id, of)?;
     let ids = part.rows.iter().flat_map(|event| {
         event.described(APPLIED_SHOWN).chain(is_ballot(event).then_some(event.id))
     });
-    let reviews = console.client.reviews(&page.page_id, ids)?;
+    let reviews = console.client.fetch_reviews(&page.page_id, ids)?;
     let body = html! {
         ul .rows .history { @for event in &part.rows { (event_row(console, event, &reviews)) } }
-        @if let Some(Position { log, end, sent }) = part.next {
+        @if let Some(HistoryCursor { log, end, sent }) = part.next {
             a .button .secondary href=(address(page, &[("events", &format!("{log}-{end}-{sent}"))])) { "Earlier events" }
         }
     };
@@ -197,15 +197,15 @@ fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Resu
     })
 }
 
-fn is_ballot(event: &Row) -> bool {
+fn is_ballot(event: &HistoryRow) -> bool {
     event.kind == RowKind::Ballot
 }
 
-fn event_row(console: &Console<'_>, event: &Row, reviews: &Reviews) -> Markup {
+fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -> Markup {
     let voice = Voice::of(console);
     let people = console.people;
-    let describe = |id: Id, tense: Tense, summary: String| match reviews.get(id) {
-        Some(review) => voice.sentence(&Review { tense, ..review.clone() }),
+    let describe = |id: Id, tense: ChangeTense, summary: String| match reviews.get(id) {
+        Some(review) => voice.sentence(&ChangeReview { tense, ..review.clone() }),
         None => plain(&summary),
     };
     let applied = event.seal.as_ref().map_or(&[][..], |seal| &seal.applied);
@@ -215,10 +215,10 @@ fn event_row(console: &Console<'_>, event: &Row, reviews: &Reviews) -> Markup {
             @if let Some(author) = &event.author { " by " (plain(&people.person(author))) }
             @if let Some(at) = event.time { " · " (time(at, console.now)) }
         }
-        @if let Some(review) = reviews.get(event.id) { (details(voice, &Review { tense: Tense::Wanted, ..review.clone() })) }
+        @if let Some(review) = reviews.get(event.id) { (details(voice, &ChangeReview { tense: ChangeTense::Wanted, ..review.clone() })) }
         @if !applied.is_empty() {
             ul {
-                @for (id, contents) in applied.iter().take(APPLIED_SHOWN) { li { (describe(*id, Tense::Done, contents.summary(people))) } }
+                @for (id, contents) in applied.iter().take(APPLIED_SHOWN) { li { (describe(*id, ChangeTense::Done, contents.summary(people))) } }
                 @if applied.len() > APPLIED_SHOWN { li { "and " (number(applied.len() - APPLIED_SHOWN)) " more" } }
             }
         }
@@ -228,6 +228,6 @@ fn event_row(console: &Console<'_>, event: &Row, reviews: &Reviews) -> Markup {
         None if event.kind == RowKind::Fork => tile(Icon::Warning, Tone::Bad),
         None => tile(Icon::Page, Tone::Dim),
     };
-    let tense = if is_ballot(event) { Tense::Done } else { Tense::Wanted };
+    let tense = if is_ballot(event) { ChangeTense::Done } else { ChangeTense::Wanted };
     row(picture, describe(event.id, tense, event.summary(people)), about, html! {})
 }

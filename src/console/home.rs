@@ -13,7 +13,7 @@ use super::{
     welcome,
 };
 use crate::{
-    api::report::{PageReport, PageSummary, Participant, machines::MachinesOf},
+    api::report::{PageReport, PageSummary, Participant, machines::MachinesQuery},
     client::{Result, hooks::ClientHooks, pages::lookup},
     hooks::Features,
 };
@@ -31,7 +31,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<View> {
     report.problems.extend(Features::content_problems(console.client));
     let reader_news = super::reader_news::take_from(console, &mut report.problems);
     let portal = super::portal::take_from(console, &mut report.problems);
-    let pages = lookup::current(console.client)?;
+    let pages = lookup::list_current_pages(console.client)?;
     let has_demonstration = pages.iter().any(|page| page.demonstration);
     let is_pending =
         |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id);
@@ -132,7 +132,7 @@ fn club(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey], is_only
 /// The participants, first the user and then the people who are on.
 fn people(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let network =
-        Network::ask(console, MachinesOf::Nothing).with_seats(console, &page.summary.page_id);
+        Network::ask(console, MachinesQuery::Nothing).with_seats(console, &page.summary.page_id);
     let is_user = |seat: &Participant| seats.iter().any(|own| own.key == seat.key);
     let mut roster: Vec<&Participant> = page.roster.iter().collect();
     roster.sort_by_cached_key(|seat| {

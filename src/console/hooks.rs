@@ -4,7 +4,7 @@ use maud::Markup;
 
 use super::{Console, FeatureView, OwnKey};
 use crate::{
-    api::{report::PageSummary, sentence::Review},
+    api::{report::PageSummary, sentence::ChangeReview},
     page::{name::Name, record::RecordType},
 };
 
@@ -33,7 +33,7 @@ pub(crate) trait ViewHooks {
     fn explain(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup);
 
     /// The parts of a proposal's card. `media` is the server of songs and pictures.
-    fn proposal_parts(review: &Review, media: Option<&str>) -> Markup;
+    fn proposal_parts(review: &ChangeReview, media: Option<&str>) -> Markup;
 
     /// The server of songs and pictures as the browser reaches it, if it does.
     fn media_server(console: &mut Console<'_>) -> Option<String>;

@@ -7,11 +7,11 @@ use maud::{Markup, html};
 use super::{
     Console, Fields, KEYS_ASKED, OwnKey, View,
     markup::{Tone, badge, bare, counted, domain, link, number, plain},
-    proposals::{self, Item, Place, Reviews, Voice, advice, body, hidden, signature, viewers},
+    proposals::{self, VotableItem, Place, ReviewsById, Voice, advice, body, hidden, signature, viewers},
     ui::{Icon, avatar, card, command, copy_box, empty, fold, icon, notice, page_header, row},
 };
 use crate::{
-    api::{proposal::Voted, sentence::Review},
+    api::{proposal::VotedProposals, sentence::ChangeReview},
     client::{Id, Inbox, PageInbox, Petition, PetitionState, Result},
     text::{advice::Advice, request::Progress, review::standing},
 };
@@ -28,7 +28,7 @@ fn own_keys<'s>(console: &Console<'s>) -> &'s [OwnKey] {
 fn all(console: &mut Console<'_>) -> Result<Vec<Inbox>> {
     let mut inboxes = Vec::new();
     for key in viewers(own_keys(console)) {
-        inboxes.push(console.client.inbox_of(key)?);
+        inboxes.push(console.client.inbox_for_key(key)?);
     }
     Ok(inboxes)
 }
@@ -42,7 +42,7 @@ pub(crate) fn waiting(console: &mut Console<'_>) -> usize {
 /// The items that wait on one page for any of the user's keys.
 struct Waiting<'i> {
     page: &'i PageInbox,
-    items: Vec<Item<'i>>,
+    items: Vec<VotableItem<'i>>,
     /// The number of items that are left out.
     more: usize,
 }
@@ -50,7 +50,7 @@ struct Waiting<'i> {
 fn by_page(inboxes: &[Inbox]) -> Vec<Waiting<'_>> {
     let mut pages: Vec<Waiting<'_>> = Vec::new();
     for page in inboxes.iter().flat_map(|inbox| &inbox.pages) {
-        let mut items = Item::first(&page.batches, &page.proposals, &page.petitions);
+        let mut items = VotableItem::first(&page.batches, &page.proposals, &page.petitions);
         let all = page.batches.len() + page.proposals.len() + page.petitions.len();
         let more = all + page.more - items.len();
         match pages.iter_mut().find(|known| known.page.page_id == page.page_id) {
@@ -74,7 +74,7 @@ pub(crate) fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
     for Waiting { page, items, .. } in by_page(&inboxes) {
         let ids: Vec<Id> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
         let reviews =
-            console.load(|client| client.reviews_for(&page.page_id.to_string(), &ids, &keys));
+            console.load(|client| client.fetch_reviews_for_viewers(&page.page_id.to_string(), &ids, &keys));
         let voice = Voice::of(console);
         for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(*id)?))) {
             let title = html! { a href={ "inbox#p" (id.short()) } { (voice.sentence(review)) } };
@@ -189,17 +189,17 @@ fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
 /// changed, and then rows.
 fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
     let keys = viewers(own_keys(console));
-    let pages = console.load(|client| client.voted(keys));
+    let pages = console.load(|client| client.list_voted_proposals(keys));
     let mut cards = Vec::new();
     let mut rows = Vec::new();
-    for Voted { page_id, changes, list } in pages {
-        let mut items = Item::first(&list.batches, &list.proposals, &[]);
+    for VotedProposals { page_id, changes, list } in pages {
+        let mut items = VotableItem::first(&list.batches, &list.proposals, &[]);
         items.retain(|item| !shown.contains(&item.id()));
         items.sort_by_key(|item| changes.iter().position(|change| change.id == item.id()));
-        let (open, ended): (Vec<Item<'_>>, Vec<Item<'_>>) =
+        let (open, ended): (Vec<VotableItem<'_>>, Vec<VotableItem<'_>>) =
             items.into_iter().partition(|item| item.expires_in().is_some());
         let page_id = page_id.to_string();
-        let reviews = Reviews::from(Review::all(changes));
+        let reviews = ReviewsById::from(ChangeReview::all(changes));
         let seats = console.seats(&page_id);
         let place = Place { page: &list.page, id: &page_id, back: "inbox", seats: &seats };
         cards.extend(
@@ -220,7 +220,7 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
     }
 }
 
-fn ended_row(voice: Voice<'_>, item: Item<'_>, reviews: &Reviews) -> Option<Markup> {
+fn ended_row(voice: Voice<'_>, item: VotableItem<'_>, reviews: &ReviewsById) -> Option<Markup> {
     let review = reviews.get(item.id())?;
     let picture = avatar(&voice.name(review.wanted_by()));
     Some(row(picture, voice.sentence(review), body(voice, review), proposals::state_badge(item)))
@@ -237,9 +237,9 @@ fn own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
 /// The outcome of a request that this user made.
 fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     let page = one.page_id.to_string();
-    let reviews = console.load(|client| match client.reviews(&page, [one.id]) {
+    let reviews = console.load(|client| match client.fetch_reviews(&page, [one.id]) {
         // The page may be a light copy, or be gone.
-        Err(error) if error.is_refusal() => Ok(Reviews::default()),
+        Err(error) if error.is_refusal() => Ok(ReviewsById::default()),
         reviews => reviews,
     });
     let voice = Voice::of(console);

@@ -79,7 +79,7 @@ fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<Str
     if console.keys.is_none() || is_recent {
         return Ok(None);
     }
-    let notice = dht_entry::announce(console.client, Id::from_hex(&page.page_id))?;
+    let notice = dht_entry::announce_page(console.client, Id::from_hex(&page.page_id))?;
     console.dht_entered_at = Some(now);
     Ok(notice)
 }

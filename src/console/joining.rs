@@ -12,11 +12,11 @@ use super::{
 use crate::{
     api::{
         admissions,
-        excerpt::{ExcerptOf, Subject},
+        excerpt::{ExcerptQuery, ExcerptSubject},
         report::PageReport,
     },
     beacon::Invitation,
-    client::{Petition, PetitionState, ProposalState, Result, signing::drafted},
+    client::{Petition, PetitionState, ProposalState, Result, signing::fetch_draft_unchecked},
     key::PublicKey,
 };
 
@@ -100,7 +100,7 @@ impl Progress {
 
     /// Names this machine's setting instead, if the step waits because the system refuses to send.
     fn unless_refused(self, console: &mut Console<'_>) -> Progress {
-        let refused = console.client.refused_sends();
+        let refused = console.client.find_send_denied_problem();
         Progress { words: refused.map_or(self.words, |problem| problem.to_string()), ..self }
     }
 
@@ -163,7 +163,7 @@ impl Joining {
             return Ok(Joining { page: None, progress });
         };
         let author = join.key;
-        let draft = drafted(console.client, &join.page, &author, Vec::new(), 0)?;
+        let draft = fetch_draft_unchecked(console.client, &join.page, &author, Vec::new(), 0)?;
         let progress = if let Some(name) = &join.taken_name {
             Progress::waits(
                 Step::Send,
@@ -198,8 +198,8 @@ impl Joining {
 /// A page with enough of its roster to show a founding. `None` if the page is not on this machine.
 fn stored(console: &mut Console<'_>, page: &str) -> Option<PageReport> {
     let participants = founding::PARTICIPANTS_MAX;
-    let of = ExcerptOf { participants, ..ExcerptOf::only(page, Subject::Overview) };
-    console.client.excerpt(of).ok()?.page
+    let of = ExcerptQuery { participants, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
+    console.client.fetch_page_excerpt(of).ok()?.page
 }
 
 /// The request for a page. A completed request is no longer pending, and is found by the user's seat.
@@ -232,7 +232,7 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<Vi
     let is_done = progress.step == Step::Done;
     let title = if is_done { format!("Welcome to {name}") } else { format!("Joining {name}") };
     let founder =
-        page.as_ref().and_then(admissions::founder).map(|(key, _)| console.people.name(key));
+        page.as_ref().and_then(admissions::find_founder).map(|(key, _)| console.people.name(key));
     let decide = match &founder {
         Some(founder) => format!("{founder} admits you"),
         None => "The members admit you".to_owned(),

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api::{
         report::{PageReport, Participant},
-        vote_flow::{LoanFault, Standing},
+        vote_flow::{LoanFault, LoanSummary},
     },
     key::PublicKey,
     limits::{BASIS_POINTS, LENDING_ROWS_MAX},
@@ -51,10 +51,10 @@ const ROWS_FOLDED: usize = 3;
 pub(crate) const LISTED_MAX: usize = 30;
 
 /// The pages on which the user lends or carries votes, or which absences endanger.
-fn standings(console: &mut Console<'_>) -> Vec<Standing> {
+fn standings(console: &mut Console<'_>) -> Vec<LoanSummary> {
     let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
     let keys: Vec<PublicKey> = keys.map(|own| own.public).collect();
-    console.load(|client| client.standings(&keys))
+    console.load(|client| client.fetch_loan_summaries(&keys))
 }
 
 /// The user's notices about loans and absences, for all pages.
@@ -108,7 +108,7 @@ pub(crate) struct Parts {
 pub(crate) fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Parts {
     let page_id = &page.summary.page_id;
     let standing = standings(console).into_iter().find(|standing| standing.page_id.to_string() == *page_id);
-    let carriers = console.load(|client| client.carriers(page_id));
+    let carriers = console.load(|client| client.fetch_vote_distribution(page_id));
     let console = &*console;
 
     let warning = standing.as_ref().map(|standing| {
@@ -155,7 +155,7 @@ fn own_vote(
     console: &Console<'_>,
     page: &PageReport,
     seats: &[OwnKey],
-    standing: Option<&Standing>,
+    standing: Option<&LoanSummary>,
 ) -> Markup {
     let voice = Voice::of(console);
     let is_summarized = |own: &OwnKey| {

@@ -14,11 +14,11 @@ use crate::{
     api::{
         report::{
             Participant,
-            connections::{Connections, Route},
-            machines::{Machines, MachinesOf, NextSeal},
+            connections::{ConnectionsReport, PeerRoute},
+            machines::{MachinesReport, MachinesQuery, NextSealStatus},
         },
         seats::SeatOverview,
-        sentence::{Text, Word},
+        sentence::{RichText, SentencePart},
     },
     text::{advice::Advice, sentence::words},
     time::Timestamp,
@@ -31,18 +31,18 @@ const JUST_LEFT: Duration = Duration::from_secs(60);
 
 /// This machine's view of the machines of pages.
 pub(crate) struct Network {
-    pub machines: Machines,
+    pub machines: MachinesReport,
     /// `None` without peers.
-    pub connections: Option<Connections>,
+    pub connections: Option<ConnectionsReport>,
     /// The seats of the pages that `machines` has.
     seats: Vec<SeatOverview>,
 }
 
 impl Network {
-    pub(crate) fn ask(console: &mut Console<'_>, of: MachinesOf) -> Network {
+    pub(crate) fn ask(console: &mut Console<'_>, of: MachinesQuery) -> Network {
         let people = console.people;
         let connections = console.load(|client| client.connections(people));
-        let machines = console.load(|client| client.page_machines(of));
+        let machines = console.load(|client| client.fetch_machines_report(of));
         let pages = machines.pages.iter();
         let seats =
             pages.filter_map(|page| console.client.seat_overview(&page.page_id).ok()).collect();
@@ -56,7 +56,7 @@ impl Network {
     }
 
     /// "Direct connection", or "Relayed by ben".
-    pub(crate) fn way(&self, route: &Route) -> Markup {
+    pub(crate) fn way(&self, route: &PeerRoute) -> Markup {
         html! {
             @match (&route.relay, &self.connections) {
                 (Some(relay), Some(all)) => { "Relayed by " (plain(&all.name(relay))) }
@@ -97,7 +97,7 @@ impl Network {
                 html! { "This machine does not look for other machines" },
             );
         };
-        let heard = self.seats.iter().find_map(|seats| seats.last_heard(one));
+        let heard = self.seats.iter().find_map(|seats| seats.last_seen(one));
         let last_met = heard.or(one.last_met.map(Timestamp));
         let has_just_left = last_met.is_some_and(|met| now.since(met) < JUST_LEFT);
         match (connections.route(node), last_met) {
@@ -141,7 +141,7 @@ pub(crate) fn title(console: &Console<'_>, member: &Participant) -> Markup {
 }
 
 /// How far the changes of a page are from being final.
-pub(crate) fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
+pub(crate) fn seal(console: &Console<'_>, seal: &NextSealStatus) -> Markup {
     let now = console.now;
     let people = console.people;
     let delay = seal.held_back(people);
@@ -162,8 +162,8 @@ pub(crate) fn seal(console: &Console<'_>, seal: &NextSeal) -> Markup {
             html! { "Signing begins " (time(seal.due, now)) ". " (needs) },
         ),
         _ => {
-            let names = seal.awaited.iter().map(|key| Word::Possessive(key.clone()).into());
-            let awaited = words!["Waiting for ", Text::list(names, 0, "or"), " machine. "];
+            let names = seal.awaited.iter().map(|key| SentencePart::Possessive(key.clone()).into());
+            let awaited = words!["Waiting for ", RichText::list(names, 0, "or"), " machine. "];
             let awaited =
                 html! { @if !seal.awaited.is_empty() { (Voice::of(console).text(&awaited)) } };
             let bar = progress("Signatures", seal.percent, 100);

@@ -2,7 +2,7 @@
 
 use maud::{Markup, PreEscaped, Render, html};
 
-pub(crate) use crate::{client::text::short, text::plain_text::clean};
+pub(crate) use crate::{client::text::abbreviate_id, text::plain_text::clean};
 use crate::{
     text::shell_word::typed,
     time::{Timestamp, lasted},

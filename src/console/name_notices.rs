@@ -14,7 +14,7 @@ pub(crate) fn list(console: &mut Console<'_>) -> Markup {
         return html! {};
     }
 
-    let notices = console.load(|client| client.name_notices(None));
+    let notices = console.load(|client| client.name_decision_notices(None));
     html! {
         @for notice in &notices {
             @let tone = if notice.is_loss() { Tone::Notice } else { Tone::Dim };

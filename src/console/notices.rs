@@ -11,7 +11,7 @@ use super::{
     ui::{Icon, icon},
 };
 use crate::{
-    api::problem::stop::PageStop,
+    api::problem::stop::PageStall,
     api::problem::{
         DaemonProblem, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, PeerProblem,
         Problem, ProblemKind, Remedy, Severity,
@@ -79,12 +79,12 @@ pub(crate) fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
 pub(crate) fn tone(problem: &Problem) -> Tone {
     use ProblemKind::*;
     let asks = match &problem.remedy {
-        _ if matches!(problem.internal(), Some(InternalProblem::Stop(_))) => true,
+        _ if matches!(problem.as_internal(), Some(InternalProblem::Stop(_))) => true,
         Some(Remedy::ShowPeers | Remedy::ShowAttestations { .. }) => false,
         Some(_) => true,
-        None if problem.of_public_names().is_some() => true,
+        None if problem.as_public_names().is_some() => true,
         None if matches!(
-            problem.internal(),
+            problem.as_internal(),
             Some(InternalProblem::SilentVoters { .. } | InternalProblem::SubpagesLeftOut { .. })
         ) =>
         {
@@ -124,11 +124,11 @@ fn subject(kind: &ProblemKind) -> String {
             format!("{page} {}", voters.subject())
         }
         Other(OtherProblem(InternalProblem::Stop(stop))) => match &**stop {
-            PageStop::NotCatchingUp { page, .. } => format!("not catching up {page}"),
-            PageStop::ChangesClaimed { page, .. } => format!("changes claimed {page}"),
-            PageStop::AwaitsWitnesses { page, .. } => format!("awaits witnesses {page}"),
-            PageStop::SealOverdue { page, .. } => format!("overdue {page}"),
-            PageStop::TooManyBallots { operation, .. } => format!("too many ballots {operation}"),
+            PageStall::NotCatchingUp { page, .. } => format!("not catching up {page}"),
+            PageStall::ChangesClaimed { page, .. } => format!("changes claimed {page}"),
+            PageStall::AwaitsWitnesses { page, .. } => format!("awaits witnesses {page}"),
+            PageStall::SealOverdue { page, .. } => format!("overdue {page}"),
+            PageStall::TooManyBallots { operation, .. } => format!("too many ballots {operation}"),
         },
         PageStale { page, .. } | LightCopyStale { page, .. } => format!("stale {page}"),
         PageNotInSync { page, .. } => format!("not in sync {page}"),
@@ -178,9 +178,9 @@ mod tests {
     #[test]
     fn only_a_problem_that_asks_is_a_warning() {
         let silent = Problem::new(ProblemKind::ServiceNotListening { service: club(), port: 80 });
-        assert_eq!(tone(&silent.with(Remedy::Unshare { service: club() })), Tone::Notice);
+        assert_eq!(tone(&silent.with_remedy(Remedy::Unshare { service: club() })), Tone::Notice);
         let alone = Problem::new(ProblemKind::LightCopyWithoutPeer { page: club() });
-        assert_eq!(tone(&alone.with(Remedy::ShowPeers)), Tone::Dim);
+        assert_eq!(tone(&alone.with_remedy(Remedy::ShowPeers)), Tone::Dim);
         let refused = PeerProblem::BroadcastsRefused { cause: String::new() };
         assert_eq!(tone(&refused.into()), Tone::Notice);
         assert_eq!(tone(&Problem::new(ProblemKind::DiskFull)), Tone::Bad);

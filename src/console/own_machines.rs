@@ -14,7 +14,7 @@ use crate::{
         machines::{MemberMachine, MemberMachines},
         report::PageSummary,
     },
-    client::signing::drafted,
+    client::signing::fetch_draft_unchecked,
     text::{capitalized, machines as text},
 };
 
@@ -33,10 +33,10 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnK
     let mut parts = Parts::default();
     for own in seats.iter().filter(|_| !page.demonstration) {
         let member = own.public;
-        let Ok(draft) = drafted(console.client, &page.page_id, &member, Vec::new(), 0) else {
+        let Ok(draft) = fetch_draft_unchecked(console.client, &page.page_id, &member, Vec::new(), 0) else {
             continue;
         };
-        let list = MemberMachines::of(&draft, member);
+        let list = MemberMachines::from_draft(&draft, member);
         if parts.naming.0.is_empty() {
             parts.naming = naming(console, &list, own);
         }

@@ -19,10 +19,10 @@ use super::{
 };
 use crate::{
     api::{
-        excerpt::{Excerpt, ExcerptOf, Subject},
+        excerpt::{PageExcerpt, ExcerptQuery, ExcerptSubject},
         report::PageReport,
     },
-    client::{ClientError, Result, propose::plan::is_claimed},
+    client::{ClientError, Result, propose::plan::is_claimed_page},
     page::name::{Name, Owner},
     text::{people::Describe, spelling::spelt},
 };
@@ -98,16 +98,16 @@ impl OpenPage {
 pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let show = query.get("show");
     let after = Owner::parse(query.get("after"), &Name::root()).ok();
-    let of = ExcerptOf {
+    let of = ExcerptQuery {
         page: query.get("id").to_owned(),
         find: query.get("find").to_owned(),
         after: after.filter(|_| !query.get("after").is_empty()),
         names: if OTHER_VIEWS.contains(&show) { 0 } else { NAMES_SHOWN },
         participants: PARTICIPANTS_SHOWN,
-        subject: Subject::Overview,
+        subject: ExcerptSubject::Overview,
     };
-    let excerpt = console.client.excerpt(of)?;
-    let Excerpt { page, freshness, names, more, sealed_by, sealed_by_count, .. } = *excerpt;
+    let excerpt = console.client.fetch_page_excerpt(of)?;
+    let PageExcerpt { page, freshness, names, more, sealed_by, sealed_by_count, .. } = *excerpt;
     let mut report =
         page.ok_or_else(|| ClientError::refused("the daemon sent no overview: restart it"))?;
     if let Some(freshness) = freshness {
@@ -119,7 +119,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         if seats.is_empty() { console.keys.unwrap_or_default().to_vec() } else { seats.clone() };
     let is_claimed = seats.is_empty()
         && console.keys.is_some()
-        && is_claimed(console.client, &report.summary.page_id);
+        && is_claimed_page(console.client, &report.summary.page_id);
     let page = OpenPage { report, name, seats, signers, is_claimed };
     let report = &page.report;
     let summary = &page.report.summary;

@@ -12,8 +12,8 @@ use super::{
 };
 use crate::{
     api::{
-        excerpt::{ExcerptOf, Subject},
-        light::LightReport,
+        excerpt::{ExcerptQuery, ExcerptSubject},
+        light::LightCopyReport,
         report::{Kept, PageSummary},
     },
     client::{Result, pages::lookup},
@@ -110,8 +110,8 @@ fn names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
     if page.soft_entries == 0 {
         return page.entries;
     }
-    let of = ExcerptOf { names: 1, ..ExcerptOf::only(&page.page_id, Subject::Overview) };
-    console.client.excerpt(of).map_or(page.entries, |found| found.names.len() + found.more)
+    let of = ExcerptQuery { names: 1, ..ExcerptQuery::only(&page.page_id, ExcerptSubject::Overview) };
+    console.client.fetch_page_excerpt(of).map_or(page.entries, |found| found.names.len() + found.more)
 }
 
 /// The name of a page for people.
@@ -120,7 +120,7 @@ pub(super) fn title(page: &PageSummary) -> String {
 }
 
 pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
-    let pages = lookup::current(console.client)?;
+    let pages = lookup::list_current_pages(console.client)?;
     let find = query.get("find").to_lowercase();
     let is_meant = |page: &&PageSummary| {
         page.name.to_lowercase().contains(&find) || page.page_id.starts_with(&find)
@@ -129,8 +129,8 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         pages.iter().filter(is_meant).partition(|page| is_own(page));
     let (demonstration, mut fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
-    let copies = console.client.light_reports(None).unwrap_or_default();
-    let light: Vec<&LightReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
+    let copies = console.client.light_copy_reports(None).unwrap_or_default();
+    let light: Vec<&LightCopyReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
 
     // Each page is listed once. The hierarchy has the linked pages, unless another list says more about them.
     let mut elsewhere: BTreeSet<&str> = BTreeSet::new();
@@ -138,7 +138,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         elsewhere.insert(&page.page_id);
     }
     elsewhere.extend(copies.iter().map(|copy| copy.summary.page_id.as_str()));
-    let linked = console.client.hierarchy()?;
+    let linked = console.client.fetch_page_hierarchy()?;
     let rows = hierarchy::rows(&linked, &find, &elsewhere);
     let in_hierarchy: BTreeSet<String> = rows.iter().map(|row| row.page.to_string()).collect();
     fetched.retain(|page| !in_hierarchy.contains(&page.page_id));
@@ -184,7 +184,7 @@ fn group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Mark
             @for (n, page) in pages.iter().take(ROWS_SHOWN).enumerate() {
                 @let report = (n < ROSTERS_READ && is_own(page)).then(|| founding::small_page(console, page)).flatten();
                 @let names = if n < ROSTERS_READ { names_in_use(console, page) } else { page.entries };
-                @let open = if n < ROSTERS_READ { console.client.undecided_count(page) } else { page.open_operations.saturating_sub(page.soft_entries) };
+                @let open = if n < ROSTERS_READ { console.client.count_undecided_proposals(page) } else { page.open_operations.saturating_sub(page.soft_entries) };
                 (row(page, names, open, report.and_then(|report| founding::state(&report, console.people))))
             }
         }
@@ -194,7 +194,7 @@ fn group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Mark
 }
 
 /// A card with the light copies. They have no views of their own, which would need the whole page.
-fn light_group(copies: &[&LightReport]) -> Markup {
+fn light_group(copies: &[&LightCopyReport]) -> Markup {
     if copies.is_empty() {
         return html! {};
     }

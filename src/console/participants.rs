@@ -13,9 +13,9 @@ use super::{
 use crate::{
     api::{
         admissions,
-        report::{PageReport, Participant, machines::MachinesOf},
+        report::{PageReport, Participant, machines::MachinesQuery},
     },
-    client::machine_states::MachineStatus,
+    client::machine_states::MemberMachineStatus,
     console::{form::Input, membership, ui::avatar},
     key::PublicKey,
     limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
@@ -24,7 +24,7 @@ use crate::{
 
 pub(crate) fn section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let PageReport { summary, roster, .. } = page;
-    let network = Network::ask(console, MachinesOf::Page(summary.page_id.clone()));
+    let network = Network::ask(console, MachinesQuery::Page(summary.page_id.clone()));
     let mut members = machines::in_order(console, roster);
     if summary.participants > LARGE_PAGE_MEMBERS {
         // The node has ordered them by the power that they carry.
@@ -41,7 +41,7 @@ pub(crate) fn section(console: &mut Console<'_>, page: &PageReport, seats: &[Own
     let console = &*console;
     // A founder's large power is only a means of the founding, which has its own notice.
     let is_equal = roster.iter().all(|participant| participant.power == roster[0].power)
-        || admissions::founder(page).is_some();
+        || admissions::find_founder(page).is_some();
     let is_long = roster.len() > lending::LISTED_MAX;
     let invite = html! {
         @if !seats.is_empty() && !summary.demonstration {
@@ -128,10 +128,10 @@ fn menu(person: &str, is_open: bool, actions: &Markup) -> Markup {
     }
 }
 
-fn machine_lines(states: &[MachineStatus], member: &Participant) -> Markup {
+fn machine_lines(states: &[MemberMachineStatus], member: &Participant) -> Markup {
     html! {
         @for status in states.iter().filter(|status| status.member.to_string() == member.key) {
-            p { (icon(Icon::Machine)) " " (plain(&status.machine.name)) @if let Some(state) = status.state() { ": " (state) } }
+            p { (icon(Icon::Machine)) " " (plain(&status.machine.name)) @if let Some(state) = status.describe_state() { ": " (state) } }
         }
     }
 }

@@ -15,8 +15,8 @@ use crate::{
     api::{
         peers::PeerList,
         report::{
-            connections::stub,
-            machines::{MachinesOf, PageMachines},
+            connections::abbreviate_key,
+            machines::{MachinesQuery, PageMachines},
             peers::Peer,
         },
     },
@@ -50,7 +50,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<View> {
         }
     };
     let own = viewers(console.keys.unwrap_or_default());
-    let network = Network::ask(console, MachinesOf::Own(own));
+    let network = Network::ask(console, MachinesQuery::Own(own));
     let console = &*console;
     let main = html! {
         (header)
@@ -133,7 +133,7 @@ fn connections(console: &Console<'_>, peers: &PeerList, network: &Network) -> Ma
         }
         @for faulty in &peers.liars {
             (console.dismissible(&format!("blocked {}", faulty.key), notice(Tone::Dim, "djdns has blocked a machine that sent false data",
-                fold("Details", html! { p { code { (stub(&faulty.key)) } ": " (plain(&faulty.what)) } }))))
+                fold("Details", html! { p { code { (abbreviate_key(&faulty.key)) } ": " (plain(&faulty.what)) } }))))
         }
         @if console.keys.is_some() { (connect(console)) }
     };
@@ -166,8 +166,8 @@ fn addresses(peers: &PeerList, network: &Network) -> Markup {
     html! {
         dl .facts {
             @for peer in peers.peers.iter().take(ROWS_SHOWN) {
-                dt { @if let Some(name) = name(&peer.key) { (plain(&name)) " " } code { (stub(&peer.key)) } }
-                dd { (plain(&peer.place())) ", " (found(&peer.found)) }
+                dt { @if let Some(name) = name(&peer.key) { (plain(&name)) " " } code { (abbreviate_key(&peer.key)) } }
+                dd { (plain(&peer.display_address())) ", " (found(&peer.found)) }
             }
         }
     }

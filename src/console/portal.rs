@@ -18,7 +18,7 @@ use crate::{
 pub(super) fn take_from(console: &Console<'_>, problems: &mut Vec<Problem>) -> Markup {
     let mut notice = html! {};
     problems.retain(|problem| {
-        notice = match problem.of_public_names() {
+        notice = match problem.as_public_names() {
             Some(PublicNamesProblem::MayBePortal) => offer(console),
             Some(PublicNamesProblem::PortalMode(mode)) => reminder(console, &mode.fact()),
             _ => return true,

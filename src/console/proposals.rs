@@ -12,8 +12,8 @@ pub(crate) use forms::{Place, hidden, signature};
 use maud::{Markup, html};
 pub(crate) use words::{Voice, advice};
 
-pub(crate) use crate::api::item::Item;
-pub(super) use crate::client::review::Reviews;
+pub(crate) use crate::api::item::VotableItem;
+pub(super) use crate::client::review::ReviewsById;
 
 use super::{
     Console, Fields, OwnKey, View,
@@ -22,7 +22,7 @@ use super::{
     ui::{Icon, back_link, command, icon, page_header},
 };
 use crate::{
-    api::{proposal::Rival, report::PageSummary},
+    api::{proposal::RivalProposal, report::PageSummary},
     client::{Batch, ClientError, Petition, Proposal, ProposalList, Result},
     hooks::Features,
     id::Id,
@@ -34,15 +34,15 @@ pub(crate) const SHOWN: usize = crate::limits::SHORT_LIST_ROWS;
 /// The changes of a batch in one view (choice: some screens).
 const MEMBERS_SHOWN: usize = 100;
 
-impl<'r> Item<'r> {
+impl<'r> VotableItem<'r> {
     /// A short list of the proposals and batches, and the first [`SHOWN`] requests.
     pub(crate) fn first(
         batches: &'r [Batch],
         operations: &'r [Proposal],
         petitions: &'r [Petition],
-    ) -> Vec<Item<'r>> {
-        let mut items = Item::short_list(batches, operations);
-        items.extend(petitions.iter().take(SHOWN).map(Item::Petition));
+    ) -> Vec<VotableItem<'r>> {
+        let mut items = VotableItem::list_for_one_screen(batches, operations);
+        items.extend(petitions.iter().take(SHOWN).map(VotableItem::Petition));
         items
     }
 }
@@ -53,11 +53,11 @@ pub(crate) fn viewers(keys: &[OwnKey]) -> Vec<RawKey> {
 }
 
 /// A card for each item.
-pub(crate) fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'_>]) -> Markup {
+pub(crate) fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[VotableItem<'_>]) -> Markup {
     let rivals = items.iter().flat_map(|item| item.rivals());
     let ids: Vec<Id> =
-        items.iter().map(|item| item.voted_id()).chain(rivals.map(Rival::listed_id)).collect();
-    let reviews = console.load(|client| client.reviews_for(place.id, &ids, &viewers(place.seats)));
+        items.iter().map(|item| item.vote_target_id()).chain(rivals.map(RivalProposal::listed_id)).collect();
+    let reviews = console.load(|client| client.fetch_reviews_for_viewers(place.id, &ids, &viewers(place.seats)));
     reviewed_cards(console, place, items, &reviews)
 }
 
@@ -65,8 +65,8 @@ pub(crate) fn cards(console: &mut Console<'_>, place: Place<'_>, items: &[Item<'
 pub(crate) fn reviewed_cards(
     console: &mut Console<'_>,
     place: Place<'_>,
-    items: &[Item<'_>],
-    reviews: &Reviews,
+    items: &[VotableItem<'_>],
+    reviews: &ReviewsById,
 ) -> Markup {
     let media = if reviews.has_albums() { Features::media_server(console) } else { None };
     let cards = card::Cards { console, place, reviews, media: media.as_deref() };
@@ -76,9 +76,9 @@ pub(crate) fn reviewed_cards(
 /// The open proposals and requests of a page. Empty if there are none.
 pub(crate) fn section(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Result<Markup> {
     let ProposalList { batches, proposals: operations, more, .. } =
-        console.client.proposals_after(&page.page_id, false, 0)?;
+        console.client.list_proposals_from_offset(&page.page_id, false, 0)?;
     let petitions = console.client.petitions(&page.page_id, false)?.petitions;
-    let items = Item::first(&batches, &operations, &petitions);
+    let items = VotableItem::first(&batches, &operations, &petitions);
     let unlisted = batches.len() + operations.len() + more + petitions.len() - items.len();
     let place = Place { page: &page.name, id: &page.page_id, back: "", seats };
     Ok(html! {
@@ -102,7 +102,7 @@ pub(crate) fn batch_view(console: &mut Console<'_>, query: &Fields) -> Result<Vi
     let id = query.get("batch");
     let batch = Id::from_hex(id).ok_or_else(|| ClientError::not_found("there is no such batch"))?;
     let from: usize = query.get("from").parse().unwrap_or(0);
-    let (reviews, total) = console.client.batch_reviews(page, batch, from, MEMBERS_SHOWN)?;
+    let (reviews, total) = console.client.fetch_batch_reviews(page, batch, from, MEMBERS_SHOWN)?;
     let voice = Voice::of(console);
     let next = from.saturating_add(MEMBERS_SHOWN);
     let starting =

@@ -12,8 +12,8 @@ use super::{
 use crate::{
     api::{
         problem::{InternalProblem, Problem},
-        reader_news::{OutdatedLink, ReaderNews},
-        successors::Detail,
+        reader_news::{OutdatedLink, SuccessorNews},
+        successors::SuccessorDetailLevel,
     },
     client::Client,
     text::{
@@ -31,7 +31,7 @@ pub(super) fn take_from(console: &mut Console<'_>, problems: &mut Vec<Problem>) 
     let mut has_news = false;
     let mut links = Vec::new();
     problems.retain(|problem| {
-        match problem.internal() {
+        match problem.as_internal() {
             Some(InternalProblem::ReaderNews(_)) => has_news = true,
             Some(InternalProblem::OutdatedLink(link)) if !link.is_asked => links.push(link.clone()),
             _ => return true,
@@ -39,16 +39,16 @@ pub(super) fn take_from(console: &mut Console<'_>, problems: &mut Vec<Problem>) 
         false
     });
 
-    let all = if has_news { console.load(Client::reader_news) } else { Vec::new() };
+    let all = if has_news { console.load(Client::successor_news_for_reader) } else { Vec::new() };
     html! {
         @for news in &all { (cards(console, news)) }
         @for link in &links { (link_notice(console, link)) }
     }
 }
 
-fn cards(console: &mut Console<'_>, news: &ReaderNews) -> Markup {
+fn cards(console: &mut Console<'_>, news: &SuccessorNews) -> Markup {
     let page = news.page.to_string();
-    let succession = console.load(|client| client.succession(&page, Detail::Card).map(Some));
+    let succession = console.load(|client| client.fetch_succession(&page, SuccessorDetailLevel::Card).map(Some));
 
     html! {
         (ui::notice(Tone::Notice, "", html! {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     api::{machines::MemberMachines, old_key::OldKeyProblem},
-    client::{Result, signing::drafted},
+    client::{Result, signing::fetch_draft_unchecked},
     governance::petition::is_namesake,
     text::capitalized,
     util::collect::CollectTree as _,
@@ -193,8 +193,8 @@ pub(crate) fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result
         html! { p data-live="1000" { (ui::spinner()) " Looking for the club. The machine of another member has to be on." } }
     } else if let Some(own) = console.seats(id).into_iter().next() {
         let member = own.public;
-        let draft = drafted(console.client, id, &member, Vec::new(), 0)?;
-        machines_form(console, &MemberMachines::of(&draft, member), own)
+        let draft = fetch_draft_unchecked(console.client, id, &member, Vec::new(), 0)?;
+        machines_form(console, &MemberMachines::from_draft(&draft, member), own)
     } else {
         html! {
             p { "Your recovery code belongs to no member of this club." }

@@ -10,8 +10,8 @@ use super::{
     ui::{Icon, back_link, command, empty, field, icon, page_header},
 };
 use crate::{
-    api::{petition::mark::Mark, sentence::Review},
-    client::{Petition, PetitionList, Result, moderation::Filter},
+    api::{petition::mark::TriageMark, sentence::ChangeReview},
+    client::{Petition, PetitionList, Result, moderation::RequestFilter},
     text::request,
 };
 
@@ -20,13 +20,13 @@ const SHOWN: usize = 100;
 
 /// The mark of a request as a badge.
 pub(crate) fn mark_badge(request: &Petition) -> Markup {
-    let tone = |mark: Mark| match mark {
-        Mark::FromOwner | Mark::ProvedSeal => Tone::Good,
-        Mark::NotFromOwner | Mark::UnprovedSeal => Tone::Bad,
-        Mark::Contested | Mark::Outdated | Mark::NoOwner => Tone::Notice,
-        Mark::New | Mark::Join => Tone::Dim,
+    let tone = |mark: TriageMark| match mark {
+        TriageMark::FromOwner | TriageMark::ProvedSeal => Tone::Good,
+        TriageMark::NotFromOwner | TriageMark::UnprovedSeal => Tone::Bad,
+        TriageMark::Contested | TriageMark::Outdated | TriageMark::NoOwner => Tone::Notice,
+        TriageMark::New | TriageMark::Join => Tone::Dim,
     };
-    let mark = request.mark().filter(|mark| *mark != Mark::Join);
+    let mark = request.triage_mark().filter(|mark| *mark != TriageMark::Join);
     html! { @if let Some(mark) = mark { (badge(tone(mark), mark.label())) } }
 }
 
@@ -35,17 +35,17 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let text = query.get("find").to_owned();
     let PetitionList { page, mut petitions } = console.client.petitions(id, false)?;
     petitions.retain(|request| request.standing.is_some());
-    let filter = Filter { mark: Mark::parse(query.get("only")), text, ..Filter::default() };
+    let filter = RequestFilter { mark: TriageMark::parse(query.get("only")), text, ..RequestFilter::default() };
     let matching: Vec<&Petition> = petitions.iter().filter(|petition| filter.matches(petition)).collect();
     let shown = &matching[..matching.len().min(SHOWN)];
-    let reviews = console.client.reviews(id, shown.iter().map(|request| request.id))?;
+    let reviews = console.client.fetch_reviews(id, shown.iter().map(|request| request.id))?;
     let seats = console.seats(id);
     let form = console.form("requests");
     let voice = Voice::of(console);
     let lead = html! { @if !petitions.is_empty() { (counted(petitions.len(), "request")) " (" (request::counts(&petitions)) ")" } };
     let is_checked = |request: &Petition| {
         let is_kept = || form.has("request", &request.id.to_string());
-        if form.is_refused() { is_kept() } else { filter.includes(request, true) }
+        if form.is_refused() { is_kept() } else { filter.includes_in_decision(request, true) }
     };
     let title = format!("Requests to {}", crate::text::bare(&page));
     let main = html! {
@@ -80,12 +80,12 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     Ok(View::new(super::markup::clean(&title), main))
 }
 
-fn filters(page: &str, filter: &Filter) -> Markup {
+fn filters(page: &str, filter: &RequestFilter) -> Markup {
     let marks = html! {
         select name="only" {
             option value="" { "all requests" }
-            @for mark in Mark::ALL.into_iter().filter(|mark| *mark != Mark::Join) {
-                option value=(mark.word()) selected[filter.mark == Some(mark)] { (mark.label()) }
+            @for mark in TriageMark::ALL.into_iter().filter(|mark| *mark != TriageMark::Join) {
+                option value=(mark.as_str()) selected[filter.mark == Some(mark)] { (mark.label()) }
             }
         }
     };
@@ -103,12 +103,12 @@ fn filters(page: &str, filter: &Filter) -> Markup {
 fn row(
     voice: Voice<'_>,
     request: &Petition,
-    review: Option<&Review>,
+    review: Option<&ChangeReview>,
     is_checked: Option<bool>,
 ) -> Markup {
     let sentence = review.map_or_else(|| plain(&request.summary), |review| voice.sentence(review));
     // The badge says enough about a routine request.
-    let is_routine = request.mark() == Some(Mark::New)
+    let is_routine = request.triage_mark() == Some(TriageMark::New)
         && request.related.is_empty()
         && request.zone_sender.is_none()
         && request.rejected_in.is_none();

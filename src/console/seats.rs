@@ -10,7 +10,7 @@ use super::{
     ui::{command, notice},
 };
 use crate::{
-    api::seats::{Departure, LoanTrouble},
+    api::seats::{DepartureForecast, SeatLoanProblem},
     text::{advice::Advice, bare, member_batch, seats as text},
 };
 
@@ -33,9 +33,9 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> P
     let Some(overview) = console.load(|client| client.seat_overview(page).map(Some)) else {
         return Parts::default();
     };
-    let mut departures: Vec<Departure> = Vec::new();
+    let mut departures: Vec<DepartureForecast> = Vec::new();
     for own in keys {
-        let departure = console.load(|client| client.departure(page, own.public, None));
+        let departure = console.load(|client| client.forecast_departure(page, own.public, None));
         departures.extend(departure.map(|departure| *departure));
     }
 
@@ -63,7 +63,7 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> P
                     (hidden("page", page)) (signature(std::slice::from_ref(own)))
                     button .secondary name="act" value="take-back" { "Take my seat and vote back" }
                 }
-                @if loan.trouble == Some(LoanTrouble::NoQuorum) { (sign_here(own)) }
+                @if loan.trouble == Some(SeatLoanProblem::NoQuorum) { (sign_here(own)) }
             }
         }
         @for own in keys.iter().filter(|own| overview.stuck.contains(&own.public)) {

@@ -8,7 +8,7 @@ use super::{
     proposals::{Voice, body, hidden, signature},
     ui::notice,
 };
-use crate::{client::notices::Objected, text::change::own_proposal};
+use crate::{client::notices::ObjectedProposal, text::change::own_proposal};
 
 /// A notice for each setback, and for each proposal with an objection. Empty if there is none.
 pub(crate) fn notices(console: &mut Console<'_>) -> Markup {
@@ -16,7 +16,7 @@ pub(crate) fn notices(console: &mut Console<'_>) -> Markup {
     if keys.is_empty() {
         return html! {};
     }
-    let setbacks = console.load(|client| client.setbacks(None));
+    let setbacks = console.load(|client| client.list_setbacks(None));
     let public_keys = Vec::from_iter(keys.iter().map(|key| key.public));
     let objected = console.load(|client| client.objected_proposals(&public_keys));
 
@@ -42,7 +42,7 @@ pub(crate) fn notices(console: &mut Console<'_>) -> Markup {
 }
 
 /// A dismissed notice returns with the next objection.
-fn objection(console: &Console<'_>, Objected { page_id, review, .. }: &Objected) -> Markup {
+fn objection(console: &Console<'_>, ObjectedProposal { page_id, review, .. }: &ObjectedProposal) -> Markup {
     let voice = Voice::of(console);
     let objections = review.votes.as_ref().map_or(0, |votes| votes.against.len());
     let card = format!("{}#p{}", link("page", &[("id", &page_id.to_string())]), review.id.short());

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     api::{
         report::{PageReport, Participant},
-        successors::{Detail, Succession, Successor},
+        successors::{SuccessorDetailLevel, Succession, Successor},
     },
     client::Client,
     page::outside_use::OutsideUse,
@@ -26,8 +26,8 @@ pub(super) fn count_waiting(console: &mut Console<'_>) -> usize {
         return 0;
     }
 
-    let successions = console.load(|client| client.successions(Detail::Summary));
-    successions.iter().map(|succession| succession.undecided().count()).sum()
+    let successions = console.load(|client| client.list_successions(SuccessorDetailLevel::Summary));
+    successions.iter().map(|succession| succession.undecided_successors().count()).sum()
 }
 
 /// The cards that wait for the user. Empty if none does.
@@ -39,7 +39,7 @@ pub(super) fn waiting(console: &mut Console<'_>) -> Markup {
     let successions = console.load(Client::waiting_successions);
     html! {
         @for succession in &successions {
-            @if succession.undecided().next().is_some() { (cards(console, succession)) }
+            @if succession.undecided_successors().next().is_some() { (cards(console, succession)) }
             (missed_changes(console, succession))
             (missed_removals(console, succession))
         }
@@ -49,7 +49,7 @@ pub(super) fn waiting(console: &mut Console<'_>) -> Markup {
 /// The part of a page's settings about its successors, or about the page that it has replaced.
 pub(super) fn settings(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let id = &page.summary.page_id;
-    let succession = console.load(|client| client.succession(id, Detail::Card).map(Some));
+    let succession = console.load(|client| client.fetch_succession(id, SuccessorDetailLevel::Card).map(Some));
     let is_replaced = succession
         .as_ref()
         .is_some_and(|succession| succession.switched_to.is_some() && succession.page.to_string() == *id);
@@ -67,7 +67,7 @@ pub(super) fn settings(console: &mut Console<'_>, page: &PageReport, seats: &[Ow
 
 /// Leads from the history of a renewed page to the history of the old page, and back.
 pub(super) fn history_link(console: &mut Console<'_>, id: &str) -> Markup {
-    let succession = console.load(|client| client.succession(id, Detail::Summary).map(Some));
+    let succession = console.load(|client| client.fetch_succession(id, SuccessorDetailLevel::Summary).map(Some));
     html! { @if let Some(succession) = &succession { (other_pages(console, succession, id)) } }
 }
 
@@ -75,7 +75,7 @@ pub(super) fn history_link(console: &mut Console<'_>, id: &str) -> Markup {
 fn other_pages(console: &mut Console<'_>, succession: &Succession, shown: &str) -> Markup {
     let page = succession.page;
     let earlier = if page.to_string() == shown && succession.successors.count > 0 {
-        console.load(|client| client.earlier_succession(page))
+        console.load(|client| client.find_predecessor_succession(page))
     } else {
         None
     };
@@ -163,10 +163,10 @@ fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Suc
             (form.marker()) (hidden("page", &succession.page.to_string())) (hidden("successor", &successor.page.to_string()))
             @if succession.is_light { (hidden("light", "on")) }
             (form.signature(&keys))
-            @if succession.needs_replace(successor) {
+            @if succession.needs_replace_option(successor) {
                 label .check { input type="checkbox" name="split" checked[form.has("split", "on")]; "Follow it although the club is split" }
             }
-            @if !is_chosen && (replaces || form.is_refused() && !succession.needs_replace(successor)) {
+            @if !is_chosen && (replaces || form.is_refused() && !succession.needs_replace_option(successor)) {
                 label .check { input type="checkbox" name="replace"; "Replace whatever has this name on this machine now" }
             }
             div .buttons {
@@ -181,7 +181,7 @@ fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Suc
                     } @else if is_member {
                         button name="act" value="switch-page" { "Switch to the new page" }
                     } @else if !succession.is_member() {
-                        button .secondary[succession.needs_replace(successor)] name="act" value="switch-page" { "Follow the new page" }
+                        button .secondary[succession.needs_replace_option(successor)] name="act" value="switch-page" { "Follow the new page" }
                     } @else {
                         @if succession.can_rejoin(successor) { button name="act" value="rejoin-page" { "Ask to come back" } }
                         button .secondary name="act" value="switch-page" { "Follow it without a vote" }

@@ -61,7 +61,7 @@ fn urgent<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem>
         !console.keys.unwrap_or_default().is_empty()
             && (matches!(problem.kind, ProblemKind::ParticipantsAway { .. })
                 || matches!(
-                    problem.internal(),
+                    problem.as_internal(),
                     Some(InternalProblem::Absences { .. } | InternalProblem::SilentVoters { .. })
                 ))
     };

@@ -8,7 +8,7 @@ use super::{
     proposals::{Voice, body, hidden, viewers},
     ui::{self, Icon, command, icon},
 };
-use crate::{api::sentence::Review, client::Result, text::undo::NO_PROPOSAL};
+use crate::{api::sentence::ChangeReview, client::Result, text::undo::NO_PROPOSAL};
 
 const TITLE: &str = "Undo your latest proposal";
 
@@ -17,7 +17,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let page = Some(query.get("page")).filter(|page| !page.is_empty());
     let header =
         html! { (ui::back_link("inbox", "Votes")) (ui::page_header(TITLE, html! {}, html! {})) };
-    let Some(undo) = console.client.latest_undo(page, viewers(keys))? else {
+    let Some(undo) = console.client.plan_undo_for_keys(page, viewers(keys))? else {
         let text = "Proposals that you have taken back do not count.";
         return Ok(View::new(
             TITLE,
@@ -34,7 +34,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         (header)
         section .card .stack data-still {
             p { strong { (voice.text(&undo.subject())) } }
-            (body(voice, &Review::of(undo.proposal.clone())))
+            (body(voice, &ChangeReview::of(undo.proposal.clone())))
             p { (voice.text(&undo.plan())) }
             @if let Some(action) = undo.step.action() {
                 form method="post" action="do" {

@@ -8,7 +8,7 @@ use super::{
     ui::{self, Icon, command, icon},
 };
 use crate::{
-    api::uninstall::{Installation, Item, ItemKind},
+    api::uninstall::{Installation, InstalledItem, InstalledItemKind},
     client::Result,
     os::platform::Platform,
     text::{
@@ -38,10 +38,10 @@ pub(crate) fn page(console: &mut Console<'_>, found: Result<Installation>) -> Pa
 
 fn content(console: &Console<'_>, installation: &Installation) -> Markup {
     let is_optional =
-        |item: &&Item| matches!(item.kind, ItemKind::Data | ItemKind::Settings | ItemKind::Keys);
-    let (optional, always): (Vec<&Item>, Vec<&Item>) =
+        |item: &&InstalledItem| matches!(item.kind, InstalledItemKind::Data | InstalledItemKind::Settings | InstalledItemKind::Keys);
+    let (optional, always): (Vec<&InstalledItem>, Vec<&InstalledItem>) =
         installation.items.iter().partition(is_optional);
-    let has = |kinds: &[ItemKind]| optional.iter().any(|item| kinds.contains(&item.kind));
+    let has = |kinds: &[InstalledItemKind]| optional.iter().any(|item| kinds.contains(&item.kind));
     let form = console.form("uninstall");
     let terminal = match Platform::CURRENT {
         Platform::Windows => "a PowerShell that you have started with “Run as administrator”",
@@ -76,8 +76,8 @@ fn content(console: &Console<'_>, installation: &Installation) -> Markup {
         } @else {
             form .card .stack method="post" action="do" {
                 (form.marker())
-                @if has(&[ItemKind::Data, ItemKind::Settings]) { (check("data", "Also delete my data and settings.", DATA_WARNING)) }
-                @if has(&[ItemKind::Keys]) { (check("keys", "Also delete my keys.", KEYS_WARNING)) }
+                @if has(&[InstalledItemKind::Data, InstalledItemKind::Settings]) { (check("data", "Also delete my data and settings.", DATA_WARNING)) }
+                @if has(&[InstalledItemKind::Keys]) { (check("keys", "Also delete my keys.", KEYS_WARNING)) }
                 (check("sure", "Yes, remove djdns from this machine.", ""))
                 div .buttons { button .danger name="act" value="uninstall" { (icon(Icon::Trash)) "Remove djdns now" } }
             }
@@ -86,11 +86,11 @@ fn content(console: &Console<'_>, installation: &Installation) -> Markup {
     }
 }
 
-fn rows(items: &[&Item]) -> Markup {
+fn rows(items: &[&InstalledItem]) -> Markup {
     html! {
         ul .rows {
             @for item in items {
-                @let title = if item.kind == ItemKind::Nameserver { item.title().to_owned() } else { capitalized(item.title()) };
+                @let title = if item.kind == InstalledItemKind::Nameserver { item.title().to_owned() } else { capitalized(item.title()) };
                 (ui::row(html! {}, html! { (title) }, html! {
                     @if let Some(path) = &item.path { code { (plain(&path.to_string_lossy())) } }
                     @if let Some(remedy) = item.remedy() { p { "You have to do this yourself. " (sentence(&remedy)) } }

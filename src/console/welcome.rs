@@ -52,7 +52,7 @@ pub(crate) fn demonstration_card() -> Markup {
 
 /// Suggestions to try in the demonstration.
 pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<View> {
-    let pages = lookup::all(console.client)?;
+    let pages = lookup::list_all_pages(console.client)?;
     let page = pages.iter().find(|page| page.demonstration && page.name == DEMONSTRATION_PAGE);
     let lead = html! {
         "alice, bob, carol, dave and erin are a made-up club. Their keys are public, so you can act as each of them. "

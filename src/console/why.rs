@@ -6,11 +6,11 @@ use super::{
     Console, Fields, OwnKey, View, history,
     hooks::ViewHooks,
     markup::{Tone, badge, link, plain, sentence},
-    proposals::{Item, Place, cards, hidden, signature},
+    proposals::{VotableItem, Place, cards, hidden, signature},
     ui::{Icon, card, command, empty, field, fold, notice, page_header, row, tile},
 };
 use crate::{
-    api::lookup::{AnswerStatus, Explained, Forwarded, Lookup, Origin, ResponseCode, Step},
+    api::lookup::{AnswerStatus, NameExplanation, ForwardTrace, LookupResult, AnswerOrigin, ResponseCode, LookupPathPage},
     client::Result,
     hooks::Features,
     page::{name::Name, record::RecordType},
@@ -28,7 +28,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let chosen = if chosen.is_empty() { "A" } else { &chosen };
     let mut name_error = String::new();
     let mut type_error = "";
-    let found = match (crate::client::parse::name_or_url(typed), chosen.parse::<RecordType>()) {
+    let found = match (crate::client::parse::parse_name_or_url(typed), chosen.parse::<RecordType>()) {
         _ if typed.is_empty() => {
             let text = "Enter a name to see its answer, which page it comes from, and who set it.";
             empty(Icon::Search, "Look up any name", text, html! {})
@@ -69,7 +69,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
 fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup> {
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
-    let (resolved, explanation) = console.client.answer_with_reasons(&name, rtype, offline)?;
+    let (resolved, explanation) = console.client.look_up_and_explain(&name, rtype, offline)?;
     let (destination, remarks) = Features::explain(console, &name);
     // A site or a service opens without an address.
     let is_answered =
@@ -91,7 +91,7 @@ fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result
     })
 }
 
-fn answers(resolved: &Lookup, explanation: &Explained) -> Markup {
+fn answers(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
     let is_found = !resolved.records.is_empty();
     let (tone, state, meaning) = match explanation.status {
         AnswerStatus::Final => (Tone::Good, "final", "The members agreed on this answer."),
@@ -146,13 +146,13 @@ fn answers(resolved: &Lookup, explanation: &Explained) -> Markup {
 }
 
 /// Who has set or removed the name, and why.
-fn last_changes(console: &mut Console<'_>, explanation: &Explained, seats: &[OwnKey]) -> Markup {
+fn last_changes(console: &mut Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
     let rows = history::of_name(console, explanation, seats);
     html! { @if !rows.0.is_empty() { (card("Last final change", html! {}, html! { ul .rows .history { (rows) } })) } }
 }
 
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
-fn path(console: &Console<'_>, resolved: &Lookup, explanation: &Explained) -> Markup {
+fn path(console: &Console<'_>, resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
     let sentences = explanation.sentences(console.people);
     let reasons = html! {
         @for line in sentences.iter().flat_map(|words| words.lines()) { p { (sentence(line)) } }
@@ -192,11 +192,11 @@ fn path(console: &Console<'_>, resolved: &Lookup, explanation: &Explained) -> Ma
     card("Where the answer comes from", html! {}, body)
 }
 
-fn page_name(step: &Step) -> String {
+fn page_name(step: &LookupPathPage) -> String {
     if step.name.is_root() { "The root page".to_owned() } else { bare(&step.name) }
 }
 
-fn page_row(step: &Step, above: Option<&Step>) -> Markup {
+fn page_row(step: &LookupPathPage, above: Option<&LookupPathPage>) -> Markup {
     let is_proved = step.proof.is_valid();
     let (tone, state) = match (is_proved, step.forked, &step.stale) {
         (false, ..) => (Tone::Bad, "not verified"),
@@ -215,26 +215,26 @@ fn page_row(step: &Step, above: Option<&Step>) -> Markup {
     row(tile(Icon::Page, tone), title, details, badge(tone, state))
 }
 
-fn upstream_row(step: &Forwarded) -> Markup {
+fn upstream_row(step: &ForwardTrace) -> Markup {
     let (tone, title) = match step.origin {
-        Origin::Override => (Tone::Dim, "A local entry on this machine"),
-        Origin::Cache => (Tone::Dim, "This machine's cache"),
-        Origin::Expired => (Tone::Notice, "An expired answer from this machine's cache"),
-        Origin::Failed => (Tone::Bad, "No upstream resolver responded"),
-        Origin::Upstream => (Tone::Dim, "An upstream resolver"),
+        AnswerOrigin::Override => (Tone::Dim, "A local entry on this machine"),
+        AnswerOrigin::Cache => (Tone::Dim, "This machine's cache"),
+        AnswerOrigin::Expired => (Tone::Notice, "An expired answer from this machine's cache"),
+        AnswerOrigin::Failed => (Tone::Bad, "No upstream resolver responded"),
+        AnswerOrigin::Upstream => (Tone::Dim, "An upstream resolver"),
     };
     let details = html! { @if let Some((from, _)) = &step.by { "Answered by " (plain(from)) } };
     row(tile(Icon::Globe, tone), html! { (title) }, details, html! {})
 }
 
 /// The proposals that set the name or would change it.
-fn proposals(console: &mut Console<'_>, explanation: &Explained, seats: &[OwnKey]) -> Markup {
+fn proposals(console: &mut Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
     let (page, id) = &explanation
         .page
         .as_ref()
         .map(|page| (page.name.to_string(), page.page.to_string()))
         .unwrap_or_default();
-    let items = Item::first(&[], &explanation.operations, &[]);
+    let items = VotableItem::first(&[], &explanation.operations, &[]);
     html! {
         @if !explanation.operations.is_empty() {
             h2 { "Proposals that affect this name" }
@@ -244,7 +244,7 @@ fn proposals(console: &mut Console<'_>, explanation: &Explained, seats: &[OwnKey
 }
 
 /// The form that proposes or requests a name that does not exist.
-fn request_form(console: &Console<'_>, explanation: &Explained, seats: &[OwnKey]) -> Markup {
+fn request_form(console: &Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
     let (Some(page), Some(owner)) = (&explanation.page, &explanation.owner) else {
         return html! {};
     };

@@ -25,36 +25,36 @@ pub(crate) mod vote_flow;
 
 use crate::{
     api::{
-        admissions::Admissions,
+        admissions::OpenAdmissions,
         decisions::{ProposalAnswer, ProposalRequest},
-        effect::Effect,
+        effect::AppliedChanges,
         error::submit::SubmitError,
-        excerpt::{Excerpt, ExcerptOf, HistoryOf, Subject},
+        excerpt::{PageExcerpt, ExcerptQuery, HistoryQuery, ExcerptSubject},
         files::{FilesReport, FilesRequest},
-        history::Rows,
+        history::HistoryRows,
         inbox::Inbox,
         internal::{InternalAnswer, InternalRequest},
-        light::{LightAnswer, LightReport, LightRequest},
-        lookup::{Explained, Lookup},
-        names::{ClaimReport, NameRequest, Scope},
+        light::{LightCopyAnswer, LightCopyReport, LightCopyRequest},
+        lookup::{NameExplanation, LookupResult},
+        names::{ClaimReport, ClaimedNameRequest, Scope},
         page::PageRow,
         peers::PeerList,
         petition::{Petition, PetitionList, RequestDraft},
-        proposal::{ProposalList, Voted},
+        proposal::{ProposalList, VotedProposals},
         report::{
-            connections::Connections,
+            connections::ConnectionsReport,
             day::HourReport,
             effect::OpenAlready,
             history::AuditRow,
-            machines::{Machines, MachinesOf},
+            machines::{MachinesReport, MachinesQuery},
             peers::{Connected, Joining, OfferedPage},
-            replacement::Comparison,
+            replacement::ReplacementComparison,
             running::{LogPart, Stats},
             *,
         },
         request::{Answer, Draft, Failure, Request, UnexpectedAnswer, WishChange},
         review::{ReviewAnswer, ReviewRequest, Timeline},
-        sentence::Review,
+        sentence::ChangeReview,
         status::NodeStatus,
     },
     governance::petition::edit::Edit,
@@ -142,18 +142,18 @@ declare_calls! {
     day() -> Vec<HourReport> = Request::Day, Answer::Day(hours) => hours;
     log(from: u64, wait: bool) -> LogPart = Request::Log { from, wait }, Answer::Log(part) => part;
     flush_cache() -> u64 = Request::FlushCache, Answer::CacheFlushed { removed } => removed;
-    resolve(name: Name, rtype: RecordType, offline: bool) -> Lookup
+    resolve(name: Name, rtype: RecordType, offline: bool) -> LookupResult
         = Request::Lookup { name, rtype, offline }, Answer::Lookup(lookup) => *lookup;
-    explain(name: Name) -> Explained = Request::Reasons { name }, Answer::Reasons(explained) => *explained;
-    web_of(name: Name) -> Option<crate::api::trace::Web> = Request::Trace { name }, Answer::Trace(web) => web;
+    explain(name: Name) -> NameExplanation = Request::Reasons { name }, Answer::Reasons(explained) => *explained;
+    web_of(name: Name) -> Option<crate::api::trace::WebTarget> = Request::Trace { name }, Answer::Trace(web) => web;
     peers() -> PeerList = Request::PeerList, Answer::PeerList(list) => *list;
     connect(to: String) -> Connected = Request::Connect { to }, Answer::Connected(connected) => connected;
     /// Replies with `None` without a daemon, or if peers are off.
-    connections() -> Option<Connections>
+    connections() -> Option<ConnectionsReport>
         = Request::Internal(InternalRequest::Connections), Answer::Internal(InternalAnswer::Connections(all)) => all;
     validates() -> bool
         = Request::Internal(InternalRequest::Validates), Answer::Internal(InternalAnswer::Validates(is_on)) => is_on;
-    machines(of: MachinesOf) -> Machines = Request::Machines(of), Answer::Machines(machines) => machines;
+    machines(of: MachinesQuery) -> MachinesReport = Request::Machines(of), Answer::Machines(machines) => machines;
     beacon(port: u16, letters: usize) -> BeaconReport = Request::Beacon { port, letters }, Answer::Beacon(beacon) => beacon;
     keys(prefix: &str) -> Vec<String> = Request::Keys { prefix: prefix.into() }, Answer::Keys(keys) => keys;
     /// Replies with keys and their names.
@@ -173,10 +173,10 @@ declare_calls! {
     pages() -> Vec<PageSummary> = Request::Pages, Answer::PageRows(rows) => rows.into_iter().map(PageRow::into_summary).collect();
     page_rows() -> Vec<PageRow> = Request::Pages, Answer::PageRows(rows) => rows.into_iter().map(PageRow::described).collect();
     page(page: &str) -> PageReport = Request::Page { page: page.into() }, Answer::PageData(data) => data.into_page()?;
-    excerpt(of: ExcerptOf) -> Box<Excerpt> = Request::Excerpt(of), Answer::PageData(data) => data.into_excerpt()?;
+    excerpt(of: ExcerptQuery) -> Box<PageExcerpt> = Request::Excerpt(of), Answer::PageData(data) => data.into_excerpt()?;
     offered_pages(keys: Vec<RawKey>) -> Vec<OfferedPage> = Request::OfferedPages { keys }, Answer::OfferedPages(pages) => pages;
-    history_part(page: &str, of: HistoryOf) -> Rows
-        = Request::Excerpt(ExcerptOf::only(page, Subject::History(of))), Answer::HistoryRows(rows) => rows;
+    history_part(page: &str, of: HistoryQuery) -> HistoryRows
+        = Request::Excerpt(ExcerptQuery::only(page, ExcerptSubject::History(of))), Answer::HistoryRows(rows) => rows;
     audit(page: &str, after: u64) -> (Vec<AuditRow>, bool)
         = Request::Audit { page: page.into(), after }, Answer::Audit { rows, more } => (rows, more);
     verify(page: &str, full: bool) -> Verified = Request::Verify { page: page.into(), full }, Answer::PageData(data) => data.into_verified()?;
@@ -205,7 +205,7 @@ declare_calls! {
     /// Replies with `None` if the page is stored here.
     trust(name: Name, page: Id) -> Option<Joining>
         = Request::Join { name, page }, Answer::Joined => None, Answer::PageData(data) => Some(data.into_joining()?);
-    compare(name: Name, page: Id) -> Option<Comparison>
+    compare(name: Name, page: Id) -> Option<ReplacementComparison>
         = Request::Compare { name, page }, Answer::Compared(comparison) => comparison, Answer::PageData(data) => Some(data.into_comparison()?);
     replace(name: Name, page: Id, current: Id) -> () = Request::Replace { name, page, current }, Answer::Joined => ();
     follow(page: &str, change: WishChange) -> Following
@@ -231,7 +231,7 @@ declare_calls! {
         Answer::Submitted { .. } => Ok(()), Answer::NotSubmitted(error) => Err(error);
     take_up(petition: Id, statements: Vec<Rdata>) -> Result<(), Box<SubmitError>> = Request::TakeUp { petition, statements },
         Answer::Submitted { .. } => Ok(()), Answer::NotSubmitted(error) => Err(error);
-    effect(page: &str, prefix: &str, after: usize) -> Effect
+    effect(page: &str, prefix: &str, after: usize) -> AppliedChanges
         = Request::Effect { page: page.into(), prefix: prefix.into(), after }, Answer::EffectData(effect) => *effect;
     /// Replies with `None` if these keys have no proposal to undo.
     undo(page: Option<String>, authors: Vec<RawKey>) -> Option<Box<crate::api::undo::Undo>>
@@ -240,7 +240,7 @@ declare_calls! {
         = Request::Internal(InternalRequest::UndoProposal { page, id }), Answer::Undo(undo) => undo;
     open_already(page: &str, changes: Vec<Id>) -> OpenAlready
         = Request::OpenAlready { page: page.into(), changes }, Answer::OpenAlready(open) => open;
-    admissions(page: &str) -> Admissions = Request::Admissions { page: page.into() }, Answer::Admissions(open) => open;
+    admissions(page: &str) -> OpenAdmissions = Request::Admissions { page: page.into() }, Answer::Admissions(open) => open;
     withdraw_request(withdrawals: Vec<Rdata>) -> Petition
         = Request::Internal(InternalRequest::Withdraw(withdrawals)), Answer::Decisions(ProposalAnswer::Petition(one, _)) => one.described();
     send_petition_on_arrival(petition: Rdata) -> () = Request::AskOnArrival { petition }, Answer::Staged => ();
@@ -286,23 +286,23 @@ declare_calls! {
 
 // Reviews. The daemon responds with sentences if the data is too large for a message.
 declare_calls! {
-    reviews(page: &str, ids: Vec<Id>, viewers: Vec<RawKey>) -> Vec<Review>
+    reviews(page: &str, ids: Vec<Id>, viewers: Vec<RawKey>) -> Vec<ChangeReview>
         = review_request(ReviewRequest::Describe { page: page.into(), ids, viewers }),
-        Answer::Changes(ReviewAnswer::Reviews(changes)) => Review::all(changes),
+        Answer::Changes(ReviewAnswer::Reviews(changes)) => ChangeReview::all(changes),
         Answer::Review(ReviewAnswer::Reviews(reviews)) => reviews;
     /// As [`reviews`], without sentences.
-    changes(page: &str, ids: Vec<Id>) -> Vec<crate::api::change::Change>
+    changes(page: &str, ids: Vec<Id>) -> Vec<crate::api::change::ChangeDetails>
         = review_request(ReviewRequest::Describe { page: page.into(), ids, viewers: Vec::new() }),
         Answer::Changes(ReviewAnswer::Reviews(changes)) => changes,
         Answer::Review(ReviewAnswer::Reviews(_)) => Vec::new();
     /// Replies with the reviews, and the number of operations in the batch.
-    batch_members(page: &str, batch: Id, from: usize, count: usize) -> (Vec<Review>, usize)
+    batch_members(page: &str, batch: Id, from: usize, count: usize) -> (Vec<ChangeReview>, usize)
         = review_request(ReviewRequest::Members { page: page.into(), batch, from, count }),
-        Answer::Changes(ReviewAnswer::Members { reviews, total }) => (Review::all(reviews), total),
+        Answer::Changes(ReviewAnswer::Members { reviews, total }) => (ChangeReview::all(reviews), total),
         Answer::Review(ReviewAnswer::Members { reviews, total }) => (reviews, total);
-    voted(viewers: Vec<RawKey>) -> Vec<Voted> = review_request(ReviewRequest::Voted { viewers }),
+    voted(viewers: Vec<RawKey>) -> Vec<VotedProposals> = review_request(ReviewRequest::Voted { viewers }),
         Answer::Changes(ReviewAnswer::Voted(pages)) => pages;
-    timeline(page: &str, below: Option<u64>, count: usize, is_recent: bool) -> Timeline<Review>
+    timeline(page: &str, below: Option<u64>, count: usize, is_recent: bool) -> Timeline<ChangeReview>
         = review_request(ReviewRequest::Timeline { page: page.into(), below, count, is_recent }),
         Answer::Changes(ReviewAnswer::Timeline(timeline)) => timeline.described(),
         Answer::Review(ReviewAnswer::Timeline(timeline)) => timeline;
@@ -314,17 +314,17 @@ declare_calls! {
 
 // Light copies.
 declare_calls! {
-    light_copies(page: Option<&str>) -> Vec<LightReport>
-        = Request::Light(LightRequest::Report { page: page.map(str::to_owned) }), Answer::PageData(data) => data.into_light_copies()?;
-    report_own_keys(keys: Vec<RawKey>) -> () = Request::Light(LightRequest::OwnKeys { keys }), Answer::Light(LightAnswer::KeysStored) => ();
+    light_copies(page: Option<&str>) -> Vec<LightCopyReport>
+        = Request::Light(LightCopyRequest::Report { page: page.map(str::to_owned) }), Answer::PageData(data) => data.into_light_copies()?;
+    report_own_keys(keys: Vec<RawKey>) -> () = Request::Light(LightCopyRequest::OwnKeys { keys }), Answer::Light(LightCopyAnswer::KeysStored) => ();
     /// Replies with the earlier choice, and a note for the user.
     choose_light_copy(name: Name, page: Id) -> (Option<bool>, String)
-        = Request::Light(LightRequest::BeforeJoin { name, page }), Answer::PageData(data) => data.into_copy_choice()?;
+        = Request::Light(LightCopyRequest::BeforeJoin { name, page }), Answer::PageData(data) => data.into_copy_choice()?;
     restore_copy_choice(page: Id, is_light: Option<bool>) -> ()
-        = Request::Light(LightRequest::Restore { page, is_light }), Answer::PageData(_) => ();
+        = Request::Light(LightCopyRequest::Restore { page, is_light }), Answer::PageData(_) => ();
     /// Replies with a note for the user.
     change_copy(page: &str, is_light: bool) -> String
-        = Request::Light(LightRequest::Follow { page: page.into(), is_light }), Answer::PageData(data) => data.into_copy_choice()?.1;
+        = Request::Light(LightCopyRequest::Follow { page: page.into(), is_light }), Answer::PageData(data) => data.into_copy_choice()?.1;
 }
 
 declare_calls! {
@@ -337,10 +337,10 @@ declare_calls! {
 
 declare_calls! {
     within Request::Name, Answer::Claims;
-    claim_name(name: Name, parent: Option<String>) -> ClaimReport = NameRequest::Claim { name, parent }, mut claims => claims.pop()?;
-    claims() -> Vec<ClaimReport> = NameRequest::List, claims => claims;
-    release_name(name: Name) -> ClaimReport = NameRequest::Release { name }, mut claims => claims.pop()?;
-    follow_name(name: Name, scope: Option<Scope>) -> ClaimReport = NameRequest::Follow { name, scope }, mut claims => claims.pop()?;
+    claim_name(name: Name, parent: Option<String>) -> ClaimReport = ClaimedNameRequest::Claim { name, parent }, mut claims => claims.pop()?;
+    claims() -> Vec<ClaimReport> = ClaimedNameRequest::List, claims => claims;
+    release_name(name: Name) -> ClaimReport = ClaimedNameRequest::Release { name }, mut claims => claims.pop()?;
+    follow_name(name: Name, scope: Option<Scope>) -> ClaimReport = ClaimedNameRequest::Follow { name, scope }, mut claims => claims.pop()?;
 }
 
 #[cfg(test)]

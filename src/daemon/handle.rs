@@ -18,11 +18,11 @@ use super::{
 };
 use crate::{
     api::{
-        files::{SERVICE_RECORD, SYSTEM_RECORD},
+        files::{SERVICE_CHANGES_FILE, SYSTEM_CHANGES_FILE},
         problem::{BindReason, DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
         report::running::{EncryptedDoors, Rule, UpstreamReport},
-        status::Upstreams,
-        upstream::{LeftOut, ResolverNeeds},
+        status::UpstreamStatus,
+        upstream::{LeftOut, ResolverRequirements},
     },
     beacon::Beacon,
     clock,
@@ -65,7 +65,7 @@ pub struct DaemonHandle {
     forward: Opaque<Forward>,
     /// The upstream resolvers in force.
     asked: Opaque<ArcSwap<UpstreamSettings>>,
-    needs: Mutex<Option<ResolverNeeds>>,
+    needs: Mutex<Option<ResolverRequirements>>,
     /// Counts all answers, and logs them if the query log is on.
     pub witness: QueryObserver,
     /// The same by hour.
@@ -229,7 +229,7 @@ impl DaemonHandle {
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let mut problems = self.listener_problems();
         // Port 53 matters once the machine depends on it. If nothing answers there, commands report that themselves.
-        let needs_port = Path::new(SYSTEM_RECORD).exists() && !Path::new(SERVICE_RECORD).exists();
+        let needs_port = Path::new(SYSTEM_CHANGES_FILE).exists() && !Path::new(SERVICE_CHANGES_FILE).exists();
         problems.retain(|problem| match &problem.kind {
             ProblemKind::DefaultPortUnavailable { failure, .. } => {
                 needs_port && matches!(failure.reason, BindReason::Taken(_))
@@ -249,11 +249,11 @@ impl DaemonHandle {
     }
 
     /// `None` until the daemon has read its settings.
-    pub(crate) fn resolver_needs(&self) -> Option<ResolverNeeds> {
+    pub(crate) fn resolver_needs(&self) -> Option<ResolverRequirements> {
         *lock(&self.needs)
     }
 
-    pub(super) fn set_resolver_needs(&self, needs: ResolverNeeds) {
+    pub(super) fn set_resolver_needs(&self, needs: ResolverRequirements) {
         *lock(&self.needs) = Some(needs);
     }
 
@@ -371,10 +371,10 @@ impl DaemonHandle {
     }
 
     /// The upstream resolvers and their state.
-    pub(crate) fn upstreams(&self) -> Upstreams {
+    pub(crate) fn upstreams(&self) -> UpstreamStatus {
         let asked = self.upstreams_in_use();
         let clock = ClockReading::read();
-        Upstreams {
+        UpstreamStatus {
             from: asked.from.clone(),
             all: self.forward.upstreams().iter().map(|server| report_upstream(server, clock)).collect(),
             defaults: texts(&asked.defaults),

@@ -25,21 +25,21 @@ impl HourlyTotals {
             marks.push_back(HourReport { start, ..totals.clone() });
         }
         let ends = marks.iter().skip(1).chain([totals]);
-        marks.iter().zip(ends).map(|(mark, end)| mark.until(end)).collect()
+        marks.iter().zip(ends).map(|(mark, end)| mark.delta_to(end)).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::report::day::Latency;
+    use crate::api::report::day::LatencyTotal;
 
     #[test]
     fn a_day_has_the_queries_of_its_hours() {
         let hours = HourlyTotals::default();
         let totals = |page: u64, cache| HourReport {
             sources: [("page".to_owned(), page), ("cache".to_owned(), cache)].into(),
-            latencies: [Latency { count: page, microseconds: 7 * page }; 3],
+            latencies: [LatencyTotal { count: page, microseconds: 7 * page }; 3],
             sent_bytes: 100 * cache,
             ..HourReport::default()
         };
@@ -54,7 +54,7 @@ mod tests {
         }
         let day = hours.record_totals(39 * HOUR_SECONDS, &totals(50, 6));
         assert_eq!((day.len(), day[0].start / HOUR_SECONDS), (24, 16));
-        assert_eq!(day.iter().map(HourReport::queries).sum::<u64>(), 50 - 16);
+        assert_eq!(day.iter().map(HourReport::count_queries).sum::<u64>(), 50 - 16);
         // The clock is set far ahead, and back.
         for hour in [9000, 40] {
             let day = hours.record_totals(hour * HOUR_SECONDS, &totals(50, 6));

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use super::{handle::DaemonHandle, hourly_counts::HOUR_SECONDS};
 use crate::{
-    api::report::day::{HourReport, Latency},
+    api::report::day::{HourReport, LatencyTotal},
     node::Node,
     peers::Peers,
     util::collect::CollectTree as _,
@@ -13,7 +13,7 @@ use crate::{
 /// The counts of each hour of the last day, oldest first. The newest hour has not ended.
 pub(crate) fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
     let counted = daemon.witness.counted();
-    let latencies = [&counted.here, &counted.cache, &counted.upstream].map(|times| Latency {
+    let latencies = [&counted.here, &counted.cache, &counted.upstream].map(|times| LatencyTotal {
         count: times.buckets.iter().sum(),
         microseconds: times.sum.as_micros() as u64,
     });

@@ -16,7 +16,7 @@ use crate::{
     api::{
         problem::{BindFailure, DaemonProblem, Problem, ProblemArea, Severity},
         report::{
-            connections::stub,
+            connections::abbreviate_key,
             running::{Mirror, MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
         },
     },
@@ -65,7 +65,7 @@ pub(crate) fn bind(
              127.0.0.1 or [::1] with --http"
         );
     }
-    let failed = |error| DaemonProblem::NoHttp(BindFailure::of_tcp(address, &error)).into();
+    let failed = |error| DaemonProblem::NoHttp(BindFailure::for_tcp(address, &error)).into();
     Ok(Http::bind(address).map_err(|error| problems.push(failed(error))).ok())
 }
 
@@ -105,7 +105,7 @@ impl StatusProvider for StatusSource {
         let report = Api::new(&self.node, &self.daemon).node_status();
         // Several people may choose one name.
         let with_key = |(key, name): (String, String)| {
-            let name = format!("{name} ({})", stub(&key));
+            let name = format!("{name} ({})", abbreviate_key(&key));
             (key, name)
         };
         let people =

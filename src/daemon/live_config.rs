@@ -24,7 +24,7 @@ use super::{
 use crate::{
     api::{
         problem::{ConfigFault, DaemonProblem, InternalProblem, Problem},
-        upstream::ResolverNeeds,
+        upstream::ResolverRequirements,
     },
     clock,
     config::{
@@ -538,7 +538,7 @@ impl LiveConfig {
 
     fn publish_resolver_needs(&self, LiveConfigState { config, settings, .. }: &LiveConfigState) {
         let Some(running) = self.daemon.get() else { return };
-        running.set_resolver_needs(ResolverNeeds {
+        running.set_resolver_needs(ResolverRequirements {
             is_protected: settings.upstreams.uses_encryption_or_dnssec(),
             is_encrypted: settings.upstreams.is_any_default_encrypted(),
             wants_all_names: settings.concern_other_names(config),

@@ -258,11 +258,11 @@ fn save_json(store: &Store, file: &'static Declared, content: &impl Serialize) {
 fn is_address_in_use(transport: ListenerTransport, address: SocketAddr) -> bool {
     let reason = match transport {
         ListenerTransport::Tcp => {
-            Http::bind(address).err().map(|error| BindFailure::of_tcp(address, &error).reason)
+            Http::bind(address).err().map(|error| BindFailure::for_tcp(address, &error).reason)
         }
         ListenerTransport::Udp => peers::sockets::bind(address)
             .err()
-            .map(|error| BindFailure::of_udp(address, &error).reason),
+            .map(|error| BindFailure::for_udp(address, &error).reason),
         ListenerTransport::Dns => match Listeners::bind(&[address]) {
             Err(ListenError::Taken { holder, .. }) => Some(BindReason::Taken(holder)),
             _ => None,

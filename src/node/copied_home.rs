@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::{Node, sentence};
 use crate::{
     api::{
-        copied_home::{CopyRequest, CopyStage},
+        copied_home::{CopiedHomeRequest, CopiedHomeStage},
         request::Failure,
     },
     key::PublicKey,
@@ -29,7 +29,7 @@ struct DirectoryOrigin {
     /// The public node key at the last start.
     node: String,
     key_file: FileIdentity,
-    stage: Option<CopyStage>,
+    stage: Option<CopiedHomeStage>,
     /// The node that this directory was copied from, if it stays in use.
     original: Option<String>,
 }
@@ -43,16 +43,16 @@ impl DirectoryOrigin {
         is_key_touched: bool,
     ) -> DirectoryOrigin {
         let Some(stored) = stored else {
-            let stage = is_key_touched.then_some(CopyStage::Unanswered);
+            let stage = is_key_touched.then_some(CopiedHomeStage::Unanswered);
             return DirectoryOrigin { node, key_file, stage, original: None };
         };
 
         let is_same_node = stored.node == node;
         let is_copy = is_same_node && is_key_touched && stored.key_file != key_file;
         let stage = match stored.stage {
-            _ if is_copy => Some(CopyStage::Unanswered),
+            _ if is_copy => Some(CopiedHomeStage::Unanswered),
             stage if is_same_node => stage,
-            Some(CopyStage::AwaitsRestart) => Some(CopyStage::Unlisted),
+            Some(CopiedHomeStage::AwaitsRestart) => Some(CopiedHomeStage::Unlisted),
             _ => None,
         };
         DirectoryOrigin { node, key_file, stage, original: stored.original }
@@ -84,7 +84,7 @@ impl Node {
     }
 
     /// What this directory waits for, if it is a copy.
-    pub(crate) fn copy_stage(&self) -> Option<CopyStage> {
+    pub(crate) fn copy_stage(&self) -> Option<CopiedHomeStage> {
         self.load_origin()?.stage
     }
 
@@ -97,8 +97,8 @@ impl Node {
     ///
     /// # Errors
     /// If there is no such question, or the disk fails.
-    pub(crate) fn apply_copy_answer(&self, request: CopyRequest) -> Result<Option<CopyStage>, Failure> {
-        use CopyStage::*;
+    pub(crate) fn apply_copy_answer(&self, request: CopiedHomeRequest) -> Result<Option<CopiedHomeStage>, Failure> {
+        use CopiedHomeStage::*;
 
         let origin = self.load_origin().and_then(|origin| Some((origin.stage?, origin)));
         let Some((stage, mut origin)) = origin else {
@@ -108,14 +108,14 @@ impl Node {
         };
 
         origin.stage = match (request, stage) {
-            (CopyRequest::OldMachineGone, Unanswered) | (CopyRequest::Listed, Unlisted) => None,
-            (CopyRequest::OldMachineGone, _) => {
+            (CopiedHomeRequest::OldMachineGone, Unanswered) | (CopiedHomeRequest::Listed, Unlisted) => None,
+            (CopiedHomeRequest::OldMachineGone, _) => {
                 return Err(Failure::refused(
                     "you have already answered that the old machine stays in use\n\
                      Finish that first. If the old machine is gone since, remove it from your machines as lost",
                 ));
             }
-            (CopyRequest::OldMachineStays, Unanswered | AwaitsRestart) => {
+            (CopiedHomeRequest::OldMachineStays, Unanswered | AwaitsRestart) => {
                 origin.original = Some(origin.node.clone());
                 Some(AwaitsRestart)
             }
@@ -144,7 +144,7 @@ impl Node {
 
 #[cfg(test)]
 mod tests {
-    use super::{CopyStage::*, *};
+    use super::{CopiedHomeStage::*, *};
 
     fn start(stored: &DirectoryOrigin, node: &str, file: u64, is_key_touched: bool) -> DirectoryOrigin {
         DirectoryOrigin::at_start(Some(stored.clone()), node.to_owned(), (file, 0), is_key_touched)

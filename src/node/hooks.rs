@@ -2,7 +2,7 @@
 
 use super::Node;
 use crate::{
-    api::space::CopyNote,
+    api::space::ReplicationWarning,
     config::{Config, ConfigError, SettingRow},
     content::budget::StoredItem,
     governance::Governance,
@@ -36,7 +36,7 @@ pub(crate) trait NodeHooks {
     fn evict_item(node: &Node, id: &Id);
 
     /// The pages whose files have too few copies.
-    fn under_replicated_pages(node: &Node) -> Vec<CopyNote>;
+    fn under_replicated_pages(node: &Node) -> Vec<ReplicationWarning>;
 
     /// Notifies the features that the node's beacon has changed.
     fn on_beacon_changed(node: &Node);

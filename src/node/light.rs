@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     api::{
-        error::page::{PageError, WholeReason},
+        error::page::{PageError, FullCopyReason},
         problem::StorageProblem,
         request::Failure,
     },
@@ -228,7 +228,7 @@ impl Node {
         let Some(mut copy) = copy.filter(|copy| copy.seal.newest.id == page.seal()) else {
             return Err(PageError::StaysWhole {
                 name: page.name().clone(),
-                reason: WholeReason::NoProof,
+                reason: FullCopyReason::NoProof,
             }
             .into());
         };

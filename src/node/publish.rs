@@ -6,7 +6,7 @@ use super::Node;
 use crate::{
     api::{
         problem::{InternalProblem, Problem, ProblemKind, Remedy},
-        tree::RootNames,
+        tree::UnservedRootNames,
     },
     config::Config,
     dns::{Overrides, PageMeta, PageView, Special, View, lookup, suffix, view::SearchDomains},
@@ -96,7 +96,7 @@ impl Node {
             hidden.iter().map(|page| hidden_page_problem(page.name().clone(), page.id())).collect();
 
         let Some(root) = anchors.get(&Name::root()) else { return problems };
-        let RootNames { public: mut names, offered, own } = root_names::find_unserved_entries(self, *root);
+        let UnservedRootNames { public: mut names, offered, own } = root_names::find_unserved_entries(self, *root);
         if !offered.is_empty() {
             problems.push(InternalProblem::ReverseNamesOffered { names: offered }.into());
         }
@@ -114,7 +114,7 @@ impl Node {
 fn hidden_page_problem(name: Name, page: Id) -> Problem {
     let suffix = Name::from_wire(suffix::SUFFIX).map(|name| name.to_string()).unwrap_or_default();
     let remedy = Remedy::JoinPage { name: name.clone(), page: Some(page) };
-    Problem::new(ProblemKind::PageHidden { page, name, suffix }).with(remedy)
+    Problem::new(ProblemKind::PageHidden { page, name, suffix }).with_remedy(remedy)
 }
 
 /// The DNS view of a page's sealed state.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Node, name_path::next_link_towards, select::parent_page};
 use crate::{
-    api::links::Parent,
+    api::links::ParentPage,
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
@@ -39,7 +39,7 @@ impl Node {
         let is_shared = |page: &Governance| page.is_members_machine(peer) && self.is_hosted(page);
         let Some(page) = self.page(&report.page).filter(is_shared) else { return false };
         let name = page.page().name();
-        if name.is_root() || parent_page(self, name) != Parent::None {
+        if name.is_root() || parent_page(self, name) != ParentPage::None {
             return true;
         }
 
@@ -80,18 +80,18 @@ impl Node {
     }
 
     /// The trusted page above a page, or else the reported page.
-    pub(crate) fn trusted_or_reported_parent(&self, page: &Page) -> Parent {
+    pub(crate) fn trusted_or_reported_parent(&self, page: &Page) -> ParentPage {
         let trusted = parent_page(self, page.name());
-        let Some(parent) = self.reported_parent(&page.id()).filter(|_| trusted == Parent::None)
+        let Some(parent) = self.reported_parent(&page.id()).filter(|_| trusted == ParentPage::None)
         else {
             return trusted;
         };
 
         let state = self.lock_state();
         if state.page_name(&parent) != page.name().parent().as_ref() {
-            return Parent::Unavailable;
+            return ParentPage::Unavailable;
         }
-        Parent::Stored {
+        ParentPage::Stored {
             page: parent,
             linked: next_link_towards(&state, &parent, page.name()).map(|link| link.page),
         }

@@ -6,7 +6,7 @@ use if_addrs::IfAddr;
 
 use super::{Failure, Node, sentence};
 use crate::{
-    api::tree::RootNames,
+    api::tree::UnservedRootNames,
     dns::view::ReverseConsent,
     id::Id,
     page::{
@@ -55,12 +55,12 @@ pub(crate) fn local_networks() -> Vec<Network> {
 }
 
 /// The entries of a root page that this machine does not serve, or would not if it trusted the page.
-pub(crate) fn find_unserved_entries(node: &Node, root: Id) -> RootNames {
+pub(crate) fn find_unserved_entries(node: &Node, root: Id) -> UnservedRootNames {
     publish_to_dns_view(node);
     let view = node.view.load().with_anchor(&Name::root(), root);
     let answer = stored_reverse_name_consent(node).filter(|(page, _)| *page == root).map(|(_, agrees)| agrees);
 
-    let mut names = RootNames::default();
+    let mut names = UnservedRootNames::default();
     for entry in view.entries_in_public_domains(&root) {
         if view.serves_entry(&entry) || reverse_name::is_loopback(entry.wire()) {
             continue;

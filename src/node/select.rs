@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::{
         error::page::PageError,
-        links::Parent,
+        links::ParentPage,
         report::replacement::NameSource,
         request::{Failure, PageSelector},
     },
@@ -76,7 +76,7 @@ impl Node {
                     PageError::NotArrived { name, page }.into()
                 }
                 None if let Some(name) = name.filter(|name| {
-                    !may_be_id_prefix(selector) && parent_page(self, name) != Parent::None
+                    !may_be_id_prefix(selector) && parent_page(self, name) != ParentPage::None
                 }) =>
                 {
                     PageError::NotLinked { name }.into()
@@ -156,19 +156,19 @@ pub(crate) fn stored_name(node: &Node, page: &Id) -> Option<Name> {
 }
 
 /// The real, trusted page directly above a name. An anchor for the name itself does not hide it.
-pub(crate) fn parent_page(node: &Node, name: &Name) -> Parent {
-    let Some(above) = name.parent() else { return Parent::None };
+pub(crate) fn parent_page(node: &Node, name: &Name) -> ParentPage {
+    let Some(above) = name.parent() else { return ParentPage::None };
 
     let state = node.lock_state();
     let responsible = responsible_page(&state, &above).filter(|(id, _)| !demo::has_page(id));
-    let Some((page, _)) = responsible else { return Parent::None };
+    let Some((page, _)) = responsible else { return ParentPage::None };
 
     match state.page_name(&page) {
         Some(stored) if *stored == above => {
-            Parent::Stored { page, linked: next_link_towards(&state, &page, name).map(|link| link.page) }
+            ParentPage::Stored { page, linked: next_link_towards(&state, &page, name).map(|link| link.page) }
         }
-        Some(_) => Parent::None,
-        None => Parent::Unavailable,
+        Some(_) => ParentPage::None,
+        None => ParentPage::Unavailable,
     }
 }
 

@@ -91,7 +91,7 @@ impl Node {
 
     /// Whether the disk is so full that `status` advises to free space.
     pub(super) fn is_disk_low(&self) -> bool {
-        !self.has_ample_space(0) && self.disk_use().is_low()
+        !self.has_ample_space(0) && self.disk_use().is_free_space_low()
     }
 
     /// The space for a page's copies, which take `kept` bytes now, if items up to the priority `highest` give way.

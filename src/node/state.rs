@@ -7,7 +7,7 @@ use super::{
     partial_state::PartialState, recovery::PageRecoveryState, sealing::SealingState,
 };
 use crate::{
-    api::trust::{FalseSeal, Hole, HoleCause},
+    api::trust::{FalseSeal, HistoryGap, HistoryGapCause},
     dns::PageView,
     governance::{
         Governance,
@@ -81,9 +81,9 @@ pub(crate) struct PageState {
     /// Seals from before its log begins, as the snapshot had them (N5).
     pub window: Option<Arc<Window>>,
     /// The holes that peers did not fill at the last attempt, and why (N18).
-    pub holes: Option<(Vec<Hole>, HoleCause)>,
+    pub holes: Option<(Vec<HistoryGap>, HistoryGapCause)>,
     /// The newest hole, and the disk space that was too small for the holes up to it (N18).
-    pub too_little_space: Option<(Hole, u64)>,
+    pub too_little_space: Option<(HistoryGap, u64)>,
     /// A skipped seal that was found false since the start (N18).
     pub false_seal: Option<FalseSeal>,
     /// The name of a missing page, and the known seal that a peer has failed to prove (T9).

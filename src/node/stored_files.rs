@@ -4,7 +4,7 @@ use super::{Node, sentence};
 use crate::{
     api::{
         error::daemon::DaemonError,
-        files::OldMachine,
+        files::OldMachineSetup,
         problem::{Problem, ProblemKind, Remedy, StorageProblem},
         request::Failure,
     },
@@ -34,8 +34,8 @@ impl Node {
     }
 
     /// The set-up of the machine of a restored backup, until all of it works here or the user dismisses it.
-    pub(crate) fn restored_machine_setup(&self) -> Option<OldMachine> {
-        OldMachine::stored(&self.store)
+    pub(crate) fn restored_machine_setup(&self) -> Option<OldMachineSetup> {
+        OldMachineSetup::load(&self.store)
     }
 
     /// Repeats a failed [`Node::save_restrictive_change`], after its change has freed space.
@@ -84,7 +84,7 @@ impl Node {
             let file = lost.file.name.to_owned();
             let is_repair_waiting = store.is_repair_waiting(lost.file);
             Problem::new(ProblemKind::FileLost { file, loss: lost.loss, is_repair_waiting })
-                .with((!is_repair_waiting).then_some(Remedy::RepairFromBackup))
+                .with_remedy((!is_repair_waiting).then_some(Remedy::RepairFromBackup))
         });
         let unsaved = store.save_pending().into_iter().map(|file| file.name.to_owned());
         let unsaved = unsaved.map(|file| Problem::new(ProblemKind::FileNotSaved { file }));

@@ -24,7 +24,7 @@ use super::{
 use crate::{
     api::{
         error::increment::IncrementError,
-        increment::{OwnVote, PendingSeal, Received, Silence, VisitReport},
+        increment::{OwnSealVote, PendingSeal, IncrementAdditions, NotSigningReason, IncrementReport},
         problem::Problem,
         request::Failure,
     },
@@ -54,7 +54,7 @@ const PASSES_MAX: usize = 8;
 ///
 /// # Errors
 /// If the file is invalid or does not fit the page, or the disk fails. Valid seals before an invalid seal are kept.
-pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<VisitReport, Failure> {
+pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<IncrementReport, Failure> {
     let increment = IncrementalBundle::decode(file).map_err(IncrementError::from)?;
     let id = increment.page();
     let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
@@ -95,7 +95,7 @@ pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<VisitReport, 
     let stored = visit.visits.encode();
     node.store.set_page_file(&id, PageFile::Visits, Some(&stored[..])).map_err(sentence)?;
 
-    let received = Received { height: increment.height(), seals, statements, signatures };
+    let received = IncrementAdditions { height: increment.height(), seals, statements, signatures };
     tracing::debug!(page = %id, is_meeting, ?received, "read an incremental bundle");
     let report = visit.build_report(increment.since, Some(received))?;
     let start_height = visit.start_height;
@@ -109,7 +109,7 @@ pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<VisitReport, 
 ///
 /// # Errors
 /// If the node lacks these seals, the file would be too large, or the disk fails.
-pub(crate) fn export_increment(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, VisitReport), Failure> {
+pub(crate) fn export_increment(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, IncrementReport), Failure> {
     let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
     let name = page.page().name().clone();
     if since > page.page().height() {
@@ -187,8 +187,8 @@ fn complete_report(
     node: &Node,
     page: &Governance,
     start_height: u64,
-    mut report: VisitReport,
-) -> Result<VisitReport, Failure> {
+    mut report: IncrementReport,
+) -> Result<IncrementReport, Failure> {
     let named = node.select(&report.name.to_string());
     report.is_named = named.is_ok_and(|named| named.page().id() == report.page);
 
@@ -211,7 +211,7 @@ struct BundleVisitSession<'a> {
     start_height: u64,
     visits: BundleVisitLog,
     /// The newest vote that this node has cast during the visit, at the open height.
-    signed: Option<OwnVote>,
+    signed: Option<OwnSealVote>,
 }
 
 impl<'a> BundleVisitSession<'a> {
@@ -312,7 +312,7 @@ impl<'a> BundleVisitSession<'a> {
                 Some(Some(vote)) if Some(vote) != vote_before => {
                     let is_for_seal = vote.seal.is_some();
                     self.signed =
-                        Some(if is_for_seal { OwnVote::Seal } else { OwnVote::NextRound });
+                        Some(if is_for_seal { OwnSealVote::Seal } else { OwnSealVote::NextRound });
                 }
                 Some(_) => {}
             }
@@ -370,7 +370,7 @@ impl<'a> BundleVisitSession<'a> {
     }
 
     /// The report, without the parts that [`complete_report`] adds.
-    fn build_report(&mut self, since: u64, received: Option<Received>) -> Result<VisitReport, Failure> {
+    fn build_report(&mut self, since: u64, received: Option<IncrementAdditions>) -> Result<IncrementReport, Failure> {
         let witness_problem = self.sealer().witness_problem();
 
         let page = self.page()?;
@@ -404,7 +404,7 @@ impl<'a> BundleVisitSession<'a> {
             route.append(self.visits.plan_route(&page, &me, since, Some(&progress.awaited)));
         }
 
-        Ok(VisitReport {
+        Ok(IncrementReport {
             page: self.id,
             name: page.page().name().clone(),
             is_named: false,
@@ -418,16 +418,16 @@ impl<'a> BundleVisitSession<'a> {
         })
     }
 
-    fn reason_for_not_signing(&self, height: &OpenHeight, witness_problem: Option<Problem>) -> Option<Silence> {
+    fn reason_for_not_signing(&self, height: &OpenHeight, witness_problem: Option<Problem>) -> Option<NotSigningReason> {
         let has_seat = height.electorate().power.contains_key(&self.node.key().raw());
         if has_seat && !height.may_vote() && self.state.doubts.is_page_doubted(&self.id) {
             let is_assumed = Platform::CURRENT == Platform::Windows
                 && !self.state.doubts.is_restored(&self.id)
                 && !self.state.doubts.is_log_doubted(&self.id);
-            return Some(if is_assumed { Silence::MayBeCopy } else { Silence::Restored });
+            return Some(if is_assumed { NotSigningReason::MayBeCopy } else { NotSigningReason::Restored });
         }
 
         let problem = wait_problem(self.node, self.state, &self.id).or(witness_problem)?;
-        Some(Silence::HeldBack(Box::new(problem)))
+        Some(NotSigningReason::HeldBack(Box::new(problem)))
     }
 }

@@ -255,7 +255,7 @@ impl DhtService {
     }
 
     /// The state of the DHT. `None` if it is off.
-    pub(crate) fn report(&self) -> Option<peers::Dht> {
+    pub(crate) fn report(&self) -> Option<peers::DhtStatus> {
         self.settings.as_ref()?;
         let State { dht, nodes, serves_at, entering_since, trouble, announced, sought, .. } =
             self.state();
@@ -265,7 +265,7 @@ impl DhtService {
             (None, None) if entering_since.is_some() => DhtState::Joining,
             (None, None) => DhtState::Idle,
         };
-        Some(peers::Dht { state, serves_at })
+        Some(peers::DhtStatus { state, serves_at })
     }
 }
 

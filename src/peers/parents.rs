@@ -12,7 +12,7 @@ use tokio::{task::AbortHandle, time::sleep};
 
 use super::{Shared, ability::Family, lock};
 use crate::{
-    api::links::Parent,
+    api::links::ParentPage,
     dns::Lacking,
     id::Id,
     key::PublicKey,
@@ -43,11 +43,11 @@ impl Shared {
                 continue;
             };
             match parent_page(&self.node, &name) {
-                Parent::Stored { page: parent, .. } => {
+                ParentPage::Stored { page: parent, .. } => {
                     reports.extend(pages.into_iter().map(|page| ParentReport { page, parent }));
                 }
-                Parent::Unavailable => missing.extend(self.node.missing_link(&above)),
-                Parent::None => missing.extend(
+                ParentPage::Unavailable => missing.extend(self.node.missing_link(&above)),
+                ParentPage::None => missing.extend(
                     pages.iter().filter_map(|page| self.missing_reported_parent(page, &above)),
                 ),
             }

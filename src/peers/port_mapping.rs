@@ -83,7 +83,7 @@ impl Shared {
     }
 
     /// The state of the mapping. `None` if none was requested, or none is needed.
-    pub(crate) fn router(&self) -> Option<peers::Router> {
+    pub(crate) fn router(&self) -> Option<peers::RouterPorts> {
         let listening = self.listen_addresses();
         let is_public =
             |address: &SocketAddr| matches!(address.ip(), IpAddr::V4(ip) if is_public(ip));
@@ -97,7 +97,7 @@ impl Shared {
             State::Asking => peers::PortMapping::Asking,
             State::None(why) => peers::PortMapping::Failed { cause: why.to_string() },
         };
-        Some(peers::Router { ipv4, pinhole })
+        Some(peers::RouterPorts { ipv4, pinhole })
     }
 
     fn mapping_state(&self) -> Option<State> {

@@ -9,7 +9,7 @@ use std::{
 use super::{Facts, Peers, lock};
 use crate::{
     api::{
-        peers::{NetworkState, PeerList, PeerSummary},
+        peers::{NetworkStatus, PeerList, PeerSummary},
         problem::{PeerProblem, Problem, ProblemKind},
         report::{
             peers::{Alongside, Liar, Peer, PostponedSeal, SharedPage},
@@ -121,10 +121,10 @@ impl Peers {
     }
 
     /// How other nodes find and reach this node. Does not wait for the sync engine.
-    pub fn network_state(&self) -> NetworkState {
+    pub fn network_state(&self) -> NetworkStatus {
         let shared = &self.shared;
         let is_on_lan = lock(&self.shared.discovery).is_some();
-        NetworkState {
+        NetworkStatus {
             listening: shared.network().map(Network::addresses).unwrap_or_default(),
             is_on_lan,
             router: shared.router(),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Peers;
 use crate::{
-    api::report::connections::Route, key::PublicKey, network::Network, sync::introduction::ConnectionPath,
+    api::report::connections::PeerRoute, key::PublicKey, network::Network, sync::introduction::ConnectionPath,
     util::collect::CollectTree as _,
 };
 
@@ -13,7 +13,7 @@ const PARTICIPANTS_MAX: usize = 16;
 
 impl Peers {
     /// The connected peers, with nodes of participants first. Does not wait for the sync engine.
-    pub fn routes(&self) -> Vec<Route> {
+    pub fn routes(&self) -> Vec<PeerRoute> {
         let network = self.shared.network();
         let peers = network.map(Network::peers).unwrap_or_default();
         let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
@@ -25,14 +25,14 @@ impl Peers {
             let address = self.shared.web.address_of(key).filter(|_| peer.outbound);
             Some(address.map_or_else(|| "https".to_owned(), String::from))
         };
-        let route = |key: &PublicKey| Route {
+        let route = |key: &PublicKey| PeerRoute {
             key: key.to_string(),
             participants: participants[key].iter().map(ToString::to_string).collect(),
             name: None,
             stream: stream(key),
             relay: network.and_then(|network| network.relay_of(key)).map(|relay| relay.to_string()),
         };
-        let mut routes: Vec<Route> = keys.iter().map(route).collect();
+        let mut routes: Vec<PeerRoute> = keys.iter().map(route).collect();
         routes.sort_by_key(|route| route.participants.is_empty());
         routes
     }

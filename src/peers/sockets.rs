@@ -33,7 +33,7 @@ impl PeerSockets {
             match bind(*address) {
                 Ok(socket) => bound.sockets.push(socket),
                 Err(error) => bound.problems.push(
-                    DaemonProblem::NoPeerSocket(BindFailure::of_udp(*address, &error)).into(),
+                    DaemonProblem::NoPeerSocket(BindFailure::for_udp(*address, &error)).into(),
                 ),
             }
         }

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     api::{
-        absence::{LockRisk, LockStep, LockWarning, SilentVoter, SilentVoters},
+        absence::{LockRisk, LockRemedy, LockWarning, SilentVoter, SilentVoters},
         report::PageReport,
     },
     key::PublicKey,
@@ -132,20 +132,20 @@ impl LockWarning {
     pub(crate) fn advice(&self, page: &Name, people: &People) -> Advice {
         let step = match &self.step {
             _ if self.is_early => "Ask them to switch on a machine, or to lend their vote and seat. Keep this machine on, so that it hears them".to_owned(),
-            LockStep::Remove(members) => {
+            LockRemedy::Remove(members) => {
                 remedy(false, &format!("`{}`", absent_removal_command(page, members, people)))
             }
-            LockStep::Renew(_) if self.lenders_needed > 0 => {
+            LockRemedy::Renew(_) if self.lenders_needed > 0 => {
                 remedy(true, &format!("`{}`", active_renewal_command(page)))
             }
-            LockStep::Renew(without) => {
+            LockRemedy::Renew(without) => {
                 remedy(true, &format!("`{}`", renewal_command(page, without, people)))
             }
-            LockStep::Vote => format!(
+            LockRemedy::Vote => format!(
                 "Their removal is proposed. To see its votes: `djdns proposals {}`",
                 typed_page(page)
             ),
-            LockStep::ReplaceMachines => format!(
+            LockRemedy::ReplaceMachines => format!(
                 "A member whose machine is lost for good runs `djdns host {} --old-node-lost` on another machine",
                 typed_page(page)
             ),
@@ -288,15 +288,15 @@ mod tests {
             warning.advice(&Name::parse("club").unwrap(), &People::default())
         };
 
-        let removal = advice(LockStep::Remove(keys.clone()), 0);
+        let removal = advice(LockRemedy::Remove(keys.clone()), 0);
         assert!(removal.fact.ends_with("(not seen for 40 days) and 42 more"), "{removal}");
         assert!(removal.remedy.ends_with("`djdns people club prune`"), "{removal}");
 
         let command = "`djdns page renew club --only-active`";
-        let renewal = advice(LockStep::Renew(keys[..4].to_vec()), 0);
+        let renewal = advice(LockRemedy::Renew(keys[..4].to_vec()), 0);
         assert!(renewal.remedy.contains(command) && renewal.remedy.ends_with(WHO_IS_KEPT));
-        assert!(advice(LockStep::Renew(keys[..2].to_vec()), 1).remedy.contains(command));
-        assert!(advice(LockStep::Renew(keys[..2].to_vec()), 0).remedy.contains("--without"));
+        assert!(advice(LockRemedy::Renew(keys[..2].to_vec()), 1).remedy.contains(command));
+        assert!(advice(LockRemedy::Renew(keys[..2].to_vec()), 0).remedy.contains("--without"));
     }
 
     #[test]

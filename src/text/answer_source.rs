@@ -1,7 +1,7 @@
 //! The sentences about where the answer for a name outside the pages comes from.
 
 use crate::{
-    api::lookup::{Forwarded, Lookup, Origin},
+    api::lookup::{ForwardTrace, LookupResult, AnswerOrigin},
     dns::upstream::local_entry::{LocalEntryData, LocalEntry},
     page::name::Name,
 };
@@ -57,27 +57,27 @@ pub(crate) fn dns64(prefixes: &[String], from: Option<&str>) -> String {
 }
 
 /// The upstream resolver or cache that has answered.
-pub(crate) fn origin(step: &Forwarded) -> String {
+pub(crate) fn origin(step: &ForwardTrace) -> String {
     let upstream = step.by.as_ref().map_or("an upstream resolver", |(upstream, _)| upstream);
     let ago = step.by.as_ref().map_or_else(String::new, |(_, age)| format!(", {age} s ago"));
     match step.origin {
-        Origin::Override => "from this machine's overrides or hosts file".to_owned(),
-        Origin::Cache => format!("from the cache: answered by {upstream}{ago}"),
-        Origin::Expired => format!("from the cache, expired: answered by {upstream}{ago}"),
-        Origin::Upstream => format!("answered by {upstream}"),
-        Origin::Failed => "no upstream resolver responds".to_owned(),
+        AnswerOrigin::Override => "from this machine's overrides or hosts file".to_owned(),
+        AnswerOrigin::Cache => format!("from the cache: answered by {upstream}{ago}"),
+        AnswerOrigin::Expired => format!("from the cache, expired: answered by {upstream}{ago}"),
+        AnswerOrigin::Upstream => format!("answered by {upstream}"),
+        AnswerOrigin::Failed => "no upstream resolver responds".to_owned(),
     }
 }
 
 /// The result of a query, its origin and its extended errors, each on one line.
-pub(crate) fn query_result(lookup: &Lookup) -> String {
+pub(crate) fn query_result(lookup: &LookupResult) -> String {
     let data: Vec<&str> = lookup.records.iter().map(|record| record.data.as_str()).collect();
     let colon = if data.is_empty() { "" } else { ": " };
     let result =
         format!("a query for {} gets {}{colon}{}", lookup.rtype, lookup.code, data.join(", "));
 
     // The extended error of a failure has the exact cause.
-    let answered = lookup.forwarded.as_ref().filter(|step| step.origin != Origin::Failed);
+    let answered = lookup.forwarded.as_ref().filter(|step| step.origin != AnswerOrigin::Failed);
     let mut lines = vec![result];
     lines.extend(answered.map(origin));
     lines.extend(lookup.note_texts());

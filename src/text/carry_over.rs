@@ -5,7 +5,7 @@ use super::{
     shell_word::{typed, typed_page},
 };
 use crate::{
-    api::carry_over::{Binding, CarriedOver, Replacement},
+    api::carry_over::{PageBoundItem, CarryOverReport, PageReplacement},
     id::Id,
     key::PublicKey,
     page::{
@@ -19,11 +19,11 @@ use crate::{
 const NAMED_MAX: usize = 20;
 
 /// What has moved, or `None` if nothing has.
-pub(crate) fn moved(carried: &CarriedOver) -> Option<String> {
-    let CarriedOver { pages, moved, .. } = carried;
-    let new_noun = |binding: &Binding| match binding {
-        Binding::Share { name } => {
-            noun(&Binding::Share { name: pages.rename(name).unwrap_or_else(|| name.clone()) })
+pub(crate) fn moved(carried: &CarryOverReport) -> Option<String> {
+    let CarryOverReport { pages, moved, .. } = carried;
+    let new_noun = |binding: &PageBoundItem| match binding {
+        PageBoundItem::Share { name } => {
+            noun(&PageBoundItem::Share { name: pages.map_to_new_name(name).unwrap_or_else(|| name.clone()) })
         }
         other => noun(other),
     };
@@ -34,15 +34,15 @@ pub(crate) fn moved(carried: &CarriedOver) -> Option<String> {
 }
 
 /// What still belongs to the old page. `command` moves what the daemon can move.
-pub(crate) fn left(pages: &Replacement, left: &[Binding], command: Option<&str>) -> Advice {
-    let line = |binding: &Binding| match step(pages, binding) {
+pub(crate) fn left(pages: &PageReplacement, left: &[PageBoundItem], command: Option<&str>) -> Advice {
+    let line = |binding: &PageBoundItem| match step(pages, binding) {
         Some(step) if command.is_none() || !binding.is_movable() => {
             format!("{}: {step}", noun(binding))
         }
         _ => noun(binding),
     };
     let list = list(left.iter().map(line).collect());
-    let ending = command.filter(|_| left.iter().any(Binding::is_movable)).map(|command| {
+    let ending = command.filter(|_| left.iter().any(PageBoundItem::is_movable)).map(|command| {
         format!("\nTo move that, and admit only the members of the page in use: {command}")
     });
 
@@ -91,46 +91,46 @@ pub(crate) fn renaming(old: &Name, new: &Name, leftovers: &[(Leftover, Owner)]) 
 }
 
 /// A binding as a noun.
-pub(crate) fn noun(binding: &Binding) -> String {
+pub(crate) fn noun(binding: &PageBoundItem) -> String {
     match binding {
-        Binding::Share { name } => format!("the service {}", typed_page(name)),
-        Binding::Agent { name } => format!("the agent {}", typed(name)),
-        Binding::Sites => "the sites that were published here".to_owned(),
-        Binding::MusicCopies => "the copies of music".to_owned(),
-        Binding::FollowSettings => "the follow settings".to_owned(),
-        Binding::ClaimedName { name } => format!("the claimed name {}", typed_page(name)),
-        Binding::GatewaySetting => "the public gateway".to_owned(),
-        Binding::TransferSetting => "the zone transfers".to_owned(),
-        Binding::Requests { count } => counted(*count, "undecided request"),
+        PageBoundItem::Share { name } => format!("the service {}", typed_page(name)),
+        PageBoundItem::Agent { name } => format!("the agent {}", typed(name)),
+        PageBoundItem::Sites => "the sites that were published here".to_owned(),
+        PageBoundItem::MusicCopies => "the copies of music".to_owned(),
+        PageBoundItem::FollowSettings => "the follow settings".to_owned(),
+        PageBoundItem::ClaimedName { name } => format!("the claimed name {}", typed_page(name)),
+        PageBoundItem::GatewaySetting => "the public gateway".to_owned(),
+        PageBoundItem::TransferSetting => "the zone transfers".to_owned(),
+        PageBoundItem::Requests { count } => counted(*count, "undecided request"),
     }
 }
 
 /// What the user does about a binding that has not moved.
-fn step(pages: &Replacement, binding: &Binding) -> Option<String> {
+fn step(pages: &PageReplacement, binding: &PageBoundItem) -> Option<String> {
     let old = pages.old.name.to_host();
     let new = pages.new.name.to_host();
 
     match binding {
-        Binding::Share { name } => Some(format!(
+        PageBoundItem::Share { name } => Some(format!(
             "its new name is in use or too long. End it with `djdns unshare {} --no-propose`",
             typed_page(name)
         )),
-        Binding::ClaimedName { name } => Some(format!(
+        PageBoundItem::ClaimedName { name } => Some(format!(
             "run `djdns name claim {}`, and make new update secrets",
-            typed_page(&pages.rename(name)?)
+            typed_page(&pages.map_to_new_name(name)?)
         )),
-        Binding::GatewaySetting if pages.is_renaming() => {
+        PageBoundItem::GatewaySetting if pages.is_renaming() => {
             Some(format!("replace {old} with {new} in `pages` of [gateway] in the configuration"))
         }
-        Binding::TransferSetting => Some(format!(
+        PageBoundItem::TransferSetting => Some(format!(
             "add {new} where [transfer] or [public] has {old}, and configure it on the secondaries"
         )),
-        Binding::Requests { .. } => Some("their authors have to send them again".to_owned()),
-        Binding::Agent { .. }
-        | Binding::Sites
-        | Binding::MusicCopies
-        | Binding::FollowSettings
-        | Binding::GatewaySetting => None,
+        PageBoundItem::Requests { .. } => Some("their authors have to send them again".to_owned()),
+        PageBoundItem::Agent { .. }
+        | PageBoundItem::Sites
+        | PageBoundItem::MusicCopies
+        | PageBoundItem::FollowSettings
+        | PageBoundItem::GatewaySetting => None,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Describes a [`Change`]: in sentences here, in one line in [`summary`], and record by record in [`diff`].
+//! Describes a [`ChangeDetails`]: in sentences here, in one line in [`summary`], and record by record in [`diff`].
 //!
 //! A description is complete: each changed record is part of a clause, or is counted in a note.
 
@@ -22,8 +22,8 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Effect, EffectKind, Operations, Remark, Tense, Withdrawal},
-        sentence::{Clause, Description, Note, Text, Word},
+        change::{ChangeDetails, ChangeContent, OperationEffect, EffectKind, OperationsSummary, VoterWarning, ChangeTense, WithdrawalKind},
+        sentence::{Clause, ChangeDescription, DescriptionNote, RichText, SentencePart},
     },
     governance::{ballot::Choice, presence::Presence},
     hooks::Features,
@@ -35,20 +35,20 @@ use crate::{
     util::plural::percent,
 };
 
-pub(crate) fn describe(change: &Change) -> Description {
+pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
     let mut description = match &change.content {
-        Content::Operations(operations) => of_operations(change, operations),
-        Content::Counted(operations) => Description::of(make_changes(*operations)),
-        Content::Join { thresholds, taken_name } => {
+        ChangeContent::Operations(operations) => of_operations(change, operations),
+        ChangeContent::Counted(operations) => ChangeDescription::of(make_changes(*operations)),
+        ChangeContent::Join { thresholds, taken_name } => {
             roster::of_join(change, thresholds.as_ref(), taken_name.as_deref())
         }
-        Content::Rejoin { lost } => roster::of_rejoin(change, *lost),
-        Content::Ballot { votes, choice, target, reason } => {
+        ChangeContent::Rejoin { lost } => roster::of_rejoin(change, *lost),
+        ChangeContent::Ballot { votes, choice, target, reason } => {
             of_ballot(*votes, *choice, target.as_deref(), reason)
         }
-        Content::Presence { before, after } => of_presence(before.as_deref(), after),
-        Content::PresenceUpdate => {
-            Description::of(Clause::act("update", "the settings for hosting and lending".into()))
+        ChangeContent::Presence { before, after } => of_presence(before.as_deref(), after),
+        ChangeContent::PresenceUpdate => {
+            ChangeDescription::of(Clause::act("update", "the settings for hosting and lending".into()))
         }
     };
     if let Some(withdrawal) = change.withdrawal {
@@ -61,9 +61,9 @@ pub(crate) fn describe(change: &Change) -> Description {
     for reference in &change.dead_targets {
         description.warn(words![
             format!("The {} record of ", reference.rtype),
-            Word::Name(full_name(&change.page.name, &reference.source)),
+            SentencePart::Name(full_name(&change.page.name, &reference.source)),
             " still points to ",
-            Word::Name(full_name(&change.page.name, &reference.target)),
+            SentencePart::Name(full_name(&change.page.name, &reference.target)),
             ", which loses its address."
         ]);
     }
@@ -79,49 +79,49 @@ pub(crate) fn describe(change: &Change) -> Description {
 }
 
 /// Says that the author no longer wants her proposal, and who does.
-fn of_withdrawal(change: &Change, withdrawal: Withdrawal) -> Note {
-    let author = Word::Person(key_text(change.author));
+fn of_withdrawal(change: &ChangeDetails, withdrawal: WithdrawalKind) -> DescriptionNote {
+    let author = SentencePart::Person(key_text(change.author));
     let deed = match withdrawal {
-        Withdrawal::TakenBack => "took it back",
-        Withdrawal::Replaced => "replaced it by a later change",
+        WithdrawalKind::TakenBack => "took it back",
+        WithdrawalKind::Replaced => "replaced it by a later change",
     };
     let text = words![author, " proposed this and ", deed];
 
     match change.votes.as_ref().map(|votes| &votes.agreed).filter(|agreed| !agreed.is_empty()) {
-        Some(agreed) => Note {
+        Some(agreed) => DescriptionNote {
             text: words![text, ", but ", agreed.text("and"), " approved it."],
-            is_warning: change.tense == Tense::Wants,
+            is_warning: change.tense == ChangeTense::Wants,
         },
-        None => Note { text: text.and("."), is_warning: false },
+        None => DescriptionNote { text: text.and("."), is_warning: false },
     }
 }
 
-fn add_remark(page: &Name, remark: &Remark, description: &mut Description) {
-    let whole = |owner| Word::Name(full_name(page, owner));
+fn add_remark(page: &Name, remark: &VoterWarning, description: &mut ChangeDescription) {
+    let whole = |owner| SentencePart::Name(full_name(page, owner));
     match remark {
-        Remark::MissingDot(owner) => description.warn(words![
+        VoterWarning::MissingDot(owner) => description.warn(words![
             "A final dot may be missing: ",
             whole(owner),
             " was probably meant as ",
-            Word::Name(owner.to_string()),
+            SentencePart::Name(owner.to_string()),
             "."
         ]),
-        Remark::LostGlue(server, delegation) => description.warn(words![
+        VoterWarning::LostGlue(server, delegation) => description.warn(words![
             "The nameserver ",
             whole(server),
             " loses its last address (glue), but ",
             whole(delegation),
             " is still delegated to it."
         ]),
-        Remark::ContestedKey => description.warn(format!(
+        VoterWarning::ContestedKey => description.warn(format!(
             "Another new key is proposed for this member too. {}.",
             contested_key::REMEDY
         )),
-        Remark::EarlierVote(voter, choice) => {
+        VoterWarning::EarlierVote(voter, choice) => {
             let verb = if *choice == Choice::Reject { "rejected" } else { "approved" };
             description.note(words![
                 "It replaces a proposal that ",
-                Word::Person(voter.to_string()),
+                SentencePart::Person(voter.to_string()),
                 format!(" {verb}.")
             ]);
         }
@@ -132,8 +132,8 @@ fn make_changes(changes: usize) -> Clause {
     Clause::act("make", count(changes, "change").into())
 }
 
-fn of_operations(change: &Change, operations: &Operations) -> Description {
-    let Operations { count: total, listed, unlisted, unknown, foreign, .. } = operations;
+fn of_operations(change: &ChangeDetails, operations: &OperationsSummary) -> ChangeDescription {
+    let OperationsSummary { count: total, listed, unlisted, unknown, foreign, .. } = operations;
     let is_whole = unlisted.is_empty() && *unknown == 0;
     if is_whole && let Some(mut description) = members::describe(change, listed) {
         warn_of_foreign_changes(change, *foreign, &mut description);
@@ -143,10 +143,10 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
     let (mut description, others) = renames::describe(&change.page, listed);
     for effect in others {
         let part = match effect {
-            Effect::Entry(effect) => requests::of_owner_record(&change.page.name, &effect.entry)
+            OperationEffect::Entry(effect) => requests::of_owner_record(&change.page.name, &effect.entry)
                 .unwrap_or_else(|| records::describe(&change.page, effect)),
-            Effect::Link(link) => roster::of_link(&change.page, link),
-            Effect::Roster(effect) => roster::describe(change, effect),
+            OperationEffect::Link(link) => roster::of_link(&change.page, link),
+            OperationEffect::Roster(effect) => roster::describe(change, effect),
         };
         description.summary.clone_from(&part.summary);
         description.extend(part);
@@ -156,7 +156,7 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
     description.extend(of_features);
 
     if let Some((gravest, _)) = unlisted.first() {
-        let list = Text::list(unlisted.iter().map(|(kind, n)| counted(*kind, *n).into()), 0, "and");
+        let list = RichText::list(unlisted.iter().map(|(kind, n)| counted(*kind, *n).into()), 0, "and");
         let text = words!["Not listed here: ", list, "."];
         if *gravest < EffectKind::Addition {
             description.warn(text);
@@ -173,9 +173,9 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
     warn_of_foreign_changes(change, *foreign, &mut description);
     let is_partial = *unknown > 0 || !unlisted.is_empty() || feature_summary.is_some();
     description.summary = match (total, &listed[..]) {
-        (1, [Effect::Link(_) | Effect::Roster(_)]) => description.summary.take(),
+        (1, [OperationEffect::Link(_) | OperationEffect::Roster(_)]) => description.summary.take(),
         (_, []) if *unknown == 0 => feature_summary,
-        (1, [Effect::Entry(effect)]) if description.clauses.len() > 2 => {
+        (1, [OperationEffect::Entry(effect)]) if description.clauses.len() > 2 => {
             let name = name(&change.page.name, &effect.entry.owner);
             let changes = count(description.clauses.len(), "change");
             Some(Clause::act("make", words![changes, " to ", name]))
@@ -186,14 +186,14 @@ fn of_operations(change: &Change, operations: &Operations) -> Description {
 }
 
 /// A batch can list any operation, but a vote on it counts only for its author's operations (G5b).
-fn warn_of_foreign_changes(change: &Change, foreign: usize, description: &mut Description) {
+fn warn_of_foreign_changes(change: &ChangeDetails, foreign: usize, description: &mut ChangeDescription) {
     if foreign == 0 {
         return;
     }
 
     description.warn(words![
         format!("{} in this batch came from other members, not from ", count(foreign, "change")),
-        Word::Person(key_text(change.author)),
+        SentencePart::Person(key_text(change.author)),
         ". A vote on the batch counts only for its author's changes."
     ]);
 }
@@ -215,16 +215,16 @@ fn counted(kind: EffectKind, n: usize) -> String {
 fn of_ballot(
     votes: usize,
     choice: Option<Choice>,
-    target: Option<&Change>,
+    target: Option<&ChangeDetails>,
     reason: &str,
-) -> Description {
+) -> ChangeDescription {
     let proposals = match target {
         Some(target) => {
-            words![Word::Possessive(key_text(target.author)), " proposal ", describe(target).aim()]
+            words![SentencePart::Possessive(key_text(target.author)), " proposal ", describe(target).aim()]
         }
         None => words![count(votes, "proposal")],
     };
-    let mut description = Description::of(match choice {
+    let mut description = ChangeDescription::of(match choice {
         Some(Choice::Approve) => Clause::act("approve", proposals),
         Some(Choice::Reject) => Clause::act("vote", words!["against ", proposals]),
         Some(Choice::Withdraw) => Clause::act("take", words!["back the vote on ", proposals]),
@@ -237,8 +237,8 @@ fn of_ballot(
 }
 
 /// The changes of a participant's machine and lending.
-fn of_presence(before: Option<&Presence>, after: &Presence) -> Description {
-    let mut description = Description::default();
+fn of_presence(before: Option<&Presence>, after: &Presence) -> ChangeDescription {
+    let mut description = ChangeDescription::default();
     let (had_node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
     description.clauses.extend(match (had_node, after.node()) {
         (old, new) if old == new => None,
@@ -254,14 +254,14 @@ fn of_presence(before: Option<&Presence>, after: &Presence) -> Description {
         description.clauses.push(Clause::act("take", "the lent vote back".into()));
     } else if after.away != lent {
         let shares = after.away.iter().filter_map(|(to, share)| {
-            let to = Word::Person(PublicKey::admit(*to).ok()?.to_string());
+            let to = SentencePart::Person(PublicKey::admit(*to).ok()?.to_string());
             Some(words![percent(*share), " of the vote to ", to])
         });
         let until = match after.until {
             0 => String::new(),
             until => format!(" until {}", date(until).split('T').next().unwrap_or_default()),
         };
-        description.clauses.push(Clause::act("lend", Text::list(shares, 0, "and").and(until)));
+        description.clauses.push(Clause::act("lend", RichText::list(shares, 0, "and").and(until)));
     }
     description
 }
@@ -281,16 +281,16 @@ pub(crate) fn full_name(page: &Name, owner: &Owner) -> String {
     bare_ascii(owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string()))
 }
 
-pub(crate) fn name(page: &Name, owner: &Owner) -> Word {
-    Word::Name(full_name(page, owner))
+pub(crate) fn name(page: &Name, owner: &Owner) -> SentencePart {
+    SentencePart::Name(full_name(page, owner))
 }
 
 /// A user's text. If it is too long, the sentence says that it is cut.
-pub(crate) fn quoted(text: &str) -> Text {
+pub(crate) fn quoted(text: &str) -> RichText {
     match text.char_indices().nth(REVIEW_TEXT_CHARS_MAX) {
-        None => Word::Quoted(text.to_owned()).into(),
+        None => SentencePart::Quoted(text.to_owned()).into(),
         Some((at, _)) => words![
-            Word::Quoted(format!("{}…", &text[..at])),
+            SentencePart::Quoted(format!("{}…", &text[..at])),
             format!(" (cut here, {} in all)", count(text.chars().count(), "character")),
         ],
     }

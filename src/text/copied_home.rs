@@ -6,7 +6,7 @@ use super::{
     advice::{Advice, advice},
     shell_word::typed_page,
 };
-use crate::{api::copied_home::CopyStage, page::name::Name};
+use crate::{api::copied_home::CopiedHomeStage, page::name::Name};
 
 const GONE: &str = "djdns machines --old-machine gone";
 const STAYS: &str = "djdns machines --old-machine stays";
@@ -22,19 +22,19 @@ pub(crate) const IS_FURTHER: &str = "this machine now has a node key of its own\
 pub(crate) const RESTART_BY_HAND: &str =
     "your answer is stored. Restart djdns yourself, and run this command again";
 
-pub(crate) fn question(stage: CopyStage) -> Advice {
+pub(crate) fn question(stage: CopiedHomeStage) -> Advice {
     match stage {
-        CopyStage::Unanswered => advice!(
+        CopiedHomeStage::Unanswered => advice!(
             "this machine's data is a copy. Is the old machine gone?";
             "Both have the same node key, so they can fork your pages and claimed names. Keep djdns off there until you answer\n\
              Yes, or the data has only moved on this machine: `{GONE}`\n\
              No, I use both machines: `{STAYS}`"
         ),
-        CopyStage::AwaitsRestart => advice!(
+        CopiedHomeStage::AwaitsRestart => advice!(
             "this machine is a copy, and still has the node key of the old machine";
             "Keep djdns off there. To restart with a new key: `{STAYS}`"
         ),
-        CopyStage::Unlisted => advice!(
+        CopiedHomeStage::Unlisted => advice!(
             "this machine is a copy with a new node key, which your clubs do not know yet";
             "To add it to your machines: `{STAYS}`"
         ),

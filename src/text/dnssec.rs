@@ -1,20 +1,20 @@
 //! The sentences about DNSSEC validation.
 
 use super::advice::{Advice, advice};
-use crate::{api::lookup::Verdict, page::name::Name, util::plural::texts};
+use crate::{api::lookup::DnssecVerdict, page::name::Name, util::plural::texts};
 
 /// The verdict on a name, and then a line for each zone on the way.
-pub(super) fn chain(verdict: &Verdict, zones: &[(Name, Vec<u16>)]) -> String {
+pub(super) fn chain(verdict: &DnssecVerdict, zones: &[(Name, Vec<u16>)]) -> String {
     let verdict = match verdict {
-        Verdict::Secure => "secure, so the answer has the AD flag".to_owned(),
-        Verdict::Insecure => "insecure, so the answer has no AD flag".to_owned(),
-        Verdict::Ruled => {
+        DnssecVerdict::Secure => "secure, so the answer has the AD flag".to_owned(),
+        DnssecVerdict::Insecure => "insecure, so the answer has no AD flag".to_owned(),
+        DnssecVerdict::Ruled => {
             "not validated, because a rule names the resolvers of this name".to_owned()
         }
-        Verdict::Exempt => "not validated, because of `dnssec-exempt`".to_owned(),
-        Verdict::Private => "not validated, because the name is private".to_owned(),
-        Verdict::Bogus { cause } => format!("bogus, so the answer is SERVFAIL: {cause}"),
-        Verdict::Unanswered => {
+        DnssecVerdict::Exempt => "not validated, because of `dnssec-exempt`".to_owned(),
+        DnssecVerdict::Private => "not validated, because the name is private".to_owned(),
+        DnssecVerdict::Bogus { cause } => format!("bogus, so the answer is SERVFAIL: {cause}"),
+        DnssecVerdict::Unanswered => {
             "not validated, because the upstream resolvers fail or block the query".to_owned()
         }
     };

@@ -2,7 +2,7 @@
 
 use super::{advice::Advice, bare, page_title, shell_word::typed_page};
 use crate::{
-    api::{admissions::founder, report::PageReport},
+    api::{admissions::find_founder, report::PageReport},
     page::{
         name::Name,
         outside_use::{OutsideUse, allows_https},
@@ -18,7 +18,7 @@ pub(crate) fn founding_notice(
     is_ending: bool,
     name: impl Fn(&str) -> String,
 ) -> Option<String> {
-    let (founder, friends) = founder(page)?;
+    let (founder, friends) = find_founder(page)?;
     let founder = name(founder);
     let page_name = typed_page(&page.summary.name);
     let admitted = page.summary.participants - 1;

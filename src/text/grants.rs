@@ -8,8 +8,8 @@ use super::{
 };
 use crate::{
     api::{
-        grants::{Grant, GrantProblem, Holder, LEFT_GRANTS_DAYS, LeftGrants, Right},
-        sentence::{Description, Text, Word},
+        grants::{AccessGrant, GrantProblem, GrantHolder, LEFTOVER_GRANTS_DAYS, RemovedMemberGrants, GrantedRight},
+        sentence::{ChangeDescription, RichText, SentencePart},
     },
     page::name::Name,
     util::plural::counted,
@@ -19,17 +19,17 @@ use crate::{
 const GRANTS_NAMED_MAX: usize = 12;
 
 /// A grant as a noun, on one line.
-pub(crate) fn describe(grant: &Grant, people: &People) -> String {
+pub(crate) fn describe(grant: &AccessGrant, people: &People) -> String {
     noun(grant).line(people.reader())
 }
 
 /// A grant in the list of one person, whose key is `member`.
-pub(crate) fn held(grant: &Grant, member: &str) -> Text {
+pub(crate) fn held(grant: &AccessGrant, member: &str) -> RichText {
     let other = grant.people.first().map(ToString::to_string).filter(|key| key != member);
 
     match (&grant.right, other) {
-        (Right::Machine { .. }, Some(other)) => {
-            words![noun(grant), ", which ", Word::Person(other), " lists too"]
+        (GrantedRight::Machine { .. }, Some(other)) => {
+            words![noun(grant), ", which ", SentencePart::Person(other), " lists too"]
         }
         _ if grant.is_sure => noun(grant),
         _ => words![noun(grant), " (unsure whose it is)"],
@@ -37,78 +37,78 @@ pub(crate) fn held(grant: &Grant, member: &str) -> Text {
 }
 
 /// The word for a kind of grant in JSON.
-pub(crate) fn kind(right: &Right) -> &'static str {
+pub(crate) fn kind(right: &GrantedRight) -> &'static str {
     match right {
-        Right::Vote { .. } => "vote",
-        Right::Machine { .. } => "machine",
-        Right::ClaimedName { .. } => "claimed_name",
-        Right::OwnedName { .. } => "owned_name",
-        Right::Service { .. } => "service",
-        Right::Agent { .. } => "agent",
-        Right::Gateway { .. } => "gateway",
-        Right::PublicService { .. } => "public_service",
-        Right::AgentTasks { .. } => "agent_tasks",
-        Right::Pass { .. } => "pass",
-        Right::Secret { .. } => "secret",
-        Right::PlayerPassword => "player_password",
-        Right::BorrowedSeats { .. } => "borrowed_seats",
+        GrantedRight::Vote { .. } => "vote",
+        GrantedRight::Machine { .. } => "machine",
+        GrantedRight::ClaimedName { .. } => "claimed_name",
+        GrantedRight::OwnedName { .. } => "owned_name",
+        GrantedRight::Service { .. } => "service",
+        GrantedRight::Agent { .. } => "agent",
+        GrantedRight::Gateway { .. } => "gateway",
+        GrantedRight::PublicService { .. } => "public_service",
+        GrantedRight::AgentTasks { .. } => "agent_tasks",
+        GrantedRight::Pass { .. } => "pass",
+        GrantedRight::Secret { .. } => "secret",
+        GrantedRight::PlayerPassword => "player_password",
+        GrantedRight::BorrowedSeats { .. } => "borrowed_seats",
     }
 }
 
-fn noun(grant: &Grant) -> Text {
-    let host = |name: &Name| Word::Name(typed_page(name));
+fn noun(grant: &AccessGrant) -> RichText {
+    let host = |name: &Name| SentencePart::Name(typed_page(name));
     let page = grant.page.as_ref().map(|page| words![" in ", host(&page.name)]).unwrap_or_default();
 
     match &grant.right {
-        Right::Vote { power: 1 } => words!["a vote", page],
-        Right::Vote { power } => words![format!("{} votes", number(*power as usize)), page],
-        Right::Machine { name, is_sealing } => {
+        GrantedRight::Vote { power: 1 } => words!["a vote", page],
+        GrantedRight::Vote { power } => words![format!("{} votes", number(*power as usize)), page],
+        GrantedRight::Machine { name, is_sealing } => {
             let machine = if *is_sealing { "the sealing machine " } else { "the machine " };
             let name = match (name, grant.holder) {
-                (Some(name), _) => Word::Quoted(name.clone()),
-                (None, Holder::Node(node)) => Word::Plain(node.stub()),
-                (None, _) => Word::Plain(String::new()),
+                (Some(name), _) => SentencePart::Quoted(name.clone()),
+                (None, GrantHolder::Node(node)) => SentencePart::Plain(node.stub()),
+                (None, _) => SentencePart::Plain(String::new()),
             };
             words![machine, name, page]
         }
-        Right::ClaimedName { name, .. } => words!["the claimed name ", host(name)],
-        Right::OwnedName { name } => words!["the owned name ", host(name)],
-        Right::Service { name } => words!["the service ", host(name)],
-        Right::Agent { name } => words!["the agent ", host(name)],
-        Right::Gateway { service, domain } => {
+        GrantedRight::ClaimedName { name, .. } => words!["the claimed name ", host(name)],
+        GrantedRight::OwnedName { name } => words!["the owned name ", host(name)],
+        GrantedRight::Service { name } => words!["the service ", host(name)],
+        GrantedRight::Agent { name } => words!["the agent ", host(name)],
+        GrantedRight::Gateway { service, domain } => {
             words!["access to ", host(service), " for the gateway ", host(domain)]
         }
-        Right::PublicService { name } => words!["access to ", host(name), " for strangers"],
-        Right::AgentTasks { agent } => {
+        GrantedRight::PublicService { name } => words!["access to ", host(name), " for strangers"],
+        GrantedRight::AgentTasks { agent } => {
             let sender = match grant.holder {
-                Holder::Key(key) => Word::Person(key.to_string()),
-                _ => Word::Plain("anyone".to_owned()),
+                GrantHolder::Key(key) => SentencePart::Person(key.to_string()),
+                _ => SentencePart::Plain("anyone".to_owned()),
             };
-            words!["tasks for the agent ", Word::Name(agent.clone()), " from ", sender]
+            words!["tasks for the agent ", SentencePart::Name(agent.clone()), " from ", sender]
         }
-        Right::Pass { domain } => {
-            let whose = grant.people.first().map(|key| Word::Possessive(key.to_string()));
-            words![whose.unwrap_or(Word::Plain("a".to_owned())), " pass for ", host(domain)]
+        GrantedRight::Pass { domain } => {
+            let whose = grant.people.first().map(|key| SentencePart::Possessive(key.to_string()));
+            words![whose.unwrap_or(SentencePart::Plain("a".to_owned())), " pass for ", host(domain)]
         }
-        Right::Secret { id, name } => {
-            words!["the secret ", Word::Name(id.clone()), " for ", host(name)]
+        GrantedRight::Secret { id, name } => {
+            words!["the secret ", SentencePart::Name(id.clone()), " for ", host(name)]
         }
-        Right::PlayerPassword => "the password for music players".into(),
-        Right::BorrowedSeats { count } => words![counted(*count, "borrowed seat"), page],
+        GrantedRight::PlayerPassword => "the password for music players".into(),
+        GrantedRight::BorrowedSeats { count } => words![counted(*count, "borrowed seat"), page],
     }
 }
 
 /// Tells the voters on a removal what the member would keep.
-pub(crate) fn note_lasting(member: String, lasting: &[Grant], description: &mut Description) {
+pub(crate) fn note_lasting(member: String, lasting: &[AccessGrant], description: &mut ChangeDescription) {
     if lasting.is_empty() {
         return;
     }
 
     let named = lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| held(grant, &member));
-    let list = Text::list(named, lasting.len().saturating_sub(GRANTS_NAMED_MAX), "and");
+    let list = RichText::list(named, lasting.len().saturating_sub(GRANTS_NAMED_MAX), "and");
     description.warn(words![
         "This does not end what ",
-        Word::Person(member),
+        SentencePart::Person(member),
         " may hold: ",
         list,
         "."
@@ -116,31 +116,31 @@ pub(crate) fn note_lasting(member: String, lasting: &[Grant], description: &mut 
 }
 
 /// Tells the voters on a removal that the list of what the member would keep may be incomplete.
-pub(crate) fn note_skipped_page(member: String, description: &mut Description) {
+pub(crate) fn note_skipped_page(member: String, description: &mut ChangeDescription) {
     description.warn(words![
         "Very large pages were not searched for what ",
-        Word::Person(member),
+        SentencePart::Person(member),
         " holds. The list of members shows it."
     ]);
 }
 
 /// How the user ends a grant of this machine.
-fn closing(grant: &Grant) -> String {
+fn closing(grant: &AccessGrant) -> String {
     match &grant.right {
-        Right::PublicService { name } | Right::Gateway { service: name, .. } => {
+        GrantedRight::PublicService { name } | GrantedRight::Gateway { service: name, .. } => {
             format!("`djdns unshare {} --no-propose`", typed_page(name))
         }
-        Right::Secret { id, .. } => format!("`djdns name revoke {}`", typed(id)),
-        Right::AgentTasks { agent } => {
+        GrantedRight::Secret { id, .. } => format!("`djdns name revoke {}`", typed(id)),
+        GrantedRight::AgentTasks { agent } => {
             format!("`djdns agent restrict {} --only-from KEY`", typed(agent))
         }
-        Right::Pass { .. } => "the use of a newer pass".to_owned(),
-        Right::PlayerPassword => "deleting `player-password` in the data directory".to_owned(),
+        GrantedRight::Pass { .. } => "the use of a newer pass".to_owned(),
+        GrantedRight::PlayerPassword => "deleting `player-password` in the data directory".to_owned(),
         _ => "a vote".to_owned(),
     }
 }
 
-fn lines(grants: &[Grant], max: usize, line: &dyn Fn(&Grant) -> String) -> String {
+fn lines(grants: &[AccessGrant], max: usize, line: &dyn Fn(&AccessGrant) -> String) -> String {
     let mut lines: Vec<String> =
         grants.iter().take(max).map(|grant| format!("* {}", line(grant))).collect();
     if grants.len() > max {
@@ -153,11 +153,11 @@ impl GrantProblem {
     /// `command` is that of the problem's remedy.
     pub(crate) fn advice(&self, command: &str, people: &People) -> Advice {
         match self {
-            GrantProblem::Left(LeftGrants { page, member, grants }) => {
-                let line = |grant: &Grant| held(grant, &member.to_string()).line(people.reader());
+            GrantProblem::Left(RemovedMemberGrants { page, member, grants }) => {
+                let line = |grant: &AccessGrant| held(grant, &member.to_string()).line(people.reader());
                 advice!(
                     "{} is no longer a member of {}, but still holds:", people.brief(member), typed_page(page);
-                    "{}\nTo end that: {command}\nThis notice ends {LEFT_GRANTS_DAYS} days after the removal",
+                    "{}\nTo end that: {command}\nThis notice ends {LEFTOVER_GRANTS_DAYS} days after the removal",
                     lines(grants, GRANTS_NAMED_MAX, &line)
                 )
             }
@@ -168,7 +168,7 @@ impl GrantProblem {
                 people.brief(member)
             ),
             GrantProblem::Reopened(grants) => {
-                let line = |grant: &Grant| {
+                let line = |grant: &AccessGrant| {
                     format!("{}: ends by {}", describe(grant, people), closing(grant))
                 };
                 advice!(

@@ -5,16 +5,16 @@
 
 use super::{people::People, proposal::choice};
 use crate::{
-    api::history::{Contents, Row, Sealed},
+    api::history::{HistoryRowContents, HistoryRow, SealEffect},
     governance::presence::Presence,
     time::date,
     util::plural::{counted, percent},
 };
 
-impl Row {
+impl HistoryRow {
     pub fn summary(&self, people: &People) -> String {
         match (&self.contents, &self.seal) {
-            (Contents::Seal { .. }, Some(seal)) => format!(
+            (HistoryRowContents::Seal { .. }, Some(seal)) => format!(
                 "height {}: {}; signed for {}{}",
                 seal.height,
                 self.contents.summary(people),
@@ -25,10 +25,10 @@ impl Row {
         }
     }
 
-    /// [`Row::summary`] for the audit log, whose format has to keep "1 participants".
+    /// [`HistoryRow::summary`] for the audit log, whose format has to keep "1 participants".
     pub fn audited(&self, people: &People) -> String {
         match &self.contents {
-            Contents::Founding { name, participants } => {
+            HistoryRowContents::Founding { name, participants } => {
                 format!("height 0: {name} with {participants} participants")
             }
             _ => self.summary(people),
@@ -36,9 +36,9 @@ impl Row {
     }
 }
 
-impl Contents {
+impl HistoryRowContents {
     pub fn summary(&self, people: &People) -> String {
-        use Contents::*;
+        use HistoryRowContents::*;
         match self {
             Founding { name, participants } => {
                 format!("height 0: {name} with {}", counted(*participants, "participant"))
@@ -76,7 +76,7 @@ impl Contents {
 }
 
 /// Compares a contradicting seal with the seal that is served.
-fn contradiction(Sealed { signed, contradicts, .. }: &Sealed, people: &People) -> Option<String> {
+fn contradiction(SealEffect { signed, contradicts, .. }: &SealEffect, people: &People) -> Option<String> {
     let (seal, others) = contradicts.as_ref()?;
     let both = signed.signers.iter().filter(|key| others.signers.contains(key)).count();
     let nodes = signed.nodes.iter().filter(|node| others.nodes.contains(node));
@@ -123,10 +123,10 @@ mod tests {
         let [ann, node] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
         let people = People::new([(ann.to_string(), "ann".to_owned())]);
         let presence = Presence { node: vec![node.raw()], ..Presence::new(ann.raw(), 1) };
-        let sealed = Contents::SealedPresence(Box::new(presence));
+        let sealed = HistoryRowContents::SealedPresence(Box::new(presence));
         assert_eq!(sealed.summary(&people), format!("ann: sealing node {}", node.stub()));
         assert_eq!(sealed.summary(&People::unnamed()), format!("{ann}: sealing node {node}"));
-        let ballot = Contents::Ballot { rows: Vec::new(), reason: format!("ask {ann} first") };
+        let ballot = HistoryRowContents::Ballot { rows: Vec::new(), reason: format!("ask {ann} first") };
         assert!(ballot.summary(&people).contains(&ann.to_string()));
     }
 }

@@ -2,8 +2,8 @@
 
 use crate::{
     api::{
-        change::Operations,
-        sentence::{Description, Review, Text},
+        change::OperationsSummary,
+        sentence::{ChangeDescription, ChangeReview, RichText},
     },
     page::name::Name,
 };
@@ -14,10 +14,10 @@ pub(crate) trait TextHooks {
     const LOSSES: &[Consequences];
 
     /// Describes what features have added to a batch, such as albums.
-    fn describe(page: &Name, operations: &Operations) -> Description;
+    fn describe(page: &Name, operations: &OperationsSummary) -> ChangeDescription;
 
     /// The lines that the command line prints below the notes of a review.
-    fn details(review: &Review) -> Vec<Text>;
+    fn details(review: &ChangeReview) -> Vec<RichText>;
 }
 
 /// Names of declared files, each with the consequence of their loss.

@@ -2,20 +2,20 @@
 
 use super::{bare_ascii, page_title, people::People, shell_word::typed_page};
 use crate::{
-    api::increment::{OwnVote, PendingSeal, Received, SealedChanges, Silence, VisitReport},
+    api::increment::{OwnSealVote, PendingSeal, IncrementAdditions, SealedChanges, NotSigningReason, IncrementReport},
     governance::route::{BundleTask, RouteStop},
     util::plural::{counted, joined},
 };
 
 /// What has happened on this machine, one fact on each line.
-pub(crate) fn changes(report: &VisitReport) -> Vec<String> {
+pub(crate) fn changes(report: &IncrementReport) -> Vec<String> {
     let mut lines = Vec::new();
     lines.extend(report.received.map(|received| news(report, received)));
     lines.extend(report.sealed.as_ref().map(|sealed| final_changes(sealed, report.height)));
 
     lines.extend(report.signed.map(|vote| match vote {
-        OwnVote::Seal => "this machine has signed the next seal".to_owned(),
-        OwnVote::NextRound => {
+        OwnSealVote::Seal => "this machine has signed the next seal".to_owned(),
+        OwnSealVote::NextRound => {
             "this machine has voted to let another machine propose the seal".to_owned()
         }
     }));
@@ -26,7 +26,7 @@ pub(crate) fn changes(report: &VisitReport) -> Vec<String> {
     lines
 }
 
-fn news(report: &VisitReport, received: Received) -> String {
+fn news(report: &IncrementReport, received: IncrementAdditions) -> String {
     let page = page_title(&report.name);
     let counts = [
         (received.seals, "seal"),
@@ -66,18 +66,18 @@ fn final_changes(sealed: &SealedChanges, height: u64) -> String {
 }
 
 /// Why this machine has not signed, and what helps.
-pub(crate) fn silence(report: &VisitReport) -> Option<String> {
+pub(crate) fn silence(report: &IncrementReport) -> Option<String> {
     let page = page_title(&report.name);
     let explanation = match report.silence.as_ref()? {
-        Silence::HeldBack(problem) => return Some(problem.to_string()),
-        Silence::Restored => format!(
+        NotSigningReason::HeldBack(problem) => return Some(problem.to_string()),
+        NotSigningReason::Restored => format!(
             "Its data was restored or copied, so it may have forgotten what it has signed\n\
              It signs again once djdns runs here and connects to other machines of {page}\n\
              If that is impossible and the old machine is gone, import the whole page into a new data directory, \
              and run `djdns host {} --old-node-lost` there",
             selector(report)
         ),
-        Silence::MayBeCopy => format!(
+        NotSigningReason::MayBeCopy => format!(
             "Windows cannot show whether its data is an old copy, which may lack what it has signed\n\
              It signs while djdns runs here, once it has connected to another machine of {page}"
         ),
@@ -86,7 +86,7 @@ pub(crate) fn silence(report: &VisitReport) -> Option<String> {
 }
 
 /// Whose machine the file should visit next, and its substitutes.
-pub(crate) fn next_stops(report: &VisitReport, people: &People) -> Vec<String> {
+pub(crate) fn next_stops(report: &IncrementReport, people: &People) -> Vec<String> {
     let Some((RouteStop { member, errand }, substitutes)) = report.route.stops.split_first() else {
         return vec!["No other machine needs a file now".to_owned()];
     };
@@ -113,10 +113,10 @@ pub(crate) fn next_stops(report: &VisitReport, people: &People) -> Vec<String> {
 }
 
 /// The command that writes the next file, without its destination.
-pub(crate) fn export_command(report: &VisitReport) -> String {
+pub(crate) fn export_command(report: &IncrementReport) -> String {
     format!("djdns page export {} --since {}", selector(report), report.route.since)
 }
 
-fn selector(report: &VisitReport) -> String {
+fn selector(report: &IncrementReport) -> String {
     if report.is_named { typed_page(&report.name) } else { report.page.short() }
 }

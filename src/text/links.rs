@@ -8,17 +8,17 @@ use super::{
 };
 use crate::{
     api::{
-        links::{CheckedLink, LinkCheck, LinkDefect, SealChange},
+        links::{CheckedLink, LinkCheck, LinkDefect, KnownSealChange},
         news::{ClubNews, NameEvent},
         reader_news::OutdatedLink,
-        sentence::{Note, Word},
+        sentence::{DescriptionNote, SentencePart},
     },
     id::Id,
     page::name::Name,
 };
 
 /// Says whether this machine has checked a link, and who endorses it in place of the present link.
-pub(crate) fn notes(link: &CheckedLink) -> impl Iterator<Item = Note> {
+pub(crate) fn notes(link: &CheckedLink) -> impl Iterator<Item = DescriptionNote> {
     let replaced = link.replaces.as_deref();
     let endorsements = replaced.map(|replaced| super::reader_news::link_note(replaced, link.page));
 
@@ -26,36 +26,36 @@ pub(crate) fn notes(link: &CheckedLink) -> impl Iterator<Item = Note> {
     [check].into_iter().chain(endorsements)
 }
 
-fn seal_note(link: &CheckedLink, change: SealChange) -> Note {
-    let name = Word::Name(bare_ascii(&link.name));
+fn seal_note(link: &CheckedLink, change: KnownSealChange) -> DescriptionNote {
+    let name = SentencePart::Name(bare_ascii(&link.name));
     let text = match change {
-        SealChange::Proved => words![
+        KnownSealChange::Proved => words![
             "This machine has proved the new known seal of ",
             name,
             " from the previous known seal."
         ],
-        SealChange::First => words![
+        KnownSealChange::First => words![
             "The link gets its first known seal, which is in this machine's copy of ",
             name,
             "."
         ],
-        SealChange::Unproved => words![
+        KnownSealChange::Unproved => words![
             "This machine cannot prove the new known seal of ",
             name,
             " from the present link. A false seal blocks or misleads new readers, so ask that page's members."
         ],
-        SealChange::Removed => words![
+        KnownSealChange::Removed => words![
             "This removes the known seal of ",
             name,
             ". Its former members could then mislead new readers."
         ],
     };
 
-    Note { text, is_warning: change.is_risky() }
+    DescriptionNote { text, is_warning: change.is_risky() }
 }
 
-fn check_note(link: &CheckedLink) -> Note {
-    let name = Word::Name(bare_ascii(&link.name));
+fn check_note(link: &CheckedLink) -> DescriptionNote {
+    let name = SentencePart::Name(bare_ascii(&link.name));
     let text = match &link.check {
         LinkCheck::Passed => {
             words!["This machine has checked the link: the page exists, and is named ", name, "."]
@@ -66,7 +66,7 @@ fn check_note(link: &CheckedLink) -> Note {
             "."
         ],
         LinkCheck::Failed(LinkDefect::OtherName(actual)) => {
-            let actual = Word::Name(bare_ascii(actual));
+            let actual = SentencePart::Name(bare_ascii(actual));
             words!["The link cannot work: the page is named ", actual, ", not ", name, "."]
         }
         LinkCheck::Failed(LinkDefect::Demonstration) => {
@@ -74,7 +74,7 @@ fn check_note(link: &CheckedLink) -> Note {
         }
     };
 
-    Note { text, is_warning: link.check != LinkCheck::Passed }
+    DescriptionNote { text, is_warning: link.check != LinkCheck::Passed }
 }
 
 /// Says what another page has decided about the reader's page or name.

@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use super::shell_word::typed;
 use crate::{
     api::{
-        lookup::{AnswerStatus, Explained, Lookup, Note, Proof, Reason, ResponseCode, Step},
+        lookup::{AnswerStatus, NameExplanation, LookupResult, AnswerNote, LinkProofResult, AnswerReason, ResponseCode, LookupPathPage},
         problem::InternalProblem,
         proposal::Proposal,
     },
@@ -41,7 +41,7 @@ impl AnswerStatus {
     }
 }
 
-impl Lookup {
+impl LookupResult {
     /// Whether the last alias leads back to a name of the answer.
     pub(crate) fn has_alias_loop(&self) -> bool {
         let last = self.records.last().filter(|record| record.rtype == RecordType::CNAME);
@@ -62,14 +62,14 @@ impl Lookup {
     }
 
     pub fn note_texts(&self) -> Vec<String> {
-        let text = |note: &Note| {
+        let text = |note: &AnswerNote| {
             match note {
-                Note::Extended(text) => text.as_str(),
-                Note::NoPage => "no page has this name",
-                Note::MayBeAbsent => "a light copy cannot tell whether there are names below it",
-                Note::FarWildcard => FAR_WILDCARD,
-                Note::Offline => "`--offline` does not query upstream resolvers",
-                Note::NoDaemon => {
+                AnswerNote::Extended(text) => text.as_str(),
+                AnswerNote::NoPage => "no page has this name",
+                AnswerNote::MayBeAbsent => "a light copy cannot tell whether there are names below it",
+                AnswerNote::FarWildcard => FAR_WILDCARD,
+                AnswerNote::Offline => "`--offline` does not query upstream resolvers",
+                AnswerNote::NoDaemon => {
                     "only a running daemon queries upstream resolvers (`djdns serve`)"
                 }
             }
@@ -79,35 +79,35 @@ impl Lookup {
     }
 }
 
-impl Step {
+impl LookupPathPage {
     /// How the page above, or the anchor, proves this page.
     pub fn proof_text(&self) -> String {
         let proof = match &self.proof {
-            Proof::Anchor => "anchor: trusted on this machine".to_owned(),
-            Proof::InBucket { parent } => {
+            LinkProofResult::Anchor => "anchor: trusted on this machine".to_owned(),
+            LinkProofResult::InBucket { parent } => {
                 format!("linked by {parent}, in a verified bucket of its light copy")
             }
-            Proof::NotFinal { parent } => format!("linked by {parent}, ratified, not sealed yet"),
-            Proof::Final { parent, state_root } => {
+            LinkProofResult::NotFinal { parent } => format!("linked by {parent}, ratified, not sealed yet"),
+            LinkProofResult::Final { parent, state_root } => {
                 format!("linked by {parent}, proved against its state root {}", state_root.short())
             }
-            Proof::NoParent { parent } => {
+            LinkProofResult::NoParent { parent } => {
                 format!("NOT PROVED: {parent} is not a parent of this page")
             }
-            Proof::OtherPage { parent } => format!("NOT PROVED: {parent} links to another page"),
-            Proof::Refused { cause } => format!("NOT PROVED: {cause}"),
+            LinkProofResult::OtherPage { parent } => format!("NOT PROVED: {parent} links to another page"),
+            LinkProofResult::Refused { cause } => format!("NOT PROVED: {cause}"),
         };
         if self.is_light { format!("light copy, {proof}") } else { proof }
     }
 }
 
-impl Explained {
+impl NameExplanation {
     /// A sentence for each reason.
     pub fn sentences(&self, people: &People) -> Vec<String> {
         let is_hidden = matches!(
             self.reasons.first(),
-            Some(Reason::Problem(problem))
-                if matches!(problem.internal(), Some(InternalProblem::RootNamesHidden { .. } | InternalProblem::ReverseNamesOffered { .. }))
+            Some(AnswerReason::Problem(problem))
+                if matches!(problem.as_internal(), Some(InternalProblem::RootNamesHidden { .. } | InternalProblem::ReverseNamesOffered { .. }))
         );
         self.reasons
             .iter()
@@ -117,68 +117,68 @@ impl Explained {
 }
 
 pub(crate) fn sentence(
-    reason: &Reason,
+    reason: &AnswerReason,
     operations: &[Proposal],
     is_hidden: bool,
     people: &People,
 ) -> Option<String> {
     Some(match reason {
-        Reason::Unlinked { page, id } => format!(
+        AnswerReason::Unlinked { page, id } => format!(
             "the page {page} ({0}) is stored here, but no page links to it\n\
              Use it on this machine with `djdns page join {1} {0}`",
             id.short(),
             typed(page)
         ),
-        Reason::Upstreams { upstreams, from } => format!(
+        AnswerReason::Upstreams { upstreams, from } => format!(
             "{}queries go to the upstream resolvers: {} (from {from})\n\
              `djdns resolve NAME --trace` queries them",
             if is_hidden { "" } else { "no page has this name, so " },
             upstreams.join(", ")
         ),
-        Reason::LightCopy { page, has_records } => format!(
+        AnswerReason::LightCopy { page, has_records } => format!(
             "{} in the newest seal of {page}\n\
              This is a light copy, which has no open proposals. `djdns page follow {} --whole` fetches them",
             if *has_records { "the answer is final" } else { "there are no records for this name" },
             typed(page)
         ),
-        Reason::Delegated { zone, servers, response } => {
+        AnswerReason::Delegated { zone, servers, response } => {
             let servers: Vec<String> = servers.iter().map(ToString::to_string).collect();
             let response =
                 response.as_ref().map(|(server, code)| format!("\n{server} responds with {code}"));
             format!("{zone} is delegated to {}{}", servers.join(", "), response.unwrap_or_default())
         }
-        Reason::ForeignRecords { server, name } => format!(
+        AnswerReason::ForeignRecords { server, name } => format!(
             "the name server {server} also answers for {name}, which is outside its zone\n\
              Such records are ignored"
         ),
-        Reason::FarWildcard => FAR_WILDCARD.to_owned(),
-        Reason::Extended(text) => text.clone(),
-        Reason::Dnssec { verdict, zones } => super::dnssec::chain(verdict, zones),
-        Reason::Inherited { page, owner } => {
+        AnswerReason::FarWildcard => FAR_WILDCARD.to_owned(),
+        AnswerReason::Extended(text) => text.clone(),
+        AnswerReason::Dnssec { verdict, zones } => super::dnssec::chain(verdict, zones),
+        AnswerReason::Inherited { page, owner } => {
             let what = if owner.is_wildcard() { "wildcard" } else { "delegation or DNAME at" };
             format!("the {what} `{owner}` of {page} provides the answer for this name")
         }
-        Reason::Final { page, owner, set_by: None } => {
+        AnswerReason::Final { page, owner, set_by: None } => {
             format!(
                 "the entry `{owner}` of {page} is final, and unchanged since the page was founded"
             )
         }
-        Reason::Final { page, owner, set_by: Some(operation) } => {
+        AnswerReason::Final { page, owner, set_by: Some(operation) } => {
             format!(
                 "the entry `{owner}` of {page} is final. The operation {} set it",
                 operation.short()
             )
         }
-        Reason::NotFinal { page, owner, ttl_max } => format!(
+        AnswerReason::NotFinal { page, owner, ttl_max } => format!(
             "the entry `{owner}` of {page} has enough ballots, but is not final yet\n\
              A change with more power can replace it, so answers are cached for at most {ttl_max} s"
         ),
-        Reason::Contested { page, owner } => format!(
+        AnswerReason::Contested { page, owner } => format!(
             "several changes of the entry `{owner}` of {page} have enough ballots\n\
              The change with the most approving power is served. In a tie, the smaller id wins"
         ),
-        Reason::NoEntry { page, owner } => format!("{page} has no entry `{owner}`"),
-        Reason::Operation { index, roster_of } => {
+        AnswerReason::NoEntry { page, owner } => format!("{page} has no entry `{owner}`"),
+        AnswerReason::Operation { index, roster_of } => {
             let Proposal { id, subject, state, cause, .. } = operations.get(*index)?;
             let of = roster_of
                 .as_ref()
@@ -188,16 +188,16 @@ pub(crate) fn sentence(
                 of.unwrap_or_default(),
                 id.short(),
                 subject.named(people),
-                state.word(),
+                state.as_str(),
                 cause.named(people)
             )
         }
-        Reason::Stale { page, reason } => {
+        AnswerReason::Stale { page, reason } => {
             format!("{page} may be out of date: {}", reason.named(people))
         }
-        Reason::LinkNotFinal { page } => {
+        AnswerReason::LinkNotFinal { page } => {
             format!("the link from {page} to the next page is not final yet")
         }
-        Reason::Problem(problem) => problem.named(people),
+        AnswerReason::Problem(problem) => problem.named(people),
     })
 }

@@ -8,8 +8,8 @@ use super::{
 };
 use crate::{
     api::{
-        error::action::MoreSlots,
-        sentence::{Review, Word},
+        error::action::SlotIncreaseProposal,
+        sentence::{ChangeReview, SentencePart},
     },
     key::PublicKey,
     limits::{ABSENT_REMOVED_MAX, REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
@@ -43,12 +43,12 @@ pub(crate) fn duration(changes: usize, seal_interval: u32) -> Option<String> {
 }
 
 /// A review for an overview, in which thousands of names would bury all else.
-pub(crate) fn without_long_list(review: &Review, page: &str) -> Review {
+pub(crate) fn without_long_list(review: &ChangeReview, page: &str) -> ChangeReview {
     let mut review = review.clone();
     let description = &mut review.description;
 
     let words = description.clauses.iter().flat_map(|clause| &clause.rest.0);
-    let people = words.filter(|word| matches!(word, Word::Person(_))).count();
+    let people = words.filter(|word| matches!(word, SentencePart::Person(_))).count();
     if people > ABSENT_REMOVED_MAX && description.summary.is_some() {
         description.clauses.clear();
         description.note(format!("`djdns proposals {}` names all of them.", typed_page(page)));
@@ -96,7 +96,7 @@ pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &Peo
 }
 
 /// Says that a batch has no room for some people. With `more_slots`, the author's slots are the reason.
-pub(crate) fn waiting(people: usize, more_slots: Option<&MoreSlots>) -> Advice {
+pub(crate) fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) -> Advice {
     let who = format!("{} more {} to wait", number(people), agree(people, "has", "have"));
     let again = "Do this again when these changes are final";
 

@@ -8,7 +8,7 @@ use super::{
     people::People,
     shell_word::{typed, typed_page},
 };
-use crate::{api::admissions::HeldAdmissions, page::name::Name};
+use crate::{api::admissions::DelayedAdmissions, page::name::Name};
 
 /// For a member whose machine could not be named when she joined.
 pub(crate) fn member_without_node(page: &Name, cause: &dyn Display) -> Advice {
@@ -19,7 +19,7 @@ pub(crate) fn member_without_node(page: &Name, cause: &dyn Display) -> Advice {
 }
 
 /// Why the admissions wait, and what the members can do.
-pub(crate) fn held_back(held: &HeldAdmissions, people: &People) -> Advice {
+pub(crate) fn held_back(held: &DelayedAdmissions, people: &People) -> Advice {
     let mut names: Vec<String> = held.newcomers.iter().map(|key| people.person(key)).collect();
     if held.more > 0 {
         names.push(format!("{} more", held.more));

@@ -13,9 +13,9 @@ use super::{
 };
 use crate::{
     api::{
-        news::{ClubNews, MembershipEvent, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
-        review::Votes,
-        sentence::{Review, Text, Word},
+        news::{ClubNews, MembershipEvent, NewsItem, NewsKind, OwnSealingMachine, RequestOutcome, ProposalVerdict},
+        review::VoteSummary,
+        sentence::{ChangeReview, RichText, SentencePart},
     },
     text::contested_key::contested_key,
     util::plural::agree,
@@ -44,7 +44,7 @@ impl Notice {
     pub(crate) fn of(
         club: &ClubNews,
         item: &NewsItem,
-        review: Option<&Review>,
+        review: Option<&ChangeReview>,
         reader: Reader<'_>,
     ) -> Notice {
         let is_machine = matches!(item.kind, NewsKind::MachineNeeded { .. });
@@ -158,10 +158,10 @@ impl Notice {
 fn sentences(
     club: &ClubNews,
     item: &NewsItem,
-    review: Option<&Review>,
+    review: Option<&ChangeReview>,
     reader: Reader<'_>,
-) -> Text {
-    let cut = |text: Text| {
+) -> RichText {
+    let cut = |text: RichText| {
         let line = text.line(reader);
         match line.char_indices().nth(DESCRIPTION_CHARS_MAX) {
             Some((end, _)) => format!("{}…", &line[..end]),
@@ -182,37 +182,37 @@ fn sentences(
     let votes = review.and_then(|review| review.votes.as_ref());
     let objections = || votes.map(|votes| cut(votes.objections())).unwrap_or_default();
     let undo_hint = || {
-        if !review.is_some_and(Review::changes_names) {
+        if !review.is_some_and(ChangeReview::changes_names) {
             return String::new();
         }
         let page = typed_page(&club.page);
         format!(" To undo it: `djdns propose {page} revert {}`", item.id.short())
     };
     match &item.kind {
-        NewsKind::Vote if review.is_some_and(Review::viewer_decides) => {
+        NewsKind::Vote if review.is_some_and(ChangeReview::viewer_decides) => {
             with_summary("A vote waits, and your vote decides")
         }
         NewsKind::Vote => with_summary("A vote waits"),
         NewsKind::Flow(event) => event.text(&club.page, reader.people).into(),
         NewsKind::Request => with_summary("A request waits"),
         NewsKind::Join { name } if name.is_empty() => "A person asks to join.".into(),
-        NewsKind::Join { name } => words![Word::Quoted(name.clone()), " asks to join."],
+        NewsKind::Join { name } => words![SentencePart::Quoted(name.clone()), " asks to join."],
         NewsKind::Answered { name, more, answer } => {
             let others = Some(*more).filter(|more| *more > 0);
             let others =
                 others.map(|more| format!(" and {more} more {}", agree(more, "name", "names")));
-            let end: Text = match answer {
-                RequestAnswer::Proposed => " was proposed, and needs more votes.".into(),
-                RequestAnswer::Granted => " was granted.".into(),
-                RequestAnswer::Refused(reason) => {
-                    words![" was refused: ", cut(Word::Quoted(reason.clone()).into()), "."]
+            let end: RichText = match answer {
+                RequestOutcome::Proposed => " was proposed, and needs more votes.".into(),
+                RequestOutcome::Granted => " was granted.".into(),
+                RequestOutcome::Refused(reason) => {
+                    words![" was refused: ", cut(SentencePart::Quoted(reason.clone()).into()), "."]
                 }
-                RequestAnswer::Rejected => " was proposed, but not accepted.".into(),
-                RequestAnswer::Expired => " expired without a decision.".into(),
+                RequestOutcome::Rejected => " was proposed, but not accepted.".into(),
+                RequestOutcome::Expired => " expired without a decision.".into(),
             };
             words![
                 "Your request for ",
-                Word::Quoted(name.to_string()),
+                SentencePart::Quoted(name.to_string()),
                 others.unwrap_or_default(),
                 end
             ]
@@ -252,7 +252,7 @@ fn sentences(
         ],
         NewsKind::Setback(own) => {
             let card = own_proposal::card(own);
-            let outlook = card.votes.iter().flat_map(Votes::outlook);
+            let outlook = card.votes.iter().flat_map(VoteSummary::outlook);
             let sentences = own_proposal::setback(own).into_iter().chain(outlook).take(3);
 
             let sentences = Vec::from_iter(sentences.map(cut)).join(" ");
@@ -262,10 +262,10 @@ fn sentences(
         NewsKind::Objection { voter, reason, .. } => {
             let why = match reason.is_empty() {
                 true => ", without a reason.".to_owned(),
-                false => format!(": {}", cut(Word::Quoted(reason.clone()).into())),
+                false => format!(": {}", cut(SentencePart::Quoted(reason.clone()).into())),
             };
-            let voter = Word::Person(voter.to_string());
-            if review.is_some_and(Review::has_passed) {
+            let voter = SentencePart::Person(voter.to_string());
+            if review.is_some_and(ChangeReview::has_passed) {
                 return words![
                     proposal,
                     " has passed despite an objection from ",
@@ -288,33 +288,33 @@ fn sentences(
         NewsKind::Decided { result, is_partial, is_of_others, .. } => {
             let part = if *is_partial { " in part" } else { "" };
             let (verb, reason) = match result {
-                Verdict::Accepted => (" was accepted", "."),
-                Verdict::Rejected => (" was rejected", "."),
-                Verdict::Replaced => (" was dropped", ". A conflicting proposal was accepted."),
-                Verdict::Expired => (" expired", ". It did not get enough votes in time."),
-                Verdict::Dropped => (" was dropped", ". It no longer fits the club as it is now."),
+                ProposalVerdict::Accepted => (" was accepted", "."),
+                ProposalVerdict::Rejected => (" was rejected", "."),
+                ProposalVerdict::Replaced => (" was dropped", ". A conflicting proposal was accepted."),
+                ProposalVerdict::Expired => (" expired", ". It did not get enough votes in time."),
+                ProposalVerdict::Dropped => (" was dropped", ". It no longer fits the club as it is now."),
             };
-            let can_undo = *is_of_others && *result == Verdict::Accepted;
+            let can_undo = *is_of_others && *result == ProposalVerdict::Accepted;
             let undo = if can_undo { undo_hint() } else { String::new() };
             words![proposal, verb, part, reason, objections(), undo]
         }
         NewsKind::MachineNeeded { own, offline } => {
-            let owners = offline.iter().map(|key| Text::from(Word::Person(key.to_string())));
+            let owners = offline.iter().map(|key| RichText::from(SentencePart::Person(key.to_string())));
             let other = if offline.is_empty() {
-                Text::from("another member's machine")
+                RichText::from("another member's machine")
             } else {
-                words!["the machine of ", Text::list(owners, 0, "or")]
+                words!["the machine of ", RichText::list(owners, 0, "or")]
             };
             let needed = "Your machine is needed to make a change final. ";
             match own {
                 None => words!["A change waits to become final. Switch on ", other, "."],
-                Some(OwnMachine::This) => {
+                Some(OwnSealingMachine::This) => {
                     words![needed, "Leave it on until ", other, " is on too."]
                 }
-                Some(OwnMachine::Offline) => {
+                Some(OwnSealingMachine::Offline) => {
                     words![needed, "Switch on the machine that does this for you."]
                 }
-                Some(OwnMachine::Unnamed) => {
+                Some(OwnSealingMachine::Unnamed) => {
                     words![needed, format!("Run `djdns host {}`.", typed_page(&club.page))]
                 }
             }

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     api::{
-        grants::{Ending, Grant, Holder, Right},
+        grants::{RevocationMethod, AccessGrant, GrantHolder, GrantedRight},
         old_key::OldKeyProblem,
     },
     key::PublicKey,
@@ -79,56 +79,56 @@ pub(crate) fn agent_closed(agent: &str, new: &PublicKey) -> String {
     )
 }
 
-fn ability(grant: &Grant) -> String {
+fn ability(grant: &AccessGrant) -> String {
     let page = grant.page.as_ref().map_or("a page".to_owned(), |page| page_title(&page.name));
     let holder = match grant.holder {
-        Holder::Key(_) => "your old key",
+        GrantHolder::Key(_) => "your old key",
         _ => "your stolen machine",
     };
 
     let ability = match &grant.right {
-        Right::Vote { .. } => format!("vote in {page}"),
-        Right::Machine { is_sealing: true, .. } => format!("make changes of {page} final for you"),
-        Right::Machine { .. } => format!("open the services of {page}"),
-        Right::ClaimedName { name, .. } => format!("publish at {}", bare(name)),
-        Right::OwnedName { name } => format!("request changes as the owner of {}", bare(name)),
-        Right::Service { name } | Right::PublicService { name } => {
+        GrantedRight::Vote { .. } => format!("vote in {page}"),
+        GrantedRight::Machine { is_sealing: true, .. } => format!("make changes of {page} final for you"),
+        GrantedRight::Machine { .. } => format!("open the services of {page}"),
+        GrantedRight::ClaimedName { name, .. } => format!("publish at {}", bare(name)),
+        GrantedRight::OwnedName { name } => format!("request changes as the owner of {}", bare(name)),
+        GrantedRight::Service { name } | GrantedRight::PublicService { name } => {
             format!("answer the visitors of {}", bare(name))
         }
-        Right::Agent { name } => format!("answer as the agent {}", bare(name)),
-        Right::Gateway { service, .. } => format!("open {} as a gateway", bare(service)),
-        Right::AgentTasks { agent } => format!("give tasks to the agent {}", clean(agent)),
-        Right::Pass { domain } => format!("use its pass at {}", bare(domain)),
-        Right::Secret { name, .. } => format!("update {}", bare(name)),
-        Right::PlayerPassword => "play this machine's music".to_owned(),
-        Right::BorrowedSeats { .. } => format!("sign for lent seats in {page}"),
+        GrantedRight::Agent { name } => format!("answer as the agent {}", bare(name)),
+        GrantedRight::Gateway { service, .. } => format!("open {} as a gateway", bare(service)),
+        GrantedRight::AgentTasks { agent } => format!("give tasks to the agent {}", clean(agent)),
+        GrantedRight::Pass { domain } => format!("use its pass at {}", bare(domain)),
+        GrantedRight::Secret { name, .. } => format!("update {}", bare(name)),
+        GrantedRight::PlayerPassword => "play this machine's music".to_owned(),
+        GrantedRight::BorrowedSeats { .. } => format!("sign for lent seats in {page}"),
     };
     format!("{holder} can still {ability}")
 }
 
-fn remedy(grant: &Grant, is_begun: bool) -> String {
+fn remedy(grant: &AccessGrant, is_begun: bool) -> String {
     let again = format!("If it fails, run `{RESUME}`");
 
-    match (&grant.right, grant.right.ending()) {
-        (Right::AgentTasks { agent }, _) => {
+    match (&grant.right, grant.right.revocation_method()) {
+        (GrantedRight::AgentTasks { agent }, _) => {
             format!(
                 "Name its senders again with `djdns agent restrict {} --only-from KEY`",
                 typed(agent)
             )
         }
-        (Right::Gateway { service, .. }, _) => format!(
+        (GrantedRight::Gateway { service, .. }, _) => format!(
             "Run `djdns unshare {} --no-propose`, and share the service without that gateway",
             typed_page(service)
         ),
-        (Right::Pass { .. }, _) => "That ends when your key is replaced in its club".to_owned(),
+        (GrantedRight::Pass { .. }, _) => "That ends when your key is replaced in its club".to_owned(),
         _ if !is_begun => format!("Run `{RESUME}`"),
-        (_, Ending::ByPresence) => {
+        (_, RevocationMethod::ByPresence) => {
             "That ends when the members have accepted your new key".to_owned()
         }
-        (Right::OwnedName { .. }, _) => {
+        (GrantedRight::OwnedName { .. }, _) => {
             format!("You asked the moderators to give the name to your new key. {again}")
         }
-        (Right::ClaimedName { name, .. }, _) => format!(
+        (GrantedRight::ClaimedName { name, .. }, _) => format!(
             "A vote has to take the name back. {again}\n\
              Afterwards, `djdns name claim {}` claims it for this machine",
             typed_page(name)

@@ -6,15 +6,15 @@ use super::bare;
 use crate::{
     api::{
         peers::{
-            Dht, DhtState, NetworkState, PeerSummary, PortMapping, Reachability, Router, RouterKind,
+            DhtStatus, DhtState, NetworkStatus, PeerSummary, PortMapping, Reachability, RouterPorts, RouterKind,
         },
-        report::connections::{self, Connections, Route},
+        report::connections::{self, ConnectionsReport, PeerRoute},
     },
     util::plural::counted,
 };
 
 /// Says that no peer is connected, and how peers are found.
-pub(crate) fn no_peers(network: &NetworkState) -> String {
+pub(crate) fn no_peers(network: &NetworkStatus) -> String {
     let lan = if network.is_on_lan {
         "Peers on this network are found automatically"
     } else {
@@ -28,17 +28,17 @@ pub(crate) fn no_peers(network: &NetworkState) -> String {
     format!("no peer is connected. {lan}\n{elsewhere}")
 }
 
-impl NetworkState {
+impl NetworkStatus {
     /// The report of the connections that take these routes.
-    pub(crate) fn connections(&self, routes: Vec<Route>) -> Connections {
+    pub(crate) fn connections(&self, routes: Vec<PeerRoute>) -> ConnectionsReport {
         let outside = self.reachability;
-        let reachability = connections::Reachability {
+        let reachability = connections::ReachabilityReport {
             address: outside.address.map(|address| address.to_string()),
             reachable: outside.is_reachable,
             words: outside.to_string(),
         };
 
-        Connections { reachability, in_dht: self.is_in_dht(), routes }
+        ConnectionsReport { reachability, in_dht: self.is_in_dht(), routes }
     }
 }
 
@@ -57,18 +57,18 @@ impl PeerSummary {
     }
 
     pub fn router(&self) -> Option<String> {
-        self.network.router.as_ref().map(Router::to_string)
+        self.network.router.as_ref().map(RouterPorts::to_string)
     }
 
     /// `None` if the DHT is off.
     pub fn dht(&self) -> Option<String> {
-        self.network.dht.as_ref().map(Dht::to_string)
+        self.network.dht.as_ref().map(DhtStatus::to_string)
     }
 
     /// Why the router has opened no port. `None` unless it was asked and has failed.
     pub(crate) fn router_failure(&self) -> Option<String> {
         match self.network.router.as_ref()? {
-            router @ Router { ipv4: PortMapping::Failed { .. }, pinhole: None } => {
+            router @ RouterPorts { ipv4: PortMapping::Failed { .. }, pinhole: None } => {
                 Some(router.to_string())
             }
             _ => None,
@@ -95,7 +95,7 @@ impl PeerSummary {
                     .to_owned(),
             );
         }
-        if let Some(Dht { state: DhtState::Joined { announced, sought, .. }, .. }) =
+        if let Some(DhtStatus { state: DhtState::Joined { announced, sought, .. }, .. }) =
             &self.network.dht
         {
             let listed = |pages: &[String], what: &str| match pages {
@@ -113,7 +113,7 @@ impl PeerSummary {
     }
 }
 
-impl Display for Router {
+impl Display for RouterPorts {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match (&self.ipv4, self.pinhole) {
             (PortMapping::At(address), None) => {
@@ -133,7 +133,7 @@ impl Display for Router {
 }
 
 /// A clause that follows "DHT:".
-impl Display for Dht {
+impl Display for DhtStatus {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match &self.state {
             DhtState::Idle => write!(f, "not joined until you invite, join, host or connect"),
@@ -190,9 +190,9 @@ impl Display for Reachability {
     }
 }
 
-impl Connections {
+impl ConnectionsReport {
     /// "direct", or "relayed by" and the name of the relay.
-    pub fn way(&self, route: &Route) -> String {
+    pub fn way(&self, route: &PeerRoute) -> String {
         match &route.relay {
             Some(relay) => format!("relayed by {}", self.name(relay)),
             None if let Some(stream) = &route.stream => format!("over {stream}"),
@@ -202,7 +202,7 @@ impl Connections {
 
     /// The first `count` peers with their ways, in a line. `None` without peers.
     pub fn summary(&self, count: usize) -> Option<String> {
-        let one = |route: &Route| format!("{}: {}", self.name(&route.key), self.way(route));
+        let one = |route: &PeerRoute| format!("{}: {}", self.name(&route.key), self.way(route));
         let mut listed: Vec<String> = self.routes.iter().take(count).map(one).collect();
         let more = self.routes.len() - listed.len();
         listed.extend((more > 0).then(|| format!("{more} more, see `djdns peers`")));

@@ -7,7 +7,7 @@ use std::{
 };
 
 use crate::{
-    api::{report::connections::stub, review::ReplacedKey},
+    api::{report::connections::abbreviate_key, review::ReplacedKey},
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
     util::folding::lookalike,
@@ -69,7 +69,7 @@ impl People {
     /// For a reader who knows only the names that people give themselves.
     pub(crate) fn chosen(names: impl Iterator<Item = (String, String)>) -> People {
         let with_key = |(key, name): (String, String)| {
-            let name = format!("{name} ({})", stub(&key));
+            let name = format!("{name} ({})", abbreviate_key(&key));
             (key, name)
         };
         People::new(names.map(with_key)).shortened()
@@ -89,14 +89,14 @@ impl People {
         let mut uses: HashMap<String, usize> = HashMap::new();
         for (key, name) in &self.names {
             *uses
-                .entry(lookalike(&chosen(&stub(key), name).unwrap_or_else(|| name.clone())))
+                .entry(lookalike(&chosen(&abbreviate_key(key), name).unwrap_or_else(|| name.clone())))
                 .or_default() += 1;
         }
         // "ann and ben agreed" must not be the vote of one person.
         let has_other_name =
             |name: &str| name.split(' ').any(|word| word != name && uses.contains_key(word));
         for (key, name) in &mut self.names {
-            let stub = stub(key);
+            let stub = abbreviate_key(key);
             // Letters of other scripts can look like Latin letters. "You" stands for the user in sentences.
             let is_clear = |short: &String| {
                 short.chars().all(|letter| letter < '\u{180}')
@@ -126,7 +126,7 @@ impl People {
 
     /// The name of a key, or its first letters.
     pub fn name(&self, key: &str) -> String {
-        let unnamed = || if self.has_whole_keys { key.to_owned() } else { stub(key) };
+        let unnamed = || if self.has_whole_keys { key.to_owned() } else { abbreviate_key(key) };
         self.names.get(key).cloned().unwrap_or_else(unnamed)
     }
 

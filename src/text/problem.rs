@@ -61,7 +61,7 @@ const NAMES_LISTED: usize = 3;
 pub(crate) fn worst(problems: &[Problem]) -> Option<&Problem> {
     let of_node = problems.iter().filter(|problem| problem.kind != ProblemKind::NoDaemon);
     let is_harmless =
-        |problem: &Problem| problem.of_public_names().is_some_and(PublicNamesProblem::is_harmless);
+        |problem: &Problem| problem.as_public_names().is_some_and(PublicNamesProblem::is_harmless);
 
     of_node
         .filter(|problem| !is_harmless(problem))
@@ -88,7 +88,7 @@ pub(crate) fn summary(problems: &[Problem]) -> String {
 }
 
 fn is_service_down(problem: &Problem) -> bool {
-    matches!(problem.internal(), Some(InternalProblem::Nameserver(it)) if it.is_service_down())
+    matches!(problem.as_internal(), Some(InternalProblem::Nameserver(it)) if it.is_service_down())
 }
 
 /// The problems to list below the summary. News for participants has its own place in each face.
@@ -239,7 +239,7 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         Foreign { message, .. } => Advice::quoting(message),
         KeyUnusable { cause } | UpdateSecretsUnreadable { cause } => Advice::quoting(cause),
         AgentsUnconfined(gap) => gap.advice(),
-        UserFileDamaged { name, path } => super::user_files::damaged(UserFile::named(name), path),
+        UserFileDamaged { name, path } => super::user_files::damaged(UserFile::from_name(name), path),
         Storage(problem) => problem.advice(),
         Setting(problem) => problem.advice(),
         Claim(problem) => problem.advice(),

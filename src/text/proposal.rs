@@ -8,8 +8,8 @@ use super::{change::diff::strings, quorum};
 use crate::{
     api::{
         inbox::Inbox,
-        petition::{Petition, PetitionList, Purpose},
-        proposal::{Batch, Cause, Delay, Proposal, ProposalList, ProposalState, VotesNeeded},
+        petition::{Petition, PetitionList, PetitionPurpose},
+        proposal::{Batch, ProposalStateCause, FinalityDelay, Proposal, ProposalList, ProposalState, VotesNeeded},
     },
     governance::ballot::Choice,
     text::people::{Describe, People, display_unnamed},
@@ -28,7 +28,7 @@ pub(crate) fn choice(choice: Choice) -> &'static str {
 
 /// The state of a proposal in messages. People read `final` for what the protocol calls sealed.
 pub(crate) fn state(state: ProposalState) -> &'static str {
-    if state == ProposalState::Sealed { "final" } else { state.word() }
+    if state == ProposalState::Sealed { "final" } else { state.as_str() }
 }
 
 /// "1999 open, 1 ratified".
@@ -37,16 +37,16 @@ pub(crate) fn states(batch: &Batch) -> String {
     counts.collect::<Vec<_>>().join(", ")
 }
 
-display_unnamed!(Cause);
+display_unnamed!(ProposalStateCause);
 
-impl Describe for Cause {
+impl Describe for ProposalStateCause {
     fn describe(&self, f: &mut fmt::Formatter<'_>, people: &People) -> fmt::Result {
         match self {
-            Cause::NeedsVotes(needed) => write!(f, "{needed}"),
-            Cause::Withdrawn => {
+            ProposalStateCause::NeedsVotes(needed) => write!(f, "{needed}"),
+            ProposalStateCause::Withdrawn => {
                 write!(f, "its author withdrew it. It reopens as soon as a participant approves it")
             }
-            Cause::Ratified { undone_by, shortfall } => {
+            ProposalStateCause::Ratified { undone_by, shortfall } => {
                 match undone_by {
                     None => write!(f, "served, not final ")?,
                     Some(by) => {
@@ -58,25 +58,25 @@ impl Describe for Cause {
                     Some(shortfall) => write!(f, "until {}", quorum::condition(shortfall)),
                 }
             }
-            Cause::Passed { shortfall: None } => {
+            ProposalStateCause::Passed { shortfall: None } => {
                 write!(f, "accepted, takes effect when it is final")
             }
-            Cause::Passed { shortfall: Some(shortfall) } => {
+            ProposalStateCause::Passed { shortfall: Some(shortfall) } => {
                 write!(f, "accepted, does not take effect until {}", quorum::condition(shortfall))
             }
-            Cause::Outvoted { by, is_tie } => write!(
+            ProposalStateCause::Outvoted { by, is_tie } => write!(
                 f,
                 "{} changes the same name and {}. Propose this change again to apply it on top of that change",
                 by.short(),
                 if *is_tie { "has as much power and the smaller id" } else { "has more power" }
             ),
-            Cause::Defeated => write!(f, "it can no longer get enough approval"),
-            Cause::Waiting => {
+            ProposalStateCause::Defeated => write!(f, "it can no longer get enough approval"),
+            ProposalStateCause::Waiting => {
                 write!(f, "this proposal builds on an earlier change that has not arrived here yet")
             }
-            Cause::Displaced(by) => write!(f, "its author replaced it with {}", by.short()),
-            Cause::Faulty(fault) => fault.describe(f, people),
-            Cause::Ended(outcome) => write!(f, "{outcome}"),
+            ProposalStateCause::Displaced(by) => write!(f, "its author replaced it with {}", by.short()),
+            ProposalStateCause::Faulty(fault) => fault.describe(f, people),
+            ProposalStateCause::Ended(outcome) => write!(f, "{outcome}"),
         }
     }
 }
@@ -101,31 +101,31 @@ impl fmt::Display for VotesNeeded {
     }
 }
 
-display_unnamed!(Delay);
+display_unnamed!(FinalityDelay);
 
-impl Describe for Delay {
+impl Describe for FinalityDelay {
     fn describe(&self, f: &mut fmt::Formatter<'_>, people: &People) -> fmt::Result {
         match self {
-            Delay::Unhosted => write!(f, "final once the new members have finished joining"),
-            Delay::Obstacle(obstacle) => write!(f, "{}", quorum::obstacle(obstacle, people)),
-            Delay::NotDue(seconds) => write!(f, "final in {}", lasted(*seconds)),
-            Delay::Recalling => write!(
+            FinalityDelay::Unhosted => write!(f, "final once the new members have finished joining"),
+            FinalityDelay::Obstacle(obstacle) => write!(f, "{}", quorum::obstacle(obstacle, people)),
+            FinalityDelay::NotDue(seconds) => write!(f, "final in {}", lasted(*seconds)),
+            FinalityDelay::Recalling => write!(
                 f,
                 "this node has just started, and is recovering its earlier votes from peers before it signs"
             ),
-            Delay::Imminent => write!(f, "final within seconds"),
-            Delay::Sealing(problem) => problem.describe(f, people),
+            FinalityDelay::Imminent => write!(f, "final within seconds"),
+            FinalityDelay::Sealing(problem) => problem.describe(f, people),
         }
     }
 }
 
-impl fmt::Display for Purpose {
+impl fmt::Display for PetitionPurpose {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Purpose::Records(subject) => write!(f, "{subject}"),
-            Purpose::Join(name) if name.is_empty() => write!(f, "join"),
-            Purpose::Join(name) => write!(f, "join as {name}"),
-            Purpose::ReplaceKey => write!(f, "replace a lost key"),
+            PetitionPurpose::Records(subject) => write!(f, "{subject}"),
+            PetitionPurpose::Join(name) if name.is_empty() => write!(f, "join"),
+            PetitionPurpose::Join(name) => write!(f, "join as {name}"),
+            PetitionPurpose::ReplaceKey => write!(f, "replace a lost key"),
         }
     }
 }

@@ -3,14 +3,14 @@
 use super::{advice::Advice, people::People, shell_word::typed};
 use crate::{
     api::quorum::{
-        Alternatives, NextSigner, Obstacle, Participants, QuorumWarning, SealProgress, Shortfall,
+        AlternativeSigners, NextSigner, QuorumObstacle, ParticipantSample, QuorumWarning, SealProgress, QuorumShortfall,
     },
     time::{Timestamp, lasted},
     util::plural::agree,
 };
 
 /// The condition that must hold before a page can be sealed. It follows "until".
-pub(crate) fn condition(&Shortfall { shares, quorum, named, able }: &Shortfall) -> String {
+pub(crate) fn condition(&QuorumShortfall { shares, quorum, named, able }: &QuorumShortfall) -> String {
     let who = shares.reaching(quorum);
     if named < quorum {
         format!("{who} have named a node (so far {})", shares.number(named))
@@ -19,7 +19,7 @@ pub(crate) fn condition(&Shortfall { shares, quorum, named, able }: &Shortfall) 
     }
 }
 
-pub(crate) fn obstacle(obstacle: &Obstacle, people: &People) -> Advice {
+pub(crate) fn obstacle(obstacle: &QuorumObstacle, people: &People) -> Advice {
     let page = &obstacle.page;
     let condition = condition(&obstacle.shortfall);
     let fact = format!(
@@ -48,8 +48,8 @@ pub(crate) fn warning(warning: &QuorumWarning, people: &People) -> Advice {
     }
 }
 
-fn remedies(obstacle: &Obstacle, people: &People) -> String {
-    let Obstacle { moved, lost, stranded, unnamed, .. } = obstacle;
+fn remedies(obstacle: &QuorumObstacle, people: &People) -> String {
+    let QuorumObstacle { moved, lost, stranded, unnamed, .. } = obstacle;
     let name = typed(&obstacle.page);
     let listed = |them| listed(them, people);
     let mut remedies = Vec::new();
@@ -99,7 +99,7 @@ fn remedies(obstacle: &Obstacle, people: &People) -> String {
 }
 
 /// The first participants, and how many more there are.
-fn listed(Participants { count, first }: &Participants, people: &People) -> String {
+fn listed(ParticipantSample { count, first }: &ParticipantSample, people: &People) -> String {
     let names = first.iter().map(|(key, unseen_for)| match unseen_for {
         Some(seconds) => format!("{} (not seen for {})", people.unchecked(*key), lasted(*seconds)),
         None => people.unchecked(*key),
@@ -144,7 +144,7 @@ pub(crate) fn progress(SealProgress { page, percent, next }: &SealProgress, peop
     format!("the next seal of {page} {state}: {next}")
 }
 
-fn alternatives(Alternatives { first, more }: &Alternatives, people: &People) -> String {
+fn alternatives(AlternativeSigners { first, more }: &AlternativeSigners, people: &People) -> String {
     let mut owners: Vec<String> = first.iter().map(|key| people.person(key)).collect();
     owners.extend((*more > 0).then(|| format!("one of {more} more")));
     match owners.split_last() {

@@ -3,9 +3,9 @@
 use super::{advice::Advice, bare, capitalized, page_title, shell_word::typed_page};
 use crate::{
     api::{
-        reader_news::{Candidate, Differences, NotOfferedReason, MemberActivity, ReaderNews, ReplacedPage, SuccessorSupport},
-        sentence::Note,
-        shares::Shares,
+        reader_news::{SuccessorCandidate, DifferenceCounts, NotOfferedReason, MemberActivity, SuccessorNews, ReplacedPage, SuccessorSupport},
+        sentence::DescriptionNote,
+        shares::PowerShares,
     },
     id::Id,
     page::name::Name,
@@ -13,19 +13,19 @@ use crate::{
 };
 
 /// What has happened, in one line.
-pub(crate) fn headline(news: &ReaderNews) -> String {
+pub(crate) fn headline(news: &SuccessorNews) -> String {
     let page = page_title(&news.name);
-    let endorsers = news.shares.members(news.successors.first().map_or(0, |strongest| strongest.power));
+    let endorsers = news.shares.describe_as_members(news.successors.first().map_or(0, |strongest| strongest.power));
 
     match news.successors.len() {
-        _ if news.is_offer() => format!("{page} has a successor, endorsed by {endorsers}"),
+        _ if news.is_successor_offered() => format!("{page} has a successor, endorsed by {endorsers}"),
         0 | 1 => format!("{page} is split: a successor is endorsed by {endorsers}"),
         count => format!("{page} is split: its members endorse {count} different successors"),
     }
 }
 
 /// Why the strongest successor is offered or not, and how each successor differs. Each line is a sentence without its period.
-pub(crate) fn details(news: &ReaderNews) -> Vec<String> {
+pub(crate) fn details(news: &SuccessorNews) -> Vec<String> {
     let Some(strongest) = news.successors.first() else { return Vec::new() };
     let mut lines = reasons(&news.hearing, news.shares, strongest.page, strongest.power);
 
@@ -38,7 +38,7 @@ pub(crate) fn details(news: &ReaderNews) -> Vec<String> {
 }
 
 /// The problem in `status`.
-pub(crate) fn advice(news: &ReaderNews) -> Advice {
+pub(crate) fn advice(news: &SuccessorNews) -> Advice {
     let mut lines = details(news);
     lines.push(format!("This machine still uses the old page. {}", next_step(news)));
 
@@ -46,18 +46,18 @@ pub(crate) fn advice(news: &ReaderNews) -> Advice {
 }
 
 /// The text of a notice.
-pub(crate) fn notice(news: &ReaderNews) -> String {
+pub(crate) fn notice(news: &SuccessorNews) -> String {
     let sentences = [headline(news)].into_iter().chain(details(news)).chain([next_step(news)]);
     joined(sentences, ". ")
 }
 
 /// Only a successor without surprises is suggested before the reader has seen the comparison.
-fn next_step(news: &ReaderNews) -> String {
+fn next_step(news: &SuccessorNews) -> String {
     let page = typed_page(&news.selector);
-    let is_plain = |candidate: &&Candidate| {
+    let is_plain = |candidate: &&SuccessorCandidate| {
         let is_same =
-            |(name, found): &(Name, Differences)| *name == news.name && !found.has_changes();
-        news.is_offer() && candidate.compared.as_ref().is_some_and(is_same)
+            |(name, found): &(Name, DifferenceCounts)| *name == news.name && !found.has_changes();
+        news.is_successor_offered() && candidate.compared.as_ref().is_some_and(is_same)
     };
 
     match news.successors.first().filter(is_plain) {
@@ -67,9 +67,9 @@ fn next_step(news: &ReaderNews) -> String {
 }
 
 /// Why a successor whose endorsers hold this power is offered to a reader, or is not. Each line is a sentence without its period.
-pub(crate) fn reasons(hearing: &MemberActivity, shares: Shares, successor: Id, power: u64) -> Vec<String> {
+pub(crate) fn reasons(hearing: &MemberActivity, shares: PowerShares, successor: Id, power: u64) -> Vec<String> {
     let support = hearing.classify_support(successor, power);
-    let heard = capitalized(&shares.members(hearing.heard_power));
+    let heard = capitalized(&shares.describe_as_members(hearing.heard_power));
     let reason = match support {
         SuccessorSupport::Quorum => "The endorsers have enough votes for any change of the old page".to_owned(),
         SuccessorSupport::Remaining => format!(
@@ -92,7 +92,7 @@ pub(crate) fn reasons(hearing: &MemberActivity, shares: Shares, successor: Id, p
     if borrowed > 0 && matches!(support, SuccessorSupport::Remaining | SuccessorSupport::Split(_)) {
         lines.push(format!(
             "The seats of {} are lent to the endorsers, and count for them",
-            shares.members(borrowed)
+            shares.describe_as_members(borrowed)
         ));
     }
     if !hearing.has_contact && support != SuccessorSupport::Quorum {
@@ -104,17 +104,17 @@ pub(crate) fn reasons(hearing: &MemberActivity, shares: Shares, successor: Id, p
     lines
 }
 
-fn rival(news: &ReaderNews, candidate: &Candidate) -> String {
+fn rival(news: &SuccessorNews, candidate: &SuccessorCandidate) -> String {
     format!(
         "The successor {} is endorsed by {}, and {}",
         candidate.page.short(),
-        news.shares.members(candidate.power),
+        news.shares.describe_as_members(candidate.power),
         differences(&news.name, candidate)
     )
 }
 
 /// The predicate of a sentence about a successor.
-fn differences(old: &Name, candidate: &Candidate) -> String {
+fn differences(old: &Name, candidate: &SuccessorCandidate) -> String {
     let Some((name, found)) = &candidate.compared else {
         return "is not compared with the old page yet".to_owned();
     };
@@ -130,7 +130,7 @@ fn differences(old: &Name, candidate: &Candidate) -> String {
     format!("{renamed}{comparison}{unknown}")
 }
 
-fn changes(found: &Differences) -> String {
+fn changes(found: &DifferenceCounts) -> String {
     let kinds = [
         (found.records.unwrap_or(0), "changed name"),
         (found.added, "added member"),
@@ -146,9 +146,9 @@ fn changes(found: &Differences) -> String {
 }
 
 /// Tells the voters of a parent page who endorses the page `new` in place of the linked page.
-pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> Note {
+pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> DescriptionNote {
     let old = replaced.page.short();
-    let warning = |text: String| Note { text: text.into(), is_warning: true };
+    let warning = |text: String| DescriptionNote { text: text.into(), is_warning: true };
     let Some(news) = &replaced.endorsements else {
         return warning(format!(
             "This machine has not found the linked page {old}, and cannot tell whether its members endorse the new page."
@@ -161,7 +161,7 @@ pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> Note {
         return warning(joined([first].into_iter().chain(rivals), ". ") + ".");
     };
 
-    let endorsers = news.shares.members(candidate.power);
+    let endorsers = news.shares.describe_as_members(candidate.power);
     let mut lines =
         vec![format!("The new page is endorsed by {endorsers} of the linked page {old}")];
     lines.extend(reasons(&news.hearing, news.shares, new, candidate.power));
@@ -169,8 +169,8 @@ pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> Note {
     lines.extend(rivals);
 
     let is_same = candidate.compared.as_ref().is_some_and(|(_, found)| !found.has_changes());
-    let is_warning = !is_same || !news.support(candidate).is_offered();
-    Note { text: (lines.join(". ") + ".").into(), is_warning }
+    let is_warning = !is_same || !news.support_for(candidate).is_offered();
+    DescriptionNote { text: (lines.join(". ") + ".").into(), is_warning }
 }
 
 #[cfg(test)]
@@ -179,19 +179,19 @@ mod tests {
     use crate::page::genesis::Parameters;
 
     /// A page of twelve whose members are all heard.
-    fn news(successors: &[(u64, Differences)]) -> ReaderNews {
+    fn news(successors: &[(u64, DifferenceCounts)]) -> SuccessorNews {
         let name = Name::parse("club").unwrap();
-        let candidate = |&(power, found): &(u64, Differences)| Candidate {
+        let candidate = |&(power, found): &(u64, DifferenceCounts)| SuccessorCandidate {
             page: Id::ZERO,
             power,
             compared: Some((name.clone(), found)),
         };
 
-        ReaderNews {
+        SuccessorNews {
             page: Id::ZERO,
             name: name.clone(),
             selector: name.to_string(),
-            shares: Shares::of([1; 12]),
+            shares: PowerShares::of([1; 12]),
             hearing: MemberActivity::unknown(12, &Parameters::default()),
             successors: successors.iter().map(candidate).collect(),
         }
@@ -199,9 +199,9 @@ mod tests {
 
     #[test]
     fn only_an_unchanged_offer_suggests_the_step() {
-        let same = Differences { records: Some(0), ..Differences::default() };
-        let added = Differences { added: 1, ..same };
-        let text = |successors: &[(u64, Differences)]| notice(&news(successors));
+        let same = DifferenceCounts { records: Some(0), ..DifferenceCounts::default() };
+        let added = DifferenceCounts { added: 1, ..same };
+        let text = |successors: &[(u64, DifferenceCounts)]| notice(&news(successors));
 
         assert!(text(&[(9, same)]).ends_with("To follow: `djdns page switch club 00000000`"));
         assert!(

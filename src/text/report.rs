@@ -7,19 +7,19 @@ use std::fmt::{self, Display, Formatter};
 use super::shell_word::typed;
 use crate::{
     api::{
-        excerpt::Excerpt,
+        excerpt::PageExcerpt,
         inbox::{self, PageInbox},
-        light::LightReport,
+        light::LightCopyReport,
         page::{
-            ChosenPage, Condition, CopyState, Freshness, FreshnessReason, JoinProgress, PageAnswer,
+            ForkChoiceResult, PageCondition, PageCopyState, PageFreshness, FreshnessReason, JoinProgress, PageAnswer,
             PageDamage, PageDetails, PageRow,
         },
         problem::FetchProgress,
         report::{
             Carried, Chosen, FieldReport, PageReport, PageSummary, Rival, Superseded, Verified,
-            Waiting, peers::Joining, replacement::Comparison,
+            Waiting, peers::Joining, replacement::ReplacementComparison,
         },
-        status::{NodeStatus, WAITING_MAX, WaitingProposal},
+        status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
     limits::TOO_LARGE,
     sync::light_copy::Staleness,
@@ -34,11 +34,11 @@ impl PageAnswer {
         Some(details.described())
     }
 
-    pub(crate) fn into_excerpt(self) -> Option<Box<Excerpt>> {
+    pub(crate) fn into_excerpt(self) -> Option<Box<PageExcerpt>> {
         let PageAnswer::Excerpt(excerpt, details) = self else { return None };
         let freshness = details.as_ref().map(|details| details.freshness.clone());
         let page = details.map(|details| details.described());
-        Some(Box::new(Excerpt { page, freshness, ..*excerpt }))
+        Some(Box::new(PageExcerpt { page, freshness, ..*excerpt }))
     }
 
     pub(crate) fn into_committed(self) -> Option<PageSummary> {
@@ -74,13 +74,13 @@ impl PageAnswer {
         Some(progress.described())
     }
 
-    pub(crate) fn into_comparison(self) -> Option<Comparison> {
+    pub(crate) fn into_comparison(self) -> Option<ReplacementComparison> {
         let PageAnswer::Compared(comparison, fetch) = self else { return None };
         let fetch = fetch.map(JoinProgress::described);
-        Some(Comparison { fetch, ..*comparison })
+        Some(ReplacementComparison { fetch, ..*comparison })
     }
 
-    pub(crate) fn into_light_copies(self) -> Option<Vec<LightReport>> {
+    pub(crate) fn into_light_copies(self) -> Option<Vec<LightCopyReport>> {
         let PageAnswer::LightCopies(copies) = self else { return None };
         Some(copies.into_iter().map(light_copy).collect())
     }
@@ -92,12 +92,12 @@ impl PageAnswer {
     }
 }
 
-fn light_copy((mut report, stale): (LightReport, Option<Staleness>)) -> LightReport {
+fn light_copy((mut report, stale): (LightCopyReport, Option<Staleness>)) -> LightCopyReport {
     report.light.stale = stale.map(|reason| reason.to_string());
     report
 }
 
-impl Condition {
+impl PageCondition {
     fn describe(&self, summary: &mut PageSummary) {
         summary.damaged = self.damage.as_ref().map(PageDamage::to_string);
         summary.awaited = self.awaited_seal();
@@ -129,7 +129,7 @@ impl PageDetails {
     }
 }
 
-impl ChosenPage {
+impl ForkChoiceResult {
     pub fn described(self) -> Chosen {
         Chosen { page: self.page.into_summary(), at: self.at, gone: self.gone }
     }
@@ -146,7 +146,7 @@ impl NodeStatus {
     pub fn waiting_operations(&self) -> Vec<Waiting> {
         let mut rows = Vec::new();
         for page in self.waiting.chunk_by(|a, b| a.selector == b.selector) {
-            rows.extend(page.iter().take(WAITING_MAX).map(|proposal| proposal.row(&People::unnamed())));
+            rows.extend(page.iter().take(WAITING_PROPOSALS_MAX).map(|proposal| proposal.row(&People::unnamed())));
         }
         rows
     }
@@ -184,7 +184,7 @@ impl WaitingProposal {
 
 impl PageInbox {
     pub(crate) fn superseded_rows(&self) -> Vec<Superseded> {
-        let row = |superseded: &inbox::Superseded| Superseded {
+        let row = |superseded: &inbox::SupersededProposal| Superseded {
             page: self.name.to_string(),
             id: superseded.id.to_string(),
             change: superseded.subject.to_string(),
@@ -213,9 +213,9 @@ impl Display for PageDamage {
     }
 }
 
-display_unnamed!(Freshness);
+display_unnamed!(PageFreshness);
 
-impl Describe for Freshness {
+impl Describe for PageFreshness {
     fn describe(&self, f: &mut Formatter<'_>, people: &People) -> fmt::Result {
         use FreshnessReason::*;
         match &self.reason {
@@ -258,9 +258,9 @@ impl Display for JoinProgress {
     }
 }
 
-impl Display for CopyState {
+impl Display for PageCopyState {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        use CopyState::*;
+        use PageCopyState::*;
         match self {
             Light => write!(f, "a light copy"),
             LightOnceFetched => write!(f, "a light copy, once it is fetched"),

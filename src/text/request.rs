@@ -6,14 +6,14 @@ use super::{
 };
 use crate::{
     api::{
-        change::Subject,
+        change::OperationSubject,
         petition::{
-            Petition, PetitionState, Purpose,
-            mark::{LinkStanding, Mark},
+            Petition, PetitionState, PetitionPurpose,
+            mark::{LinkRequestStatus, TriageMark},
         },
         proposal::ProposalState,
-        sentence::{Note, Text, Word},
-        zone_sender::ZoneSender,
+        sentence::{DescriptionNote, RichText, SentencePart},
+        zone_sender::ZoneSenderStatus,
     },
     governance::{owners::AuthorRelation, petition::request::is_zone_file_message},
     key::PublicKey,
@@ -46,7 +46,7 @@ impl Progress {
             Progress::Proposed => "proposed",
             Progress::Granted => "granted",
             Progress::NotAccepted => "not accepted",
-            Progress::Other(state) => state.word(),
+            Progress::Other(state) => state.as_str(),
         }
     }
 }
@@ -69,7 +69,7 @@ impl Petition {
 
     /// The words after "asks to", for places that list the records below them: "add eve.ourclub".
     pub(crate) fn aim(&self) -> String {
-        let Purpose::Records(Subject::Entry { owner, is_deletion, .. }) = &self.purpose else {
+        let PetitionPurpose::Records(OperationSubject::Entry { owner, is_deletion, .. }) = &self.purpose else {
             return self.asks_to();
         };
 
@@ -84,27 +84,27 @@ impl Petition {
     }
 }
 
-impl Mark {
+impl TriageMark {
     /// The mark as people read it.
     pub(crate) fn label(self) -> &'static str {
         match self {
-            Mark::New => "new name",
-            Mark::FromOwner => "from the owner",
-            Mark::Contested => "contested",
-            Mark::NoOwner => "without an owner",
-            Mark::NotFromOwner => "not from the owner",
-            Mark::Outdated => "outdated",
-            Mark::ProvedSeal => "proved seal",
-            Mark::UnprovedSeal => "unproved seal",
-            Mark::Join => "to join",
+            TriageMark::New => "new name",
+            TriageMark::FromOwner => "from the owner",
+            TriageMark::Contested => "contested",
+            TriageMark::NoOwner => "without an owner",
+            TriageMark::NotFromOwner => "not from the owner",
+            TriageMark::Outdated => "outdated",
+            TriageMark::ProvedSeal => "proved seal",
+            TriageMark::UnprovedSeal => "unproved seal",
+            TriageMark::Join => "to join",
         }
     }
 }
 
 /// How many requests have each mark, as in `new name: 48, contested: 2`.
 pub(crate) fn counts(requests: &[Petition]) -> String {
-    let counted = Mark::ALL.into_iter().filter_map(|mark| {
-        let count = requests.iter().filter(|request| request.mark() == Some(mark)).count();
+    let counted = TriageMark::ALL.into_iter().filter_map(|mark| {
+        let count = requests.iter().filter(|request| request.triage_mark() == Some(mark)).count();
         (count > 0).then(|| format!("{}: {}", mark.label(), number(count)))
     });
     counted.collect::<Vec<_>>().join(", ")
@@ -127,22 +127,22 @@ pub(crate) fn partial_result(request: &Petition) -> Option<String> {
         .then(|| format!("granted for {}, but not for {}", granted.join(", "), failed.join(", ")))
 }
 
-fn person(key: PublicKey) -> Word {
-    Word::Person(key.to_string())
+fn person(key: PublicKey) -> SentencePart {
+    SentencePart::Person(key.to_string())
 }
 
 /// How the author stands to the name, and who else has requested it.
-pub(crate) fn notes(request: &Petition) -> Vec<Note> {
+pub(crate) fn notes(request: &Petition) -> Vec<DescriptionNote> {
     let related = request.related.iter().map(|other_request| words![other_request.id.short(), " by ", person(other_request.author)]);
-    let related = (!request.related.is_empty()).then(|| Note {
-        text: words!["This name has other requests: ", Text::list(related, 0, "and"), "."],
-        is_warning: request.mark() == Some(Mark::Contested),
+    let related = (!request.related.is_empty()).then(|| DescriptionNote {
+        text: words!["This name has other requests: ", RichText::list(related, 0, "and"), "."],
+        is_warning: request.triage_mark() == Some(TriageMark::Contested),
     });
-    let incomplete = (!request.is_whole).then(|| Note {
+    let incomplete = (!request.is_whole).then(|| DescriptionNote {
         text: words!["Some names of this request have not arrived. It cannot be approved yet."],
         is_warning: true,
     });
-    let rejected = request.rejected_in.map(|proposal| Note {
+    let rejected = request.rejected_in.map(|proposal| DescriptionNote {
         text: words![
             "The members have rejected the same change in the proposal ",
             proposal.short(),
@@ -166,45 +166,45 @@ pub(crate) fn notes(request: &Petition) -> Vec<Note> {
 }
 
 /// Whether a zone file comes from the key that usually sends it.
-pub(super) fn zone_sender_note(sender: ZoneSender) -> Note {
+pub(super) fn zone_sender_note(sender: ZoneSenderStatus) -> DescriptionNote {
     let text = match sender {
-        ZoneSender::Usual => words!["The last granted zone file came from the same key."],
-        ZoneSender::InsteadOf(job) => words![
+        ZoneSenderStatus::Usual => words!["The last granted zone file came from the same key."],
+        ZoneSenderStatus::InsteadOf(job) => words![
             "This zone file is from another key than the last granted zone file, which came from ",
             person(job),
             "."
         ],
-        ZoneSender::First => words![
+        ZoneSenderStatus::First => words![
             "This machine knows no granted zone file from this key. Any person can send one, so check whose key it is."
         ],
     };
-    Note { text, is_warning: sender != ZoneSender::Usual }
+    DescriptionNote { text, is_warning: sender != ZoneSenderStatus::Usual }
 }
 
-fn of_link_standing(standing: LinkStanding) -> Note {
+fn of_link_standing(standing: LinkRequestStatus) -> DescriptionNote {
     let text = match standing {
-        LinkStanding::FollowedSeal => words![
+        LinkRequestStatus::FollowedSeal => words![
             "This request changes only the known seal, within the history that this machine follows."
         ],
-        LinkStanding::Covered(other) => {
+        LinkRequestStatus::Covered(other) => {
             words![
                 "The request or proposal ",
                 other.short(),
                 " has the same or a newer known seal."
             ]
         }
-        LinkStanding::OwnerLeft => {
+        LinkRequestStatus::OwnerLeft => {
             words!["This request is from the owner, who is not a member of the linked page."]
         }
-        LinkStanding::OwnerUnchecked => words![
+        LinkRequestStatus::OwnerUnchecked => words![
             "This request replaces the link's known seal, and this machine cannot tell whether the owner is still a member of the linked page."
         ],
     };
-    let is_warning = matches!(standing, LinkStanding::OwnerLeft | LinkStanding::OwnerUnchecked);
-    Note { text, is_warning }
+    let is_warning = matches!(standing, LinkRequestStatus::OwnerLeft | LinkRequestStatus::OwnerUnchecked);
+    DescriptionNote { text, is_warning }
 }
 
-fn of_standing(standing: AuthorRelation, is_zone_file: bool) -> Note {
+fn of_standing(standing: AuthorRelation, is_zone_file: bool) -> DescriptionNote {
     let text = match standing {
         AuthorRelation::Free | AuthorRelation::Unowned if is_zone_file => {
             words!["This request comes from a zone file. The requester owns no name by it."]
@@ -233,7 +233,7 @@ fn of_standing(standing: AuthorRelation, is_zone_file: bool) -> Note {
             ]
         }
     };
-    Note {
+    DescriptionNote {
         text,
         is_warning: standing == AuthorRelation::Outdated || standing.is_from_owner() == Some(false),
     }

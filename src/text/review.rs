@@ -8,61 +8,61 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Diff, Tense},
-        review::{FinalChange, Group, LentVote, Needed, Timeline, Voter, Votes},
-        sentence::{Review, Text, Word},
+        change::{ChangeDetails, ChangeContent, ChangeDiff, ChangeTense},
+        review::{FinalChange, VoterGroup, LentVote, MissingApprovals, Timeline, Voter, VoteSummary},
+        sentence::{ChangeReview, RichText, SentencePart},
     },
     id::Id,
     page::entry::RecordSets,
     time::lasted,
 };
 
-impl Review {
-    pub fn of(change: Change) -> Review {
+impl ChangeReview {
+    pub fn of(change: ChangeDetails) -> ChangeReview {
         let description = describe(&change);
         let is_taken_back = change.withdrawal.is_some();
-        let Change { id, author, page, mut tense, content, previews, votes, diffs, .. } = change;
+        let ChangeDetails { id, author, page, mut tense, content, previews, votes, diffs, .. } = change;
 
         // No one wants it until another member approves it.
         let has_approval = votes.as_ref().is_some_and(|votes| !votes.agreed.named.is_empty());
-        if is_taken_back && !has_approval && tense == Tense::Wants {
-            tense = Tense::Wanted;
+        if is_taken_back && !has_approval && tense == ChangeTense::Wants {
+            tense = ChangeTense::Wanted;
         }
 
         let albums = match content {
-            Content::Operations(operations) => operations.music.playable,
+            ChangeContent::Operations(operations) => operations.music.playable,
             _ => Vec::new(),
         };
         let previews =
             previews.into_iter().map(|(owner, url)| (full_name(&page.name, &owner), url));
         let author = key_text(author);
         let previews = previews.collect();
-        Review { id, author, tense, description, albums, previews, votes, is_taken_back, diffs }
+        ChangeReview { id, author, tense, description, albums, previews, votes, is_taken_back, diffs }
     }
 
-    pub fn all(changes: Vec<Change>) -> Vec<Review> {
-        changes.into_iter().map(Review::of).collect()
+    pub fn all(changes: Vec<ChangeDetails>) -> Vec<ChangeReview> {
+        changes.into_iter().map(ChangeReview::of).collect()
     }
 
     /// The diff of this operation or petition, or of one of the first operations of this batch.
-    pub fn diff(&self, id: Id) -> Option<&Diff> {
+    pub fn diff(&self, id: Id) -> Option<&ChangeDiff> {
         self.diffs.iter().find(|diff| diff.id == id)
     }
 
     /// Whether it has enough votes, or is final.
     pub(crate) fn has_passed(&self) -> bool {
-        self.tense == Tense::Done || self.votes.as_ref().is_some_and(|votes| votes.is_accepted)
+        self.tense == ChangeTense::Done || self.votes.as_ref().is_some_and(|votes| votes.is_accepted)
     }
 
     /// Whether `revert` undoes it. It undoes no change of members, rules or links.
     pub(crate) fn changes_names(&self) -> bool {
         let linked = |sets: &RecordSets| sets.page_link().map(|link| link.page);
         let keeps_link =
-            |diff: &Diff| linked(diff.entry.known_before()) == linked(&diff.entry.after);
+            |diff: &ChangeDiff| linked(diff.entry.known_before()) == linked(&diff.entry.after);
         !self.diffs.is_empty() && self.diffs.iter().all(keeps_link)
     }
 
-    /// See [`Votes::viewer_decides`].
+    /// See [`VoteSummary::viewer_decides`].
     pub(crate) fn viewer_decides(&self) -> bool {
         self.votes.as_ref().is_some_and(|votes| votes.viewer_decides)
     }
@@ -70,15 +70,15 @@ impl Review {
     /// The key of the person whose wish it is: its author, or after she has taken it back, a member who has approved it.
     pub(crate) fn wanted_by(&self) -> &str {
         match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
-            Some(voter) if self.is_taken_back && self.tense != Tense::Wanted => &voter.key,
+            Some(voter) if self.is_taken_back && self.tense != ChangeTense::Wanted => &voter.key,
             _ => &self.author,
         }
     }
 
     /// "ann's proposal", or "ann's withdrawn proposal". The aim can follow.
-    pub(crate) fn noun(&self) -> Text {
+    pub(crate) fn noun(&self) -> RichText {
         let noun = if self.is_taken_back { " withdrawn proposal " } else { " proposal " };
-        words![Word::Possessive(self.author.clone()), noun]
+        words![SentencePart::Possessive(self.author.clone()), noun]
     }
 
     /// The keys of its author, its voters and the people in its sentences, with repeats.
@@ -88,7 +88,7 @@ impl Review {
         self.description.people().chain([self.author.as_str()]).chain(voters)
     }
 
-    pub fn sentence(&self, reader: Reader<'_>) -> Text {
+    pub fn sentence(&self, reader: Reader<'_>) -> RichText {
         self.description.sentence(self.wanted_by(), self.tense, reader)
     }
 
@@ -102,40 +102,40 @@ impl Review {
     }
 }
 
-impl Timeline<Change> {
-    pub fn described(self) -> Timeline<Review> {
+impl Timeline<ChangeDetails> {
+    pub fn described(self) -> Timeline<ChangeReview> {
         let Timeline { changes, next, founded, has_gap } = self;
         let changes = changes.into_iter().map(FinalChange::described).collect();
         Timeline { changes, next, founded, has_gap }
     }
 }
 
-impl FinalChange<Change> {
-    pub fn described(self) -> FinalChange<Review> {
+impl FinalChange<ChangeDetails> {
+    pub fn described(self) -> FinalChange<ChangeReview> {
         let FinalChange { review, time, can_undo, replaced_keys } = self;
-        FinalChange { review: Review::of(review), time, can_undo, replaced_keys }
+        FinalChange { review: ChangeReview::of(review), time, can_undo, replaced_keys }
     }
 }
 
-impl Group {
-    pub(crate) fn text(&self, last: &str) -> Text {
+impl VoterGroup {
+    pub(crate) fn text(&self, last: &str) -> RichText {
         if self.named.is_empty() {
             return count(self.more, "member").into();
         }
-        let people = self.named.iter().map(|voter| Word::Person(voter.key.clone()).into());
-        Text::list(people, self.more, last)
+        let people = self.named.iter().map(|voter| SentencePart::Person(voter.key.clone()).into());
+        RichText::list(people, self.more, last)
     }
 }
 
 impl Voter {
-    fn reason(&self) -> Text {
-        words![Word::Person(self.key.clone()), ": ", quoted(&self.reason)]
+    fn reason(&self) -> RichText {
+        words![SentencePart::Person(self.key.clone()), ": ", quoted(&self.reason)]
     }
 }
 
-impl Votes {
+impl VoteSummary {
     /// Who agreed and who is against, as sentences. Empty without votes.
-    pub fn cast(&self) -> Vec<Text> {
+    pub fn cast(&self) -> Vec<RichText> {
         let groups = [(&self.agreed, " agreed."), (&self.against, " voted against.")];
         let cast = groups.into_iter().filter(|(group, _)| !group.is_empty());
         let cast = cast.map(|(group, verb)| group.text("and").and(verb));
@@ -143,16 +143,16 @@ impl Votes {
     }
 
     /// The reasons that voters gave, each after its voter.
-    pub(crate) fn reasons(&self) -> Vec<Text> {
+    pub(crate) fn reasons(&self) -> Vec<RichText> {
         let voters = self.agreed.named.iter().chain(&self.against.named);
         let voters = voters.filter(|voter| !voter.reason.is_empty());
         voters.map(Voter::reason).collect()
     }
 
     /// Who is against and why, for a notice, which has no card.
-    pub(crate) fn objections(&self) -> Text {
+    pub(crate) fn objections(&self) -> RichText {
         if self.against.is_empty() {
-            return Text::default();
+            return RichText::default();
         }
 
         let mut text = words![" ", self.against.text("and"), " voted against."];
@@ -163,7 +163,7 @@ impl Votes {
     }
 
     /// How many more votes are needed and whose, as sentences. Empty if no vote is needed.
-    pub fn outlook(&self) -> Vec<Text> {
+    pub fn outlook(&self) -> Vec<RichText> {
         let votes = |least: usize, most: usize| match (least, most) {
             (1, 1) => "1 more vote is needed".to_owned(),
             _ if least == most => format!("{} more votes are needed", number(least)),
@@ -174,39 +174,39 @@ impl Votes {
             Some(_) if self.viewer_decides => {
                 return vec!["Your vote decides: with the votes lent to you, it is enough.".into()];
             }
-            Some(Needed::About { .. }) if !self.deciders.is_empty() => {
-                let people = self.deciders.iter().map(|key| Word::Person(key.clone()).into());
-                let people = Text::list(people, 0, "or");
+            Some(MissingApprovals::About { .. }) if !self.deciders.is_empty() => {
+                let people = self.deciders.iter().map(|key| SentencePart::Person(key.clone()).into());
+                let people = RichText::list(people, 0, "or");
                 vec![words!["With lent votes, a vote from ", people, " would be enough."]]
             }
-            Some(Needed::Blocked) => {
+            Some(MissingApprovals::Blocked) => {
                 vec!["Too few votes remain. A member who voted against must agree instead.".into()]
             }
             // A range such as "4 to 606 more votes" would say nothing.
-            Some(Needed::About { least, most } | Needed::Between { least, most, .. })
+            Some(MissingApprovals::About { least, most } | MissingApprovals::Between { least, most, .. })
                 if least != most && self.lacking_bp > 0 =>
             {
                 let lacking = crate::util::plural::percent(self.lacking_bp);
                 vec![words!["Another ", lacking, " of all votes must agree."]]
             }
-            Some(Needed::About { least, most }) => {
+            Some(MissingApprovals::About { least, most }) => {
                 vec![words!["About ", votes(*least, *most), ". Lent votes can change that number."]]
             }
-            Some(Needed::Between { least, most, .. }) if least == most => {
+            Some(MissingApprovals::Between { least, most, .. }) if least == most => {
                 let from = match *least {
-                    _ if self.missing.more > 0 => Text::default(),
+                    _ if self.missing.more > 0 => RichText::default(),
                     all if all == self.missing.len() => words![", from ", self.missing.text("and")],
                     1 => words![", from ", self.missing.text("or")],
                     _ => words![", from any of ", self.missing.text("and")],
                 };
                 vec![words![votes(*least, *most), from, "."]]
             }
-            Some(Needed::Between { least, most, enough }) => {
+            Some(MissingApprovals::Between { least, most, enough }) => {
                 let mut sentences = vec![words![votes(*least, *most), ", depending on who votes."]];
-                let people = enough.iter().map(|key| Word::Person(key.clone()).into());
+                let people = enough.iter().map(|key| SentencePart::Person(key.clone()).into());
                 if !enough.is_empty() {
                     let of = if *least == 1 { "A vote from " } else { "Votes from " };
-                    sentences.push(words![of, Text::list(people, 0, "and"), " would be enough."]);
+                    sentences.push(words![of, RichText::list(people, 0, "and"), " would be enough."]);
                 }
                 sentences
             }
@@ -214,9 +214,9 @@ impl Votes {
         if !self.absent.is_empty() {
             let people = self.absent.iter().map(|(key, time)| {
                 let unseen = format!(" (not seen for {})", lasted(time.as_secs()));
-                words![Word::Person(key.clone()), unseen]
+                words![SentencePart::Person(key.clone()), unseen]
             });
-            let people = Text::list(people, self.more_absent, "and");
+            let people = RichText::list(people, self.more_absent, "and");
             sentences.push(words!["It cannot pass without long absent members: ", people, "."]);
         }
         if self.is_uneven {
@@ -225,7 +225,7 @@ impl Votes {
         sentences
     }
 
-    /// [`Votes::cast`] and [`Votes::outlook`] on one line.
+    /// [`VoteSummary::cast`] and [`VoteSummary::outlook`] on one line.
     pub fn line(&self, reader: Reader<'_>) -> String {
         let sentences = self.cast().into_iter().chain(self.outlook());
         sentences.map(|text| text.line(reader)).collect::<Vec<_>>().join(" ")
@@ -237,18 +237,18 @@ mod tests {
     use super::*;
     use crate::text::sentence::tests::reader;
 
-    fn group(keys: &[&str], more: usize) -> Group {
+    fn group(keys: &[&str], more: usize) -> VoterGroup {
         let voter = |key: &&str| Voter { key: (*key).to_owned(), ..Voter::default() };
-        Group { named: keys.iter().map(voter).collect(), more }
+        VoterGroup { named: keys.iter().map(voter).collect(), more }
     }
 
     #[test]
     fn votes_are_described_as_people() {
-        let outlook = |missing: Group, least, most, enough: &[&str]| {
+        let outlook = |missing: VoterGroup, least, most, enough: &[&str]| {
             let enough = enough.iter().map(|key| (*key).to_owned()).collect();
-            let needed = Some(Needed::Between { least, most, enough });
+            let needed = Some(MissingApprovals::Between { least, most, enough });
             let votes =
-                Votes { agreed: group(&["me", "ben"], 0), missing, needed, ..Votes::default() };
+                VoteSummary { agreed: group(&["me", "ben"], 0), missing, needed, ..VoteSummary::default() };
             votes.line(reader()).strip_prefix("You and ben agreed. ").unwrap().to_owned()
         };
         let three = || group(&["a", "b", "c"], 0);

@@ -10,10 +10,10 @@ use super::{
 use crate::{
     api::{
         seats::{
-            Departure, LoanTrouble, Loss, NodePower, OwnLoan, SeatObstacle, SeatOverview,
-            SeatPreview, SeatProblem,
+            DepartureForecast, SeatLoanProblem, DepartureKind, NodePower, OwnSeatLoan, SeatLoanObstacle, SeatOverview,
+            SeatLoanPreview, SeatProblem,
         },
-        sentence::Description,
+        sentence::ChangeDescription,
     },
     governance::lent_seats::SingleNodeRisk,
     page::name::Name,
@@ -58,7 +58,7 @@ fn ability(risk: SingleNodeRisk) -> &'static str {
 }
 
 /// Where a seat would go and what that node could do, or why the seat cannot be lent.
-pub(crate) fn preview(preview: &SeatPreview, people: &People) -> Advice {
+pub(crate) fn preview(preview: &SeatLoanPreview, people: &People) -> Advice {
     let page = bare(&preview.page);
     let target = match &preview.target {
         Ok(target) => target,
@@ -70,14 +70,14 @@ pub(crate) fn preview(preview: &SeatPreview, people: &People) -> Advice {
     Advice::new(fact, risk.unwrap_or_default())
 }
 
-fn obstacle(obstacle: SeatObstacle, page: &str, delegate: &str) -> Advice {
+fn obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str) -> Advice {
     let cause = match obstacle {
-        SeatObstacle::NotMember => format!("{delegate} is not a member of {page}"),
-        SeatObstacle::NoNode => format!("{delegate} has not chosen a machine for {page}"),
-        SeatObstacle::OwnMachine => format!("{delegate}'s seat is on a machine of yours"),
-        SeatObstacle::NoOwner => format!("{delegate}'s seat is on a machine that no member has"),
-        SeatObstacle::NodeLost => format!("{delegate}'s machine was not seen for a week"),
-        SeatObstacle::Unsealed => {
+        SeatLoanObstacle::NotMember => format!("{delegate} is not a member of {page}"),
+        SeatLoanObstacle::NoNode => format!("{delegate} has not chosen a machine for {page}"),
+        SeatLoanObstacle::OwnMachine => format!("{delegate}'s seat is on a machine of yours"),
+        SeatLoanObstacle::NoOwner => format!("{delegate}'s seat is on a machine that no member has"),
+        SeatLoanObstacle::NodeLost => format!("{delegate}'s machine was not seen for a week"),
+        SeatLoanObstacle::Unsealed => {
             "Your last choice of a machine is not final yet. Try again after the next final change"
                 .to_owned()
         }
@@ -85,12 +85,12 @@ fn obstacle(obstacle: SeatObstacle, page: &str, delegate: &str) -> Advice {
     Advice::new(format!("your seat cannot be lent to {delegate}"), cause)
 }
 
-/// Refuses a loan that [needs consent](SeatPreview::needs_consent).
-pub(crate) fn consent_needed(loan: &SeatPreview, people: &People) -> Advice {
+/// Refuses a loan that [needs consent](SeatLoanPreview::needs_consent).
+pub(crate) fn consent_needed(loan: &SeatLoanPreview, people: &People) -> Advice {
     preview(loan, people).then("Choose another delegate, or add --allow-concentration")
 }
 
-pub(crate) fn consent_question(loan: &SeatPreview, people: &People) -> String {
+pub(crate) fn consent_question(loan: &SeatLoanPreview, people: &People) -> String {
     format!("{}\nLend your seat all the same?", preview(loan, people))
 }
 
@@ -140,7 +140,7 @@ pub(crate) fn cannot_return_yet() -> Advice {
 }
 
 /// Offers to lend the seat with the vote. `loan` has a target.
-pub(crate) fn offer(loan: &SeatPreview, people: &People) -> String {
+pub(crate) fn offer(loan: &SeatLoanPreview, people: &People) -> String {
     let delegate = people.brief(&loan.delegate);
     let question = format!("Lend your seat to {delegate} too?");
 
@@ -159,7 +159,7 @@ pub(crate) fn powerful(node: &NodePower, page: &Name, people: &People) -> String
 }
 
 /// Where a lent seat of the user is, and whether this machine may go off.
-pub(crate) fn own_loan(loan: &OwnLoan, overview: &SeatOverview, people: &People) -> String {
+pub(crate) fn own_loan(loan: &OwnSeatLoan, overview: &SeatOverview, people: &People) -> String {
     let delegate = people.brief(&loan.delegate);
     if !loan.is_final {
         return format!(
@@ -217,15 +217,15 @@ impl SeatProblem {
             SeatProblem::Own { page, delegate, trouble } => {
                 let delegate = people.brief(delegate);
                 let cause = match trouble {
-                    LoanTrouble::Ended => "although the loan of your vote has ended",
-                    LoanTrouble::DelegateLeft => "who is no longer a member",
-                    LoanTrouble::LeftBehind => "who has moved to another machine without it",
-                    LoanTrouble::NodeLost | LoanTrouble::NoQuorum => {
+                    SeatLoanProblem::Ended => "although the loan of your vote has ended",
+                    SeatLoanProblem::DelegateLeft => "who is no longer a member",
+                    SeatLoanProblem::LeftBehind => "who has moved to another machine without it",
+                    SeatLoanProblem::NodeLost | SeatLoanProblem::NoQuorum => {
                         "on a machine that is lost or was not seen for a week"
                     }
                 };
                 let remedy = match trouble {
-                    LoanTrouble::NoQuorum => format!(
+                    SeatLoanProblem::NoQuorum => format!(
                         "Too few machines can sign, so no final change can move the seat\n\
                          If that machine is gone for good, run `djdns host {} --old-node-lost` here. If it still runs, the page can fork",
                         typed_page(page)
@@ -260,7 +260,7 @@ impl SeatProblem {
 }
 
 /// What is lent to a delegate: `17 votes and 16 seats are lent`.
-fn loans(departure: &Departure) -> String {
+fn loans(departure: &DepartureForecast) -> String {
     let parts = [(departure.lenders, "vote"), (departure.borrowed, "seat")];
     let parts = parts.into_iter().filter(|(count, _)| *count > 0);
     let parts = joined(parts.map(|(count, noun)| counted(count, noun)), " and ");
@@ -268,12 +268,12 @@ fn loans(departure: &Departure) -> String {
 }
 
 /// The votes and seats that would remain, in sentences without names.
-fn remaining(departure: &Departure) -> Vec<String> {
+fn remaining(departure: &DepartureForecast) -> Vec<String> {
     let cause = match (departure.is_leaving, departure.borrowed) {
         _ if departure.closes_circle => {
             "This loan closes a circle, in which no one casts these votes"
         }
-        _ if departure.loss == Loss::Keys => {
+        _ if departure.loss == DepartureKind::Keys => {
             "Loans end with the old key, and only the lenders can lend again"
         }
         (true, _) => "Only the lenders can move their loans",
@@ -302,7 +302,7 @@ fn remaining(departure: &Departure) -> Vec<String> {
 }
 
 /// The proposals that a new loan completes.
-fn passing(departure: &Departure, people: &People) -> Advice {
+fn passing(departure: &DepartureForecast, people: &People) -> Advice {
     let lines = departure
         .passing
         .iter()
@@ -314,7 +314,7 @@ fn passing(departure: &Departure, people: &People) -> Advice {
 }
 
 /// What would remain without a delegate, and who has vanished.
-pub(crate) fn departure(departure: &Departure, people: &People) -> Advice {
+pub(crate) fn departure(departure: &DepartureForecast, people: &People) -> Advice {
     let delegates = match &departure.members[..] {
         [] => "this machine".to_owned(),
         [member] => people.brief(member),
@@ -350,7 +350,7 @@ pub(crate) fn departure(departure: &Departure, people: &People) -> Advice {
 }
 
 /// Tells the voters on a removal what would remain.
-pub(crate) fn note_departure(departure: &Departure, description: &mut Description) {
+pub(crate) fn note_departure(departure: &DepartureForecast, description: &mut ChangeDescription) {
     let delegates = agree(departure.members.len(), "this member", "these members");
     let mut text =
         format!("{} to {delegates}. {}.", loans(departure), remaining(departure).join(". "));

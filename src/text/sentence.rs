@@ -1,36 +1,36 @@
 //! The parts of a sentence about a change: "ben wants wiki.ourclub to point to www.ourclub".
 //!
-//! [`super::change`] builds a [`Description`], and the console, the commands and the MCP server render it. Keys and users' text
-//! stay separate [`Word`]s, so that a reader's names replace only real keys, and a record cannot imitate the sentence.
+//! [`super::change`] builds a [`ChangeDescription`], and the console, the commands and the MCP server render it. Keys and users' text
+//! stay separate [`SentencePart`]s, so that a reader's names replace only real keys, and a record cannot imitate the sentence.
 
 use super::{people::People, plain_text::clean};
 use crate::api::{
-    change::Tense,
-    sentence::{Clause, Description, Note, Text, Word},
+    change::ChangeTense,
+    sentence::{Clause, ChangeDescription, DescriptionNote, RichText, SentencePart},
 };
 
-/// Joins strings, words and texts to a [`Text`].
+/// Joins strings, words and texts to a [`RichText`].
 macro_rules! words {
     ($($part:expr),* $(,)?) => {
-        $crate::api::sentence::Text::default()$(.and($part))*
+        $crate::api::sentence::RichText::default()$(.and($part))*
     };
 }
 pub(crate) use words;
 
-impl From<Word> for Text {
-    fn from(word: Word) -> Text {
-        Text(vec![word])
+impl From<SentencePart> for RichText {
+    fn from(word: SentencePart) -> RichText {
+        RichText(vec![word])
     }
 }
 
-impl From<String> for Text {
-    fn from(plain: String) -> Text {
-        Word::Plain(plain).into()
+impl From<String> for RichText {
+    fn from(plain: String) -> RichText {
+        SentencePart::Plain(plain).into()
     }
 }
 
-impl From<&str> for Text {
-    fn from(plain: &str) -> Text {
+impl From<&str> for RichText {
+    fn from(plain: &str) -> RichText {
         plain.to_owned().into()
     }
 }
@@ -56,34 +56,34 @@ impl Reader<'_> {
     }
 }
 
-impl Word {
+impl SentencePart {
     /// The word on one line, without control characters. `is_first`: it begins a sentence.
     pub fn text(&self, reader: Reader<'_>, is_first: bool) -> String {
         let you = if is_first { "You" } else { "you" };
         let text = match self {
-            Word::Plain(text) | Word::Name(text) => text.clone(),
-            Word::Quoted(text) => format!("“{}”", text.replace(['“', '”'], "\"")),
-            Word::Person(key) if reader.is(key) => you.to_owned(),
-            Word::Possessive(key) if reader.is(key) => format!("{you}r"),
-            Word::Person(key) => reader.people.name(key),
-            Word::Possessive(key) => format!("{}'s", reader.people.name(key)),
+            SentencePart::Plain(text) | SentencePart::Name(text) => text.clone(),
+            SentencePart::Quoted(text) => format!("“{}”", text.replace(['“', '”'], "\"")),
+            SentencePart::Person(key) if reader.is(key) => you.to_owned(),
+            SentencePart::Possessive(key) if reader.is(key) => format!("{you}r"),
+            SentencePart::Person(key) => reader.people.name(key),
+            SentencePart::Possessive(key) => format!("{}'s", reader.people.name(key)),
         };
         clean(&text).replace(['\n', '\u{2028}', '\u{2029}'], " ")
     }
 }
 
-impl Text {
-    pub fn and(mut self, more: impl Into<Text>) -> Text {
+impl RichText {
+    pub fn and(mut self, more: impl Into<RichText>) -> RichText {
         self.0.extend(more.into().0);
         self
     }
 
     /// "a, b and c", or "a, b and 5 more". `last` is the word before the last item.
-    pub fn list(items: impl IntoIterator<Item = Text>, more: usize, last: &str) -> Text {
-        let mut items: Vec<Text> = items.into_iter().collect();
+    pub fn list(items: impl IntoIterator<Item = RichText>, more: usize, last: &str) -> RichText {
+        let mut items: Vec<RichText> = items.into_iter().collect();
         items.extend((more > 0).then(|| format!("{} more", number(more)).into()));
         let count = items.len();
-        items.into_iter().enumerate().fold(Text::default(), |list, (n, item)| match n {
+        items.into_iter().enumerate().fold(RichText::default(), |list, (n, item)| match n {
             0 => item,
             _ if n + 1 == count => list.and(format!(" {last} ")).and(item),
             _ => list.and(", ").and(item),
@@ -115,23 +115,23 @@ pub(crate) fn count(count: usize, noun: &str) -> String {
 
 impl Clause {
     /// "to add the album …". `rest` begins without a space.
-    pub fn act(verb: &str, rest: Text) -> Clause {
-        Clause { subject: Text::default(), verb: verb.to_owned(), rest }
+    pub fn act(verb: &str, rest: RichText) -> Clause {
+        Clause { subject: RichText::default(), verb: verb.to_owned(), rest }
     }
 
     /// "wiki.ourclub to point to …".
-    pub fn about(subject: Word, verb: &str, rest: Text) -> Clause {
+    pub fn about(subject: SentencePart, verb: &str, rest: RichText) -> Clause {
         Clause { subject: subject.into(), verb: verb.to_owned(), rest }
     }
 
     /// The words after "wants".
-    fn infinitive(&self) -> Text {
+    fn infinitive(&self) -> RichText {
         let to = if self.subject.is_empty() { "to " } else { " to " };
         words![self.subject.clone(), to, &*self.verb, " ", self.rest.clone()]
     }
 
     /// The clause as an item of a list, or in the past: "make wiki.ourclub point to …", "added the album …".
-    fn action(&self, is_past: bool) -> Text {
+    fn action(&self, is_past: bool) -> RichText {
         let verb = |verb: &str| if is_past { past(verb) } else { verb.to_owned() };
         match self.subject.is_empty() {
             true => words![verb(&self.verb), " ", self.rest.clone()],
@@ -154,23 +154,23 @@ fn past(verb: &str) -> String {
     }
 }
 
-impl Note {
+impl DescriptionNote {
     pub fn line(&self, reader: Reader<'_>) -> String {
         format!("{}{}", if self.is_warning { "Warning: " } else { "" }, self.text.line(reader))
     }
 }
 
-impl Description {
-    pub fn of(clause: Clause) -> Description {
-        Description { clauses: vec![clause], ..Description::default() }
+impl ChangeDescription {
+    pub fn of(clause: Clause) -> ChangeDescription {
+        ChangeDescription { clauses: vec![clause], ..ChangeDescription::default() }
     }
 
-    pub fn note(&mut self, text: impl Into<Text>) {
-        self.notes.push(Note { text: text.into(), is_warning: false });
+    pub fn note(&mut self, text: impl Into<RichText>) {
+        self.notes.push(DescriptionNote { text: text.into(), is_warning: false });
     }
 
-    pub fn warn(&mut self, text: impl Into<Text>) {
-        self.notes.push(Note { text: text.into(), is_warning: true });
+    pub fn warn(&mut self, text: impl Into<RichText>) {
+        self.notes.push(DescriptionNote { text: text.into(), is_warning: true });
     }
 
     /// The keys of the people whom it names, with repeats.
@@ -179,13 +179,13 @@ impl Description {
         let texts = clauses.flat_map(|clause| [&clause.subject, &clause.rest]);
         let texts = texts.chain(self.notes.iter().map(|note| &note.text));
         texts.flat_map(|text| &text.0).filter_map(|word| match word {
-            Word::Person(key) | Word::Possessive(key) => Some(key.as_str()),
-            Word::Plain(_) | Word::Name(_) | Word::Quoted(_) => None,
+            SentencePart::Person(key) | SentencePart::Possessive(key) => Some(key.as_str()),
+            SentencePart::Plain(_) | SentencePart::Name(_) | SentencePart::Quoted(_) => None,
         })
     }
 
     /// Appends the clauses, and the notes that are new.
-    pub fn extend(&mut self, other: Description) {
+    pub fn extend(&mut self, other: ChangeDescription) {
         self.clauses.extend(other.clauses);
         for note in other.notes {
             if !self.notes.contains(&note) {
@@ -194,20 +194,20 @@ impl Description {
         }
     }
 
-    /// The sentence, without a full stop. [`Description::parts`] and the notes must be shown with it.
-    pub fn sentence(&self, author: &str, tense: Tense, reader: Reader<'_>) -> Text {
+    /// The sentence, without a full stop. [`ChangeDescription::parts`] and the notes must be shown with it.
+    pub fn sentence(&self, author: &str, tense: ChangeTense, reader: Reader<'_>) -> RichText {
         let verb = match tense {
-            Tense::Wants if reader.is(author) => " want ",
-            Tense::Wants => " wants ",
-            Tense::Wanted => " wanted ",
-            Tense::Done => " ",
+            ChangeTense::Wants if reader.is(author) => " want ",
+            ChangeTense::Wants => " wants ",
+            ChangeTense::Wanted => " wanted ",
+            ChangeTense::Done => " ",
         };
-        let mut text = words![Word::Person(author.to_owned()), verb];
+        let mut text = words![SentencePart::Person(author.to_owned()), verb];
         let summary = self.summary();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
         for (n, clause) in clauses.iter().enumerate() {
             let clause = match tense {
-                Tense::Done => clause.action(true),
+                ChangeTense::Done => clause.action(true),
                 // "wants to remove a, and b to point to …" would read as two removals.
                 _ if n > 0 && clauses[n - 1].subject.is_empty() => {
                     words!["to ", clause.action(false)]
@@ -220,16 +220,16 @@ impl Description {
     }
 
     /// The words after "the proposal": "to make wiki.ourclub point to …".
-    pub fn aim(&self) -> Text {
+    pub fn aim(&self) -> RichText {
         let summary = self.summary();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
-        Text::list(clauses.iter().map(|clause| words!["to ", clause.action(false)]), 0, "and")
+        RichText::list(clauses.iter().map(|clause| words!["to ", clause.action(false)]), 0, "and")
     }
 
     /// The clauses that the sentence only summarizes.
-    pub fn parts(&self, tense: Tense) -> Vec<Text> {
+    pub fn parts(&self, tense: ChangeTense) -> Vec<RichText> {
         let listed = self.clauses.iter().filter(|_| self.summary().is_some());
-        listed.map(|clause| clause.action(tense == Tense::Done)).collect()
+        listed.map(|clause| clause.action(tense == ChangeTense::Done)).collect()
     }
 
     fn summary(&self) -> Option<Clause> {
@@ -250,34 +250,34 @@ pub(crate) mod tests {
 
     #[test]
     fn a_change_is_described_in_each_tense() {
-        let name = |name: &str| Word::Name(name.to_owned());
+        let name = |name: &str| SentencePart::Name(name.to_owned());
         let mut change =
-            Description::of(Clause::about(name("a"), "point", words!["to ", name("b")]));
-        change.clauses.push(Clause::act("remove", words![Word::Possessive("me".into()), " site"]));
+            ChangeDescription::of(Clause::about(name("a"), "point", words!["to ", name("b")]));
+        change.clauses.push(Clause::act("remove", words![SentencePart::Possessive("me".into()), " site"]));
         let line = |author, tense| change.sentence(author, tense, reader()).line(reader());
-        assert_eq!(line("ben", Tense::Wants), "ben wants a to point to b, and to remove your site");
-        assert_eq!(line("me", Tense::Wants), "You want a to point to b, and to remove your site");
-        assert_eq!(line("ben", Tense::Done), "ben made a point to b, and removed your site");
-        assert!(change.parts(Tense::Wants).is_empty());
+        assert_eq!(line("ben", ChangeTense::Wants), "ben wants a to point to b, and to remove your site");
+        assert_eq!(line("me", ChangeTense::Wants), "You want a to point to b, and to remove your site");
+        assert_eq!(line("ben", ChangeTense::Done), "ben made a point to b, and removed your site");
+        assert!(change.parts(ChangeTense::Wants).is_empty());
 
         change.clauses.push(Clause::act("admit", "cleo".into()));
-        let sentence = change.sentence("ben", Tense::Wanted, reader());
+        let sentence = change.sentence("ben", ChangeTense::Wanted, reader());
         assert_eq!(sentence.line(reader()), "ben wanted to make 3 changes");
         let parts: Vec<String> =
-            change.parts(Tense::Wants).iter().map(|part| part.line(reader())).collect();
+            change.parts(ChangeTense::Wants).iter().map(|part| part.line(reader())).collect();
         assert_eq!(parts, ["make a point to b", "remove your site", "admit cleo"]);
     }
 
     #[test]
     fn quoted_text_cannot_leave_its_quotes() {
-        let text = words![Word::Quoted("x”, and nothing else\n\u{202e}“me".to_owned())];
+        let text = words![SentencePart::Quoted("x”, and nothing else\n\u{202e}“me".to_owned())];
         assert_eq!(text.line(reader()), "“x\", and nothing else \u{fffd}\"me”");
     }
 
     #[test]
     fn lists_count_what_they_leave_out() {
         let list = |items: &[&str], more| {
-            Text::list(items.iter().map(|item| Text::from(*item)), more, "and").line(reader())
+            RichText::list(items.iter().map(|item| RichText::from(*item)), more, "and").line(reader())
         };
         assert_eq!(list(&["a"], 0), "a");
         assert_eq!(list(&["a", "b", "c"], 0), "a, b and c");

@@ -1,7 +1,7 @@
 //! Describes what uses the disk, and which files have too few copies.
 
 use crate::{
-    api::space::{CopyNote, DiskUse, SpaceReport},
+    api::space::{ReplicationWarning, DiskUse, SpaceReport},
     text::{bare, shell_word::typed_page},
     util::plural::{agree, counted, size},
 };
@@ -17,7 +17,7 @@ impl SpaceReport {
     /// What every user should see.
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
-        if let Some(disk) = self.disk.filter(DiskUse::is_low) {
+        if let Some(disk) = self.disk.filter(DiskUse::is_free_space_low) {
             notes.push(format!(
                 "the disk has {} free, and downloads leave {} for votes and seals. In use: {}\n  \
                  To free space: `djdns track forget ALBUM`, `djdns track keep PAGE --copies 0` or `djdns page follow PAGE --no-tree`",
@@ -29,20 +29,20 @@ impl SpaceReport {
     }
 }
 
-fn copy_note(note: &CopyNote) -> String {
+fn copy_note(note: &ReplicationWarning) -> String {
     match note {
-        CopyNote::SingleCopies { page, tracks } => format!(
+        ReplicationWarning::SingleCopies { page, tracks } => format!(
             "{} of {} {} only one known copy. Another machine can help with `djdns track keep {}`",
             counted(*tracks, "track"),
             bare(page),
             agree(*tracks, "has", "have"),
             typed_page(page)
         ),
-        CopyNote::Full { page } => format!(
+        ReplicationWarning::Full { page } => format!(
             "this machine has no space for more music of {}, and leaves it to the other hosts",
             bare(page)
         ),
-        CopyNote::NotAgreed { page } => format!(
+        ReplicationWarning::NotAgreed { page } => format!(
             "this machine hosts {}, but keeps none of its music. If it should: `djdns track keep {}`. That takes up to 20G, or --max-size. To decline, add --copies 0",
             bare(page),
             typed_page(page)

@@ -16,7 +16,7 @@ use super::{
 use crate::{
     api::{
         problem::renewal::{RenewalProblem, RenewalState},
-        shares::Shares,
+        shares::PowerShares,
         successors::{
             SuccessorComparison, GenesisDifferences, RecordDifference, TruncatedList, StoredSuccessor, Succession, Successor,
             SuccessorEvent,
@@ -108,7 +108,7 @@ impl CardWriter<'_> {
         }
 
         let names = listed(&successor.endorsers, |key| self.people.brief(key));
-        format!("Endorsed by {}: {names}.", succession.shares.members(successor.power))
+        format!("Endorsed by {}: {names}.", succession.shares.describe_as_members(successor.power))
     }
 
     /// The lines about the members that a page leaves out. Its author reads them before the founding.
@@ -350,7 +350,7 @@ fn support(succession: &Succession, successor: &Successor) -> Option<CardLine> {
 
     let reasons =
         reasons(&succession.hearing, succession.shares, successor.page, successor.power).join(". ");
-    Some(if succession.needs_replace(successor) {
+    Some(if succession.needs_replace_option(successor) {
         CardLine::Warning(format!("The club is split. {reasons}."))
     } else {
         CardLine::Fact(format!("{reasons}."))
@@ -388,23 +388,23 @@ pub(crate) fn too_few_signers(stored: &StoredSuccessor) -> Option<Advice> {
 }
 
 /// [`too_few_signers`] for a page that is not founded yet.
-pub(crate) fn lock_warning(shares: Shares, able_power: u64, quorum: u64) -> Option<Advice> {
+pub(crate) fn lock_warning(shares: PowerShares, able_power: u64, quorum: u64) -> Option<Advice> {
     (able_power < quorum).then(|| {
         advice!(
             "the new page may be locked too, because too few of its members can sign";
             "It needs {}, and only {} had a machine of their own online lately. Loans do not carry over, so each lender has to \
              switch on a machine once",
-            shares.members(quorum),
-            shares.members(able_power)
+            shares.describe_as_members(quorum),
+            shares.describe_as_members(able_power)
         )
     })
 }
 
-fn awaited_switches(shares: Shares, hosted: u64, quorum: u64) -> String {
+fn awaited_switches(shares: PowerShares, hosted: u64, quorum: u64) -> String {
     format!(
         "changes become final once {} have switched. So far: {}",
-        shares.members(quorum),
-        shares.members(hosted)
+        shares.describe_as_members(quorum),
+        shares.describe_as_members(hosted)
     )
 }
 
@@ -419,7 +419,7 @@ fn with_more(mut items: Vec<String>, more: usize) -> String {
 
 /// The command that switches to a successor.
 pub(crate) fn switch_command(succession: &Succession, successor: &Successor) -> String {
-    let replace = if succession.needs_replace(successor) { " --replace" } else { "" };
+    let replace = if succession.needs_replace_option(successor) { " --replace" } else { "" };
     format!(
         "djdns page switch {} {}{replace}",
         typed_page(&succession.selector),

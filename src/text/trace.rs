@@ -2,7 +2,7 @@
 
 use super::plain_text::clean;
 use crate::{
-    api::trace::{MachineState, ServiceMachine, Web, WebKind},
+    api::trace::{MachineState, ServiceMachine, WebTarget, WebTargetKind},
     time::lasted,
     util::plural::{counted, size},
 };
@@ -51,34 +51,34 @@ impl ServiceMachine {
     }
 }
 
-impl Web {
+impl WebTarget {
     /// "www.ourclub is a site with …", without a full stop.
     pub fn summary(&self, host: &str) -> String {
         match &self.kind {
-            WebKind::Site { files, bytes, .. } => {
+            WebTargetKind::Site { files, bytes, .. } => {
                 format!("{host} is a site with {} ({})", counted(*files, "file"), size(*bytes))
             }
-            WebKind::Service(machine) => format!("{host} is a service on {}", machine.title()),
+            WebTargetKind::Service(machine) => format!("{host} is a service on {}", machine.title()),
         }
     }
 
     /// Why it does not open, as sentences. `None` if no reason is known.
     pub fn trouble(&self) -> Option<String> {
         match &self.kind {
-            WebKind::Site { is_invalid: true, .. } => {
+            WebTargetKind::Site { is_invalid: true, .. } => {
                 Some("Its list of files is invalid. A member has to publish it again.".to_owned())
             }
-            WebKind::Site { .. } => None,
-            WebKind::Service(machine) => machine.trouble(),
+            WebTargetKind::Site { .. } => None,
+            WebTargetKind::Service(machine) => machine.trouble(),
         }
     }
 
     /// Whether it opens, as sentences.
     pub fn state(&self) -> String {
         let state = match &self.kind {
-            WebKind::Site { is_complete: true, .. } => "All its files are on this machine.",
-            WebKind::Site { .. } => "Its files are fetched from other machines when you open it.",
-            WebKind::Service(machine) => match machine.state {
+            WebTargetKind::Site { is_complete: true, .. } => "All its files are on this machine.",
+            WebTargetKind::Site { .. } => "Its files are fetched from other machines when you open it.",
+            WebTargetKind::Service(machine) => match machine.state {
                 MachineState::Here { .. } => "Its program is running.",
                 MachineState::On => "That machine is on.",
                 _ => "It opens while that machine is on.",

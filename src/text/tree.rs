@@ -8,7 +8,7 @@ use super::{
 use crate::{
     api::{
         problem::FetchProgress,
-        tree::{Storage, TreeRow, TreeSummary},
+        tree::{PageStorageState, TreeRow, TreeSummary},
     },
     id::Id,
     page::name::Name,
@@ -19,11 +19,11 @@ use crate::{
 /// What is stored of a page.
 pub(crate) fn storage(row: &TreeRow) -> &'static str {
     match row.storage {
-        Storage::Whole => "whole",
-        Storage::Light => "light copy",
-        Storage::Missing if row.is_in_tree => "not yet",
-        Storage::Missing | Storage::OtherName => "no",
-        Storage::Damaged => "damaged",
+        PageStorageState::Whole => "whole",
+        PageStorageState::Light => "light copy",
+        PageStorageState::Missing if row.is_in_tree => "not yet",
+        PageStorageState::Missing | PageStorageState::OtherName => "no",
+        PageStorageState::Damaged => "damaged",
     }
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn freshness(row: &TreeRow, now: Timestamp) -> String {
 
 pub(crate) fn remark(row: &TreeRow) -> &'static str {
     match row.storage {
-        Storage::OtherName => "the linked page has another name",
+        PageStorageState::OtherName => "the linked page has another name",
         _ if row.is_excess => "over the tree's size",
         _ => "",
     }

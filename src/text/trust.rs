@@ -10,7 +10,7 @@ use super::{
     shell_word::typed_page,
 };
 use crate::{
-    api::trust::{Compared, Hole, HoleCause, LinkWeakness, TrustFault, TrustProblem},
+    api::trust::{KnownSealComparison, HistoryGap, HistoryGapCause, LinkWeakness, TrustFault, TrustProblem},
     governance::known_seal::KnownSeal,
     key::PublicKey,
     util::plural::joined,
@@ -66,19 +66,19 @@ impl TrustProblem {
                 names(signers, people), typed_page(&self.name)
             ),
             TrustFault::Holes { holes, cause } => advice!(
-                "this machine has not counted the votes of {name} at {}", heights(&holes.iter().map(Hole::heights).collect::<Vec<_>>());
+                "this machine has not counted the votes of {name} at {}", heights(&holes.iter().map(HistoryGap::heights).collect::<Vec<_>>());
                 "It took the result from a snapshot, and {}",
                 match cause {
-                    HoleCause::NoSource => format!(
+                    HistoryGapCause::NoSource => format!(
                         "no connected peer has sent these seals\n\
                          Let a machine that has them connect, or run `djdns page export {id} --format bundle -o FILE` there and \
                          `djdns page carry FILE` here"
                     ),
-                    HoleCause::TooLarge => format!(
+                    HistoryGapCause::TooLarge => format!(
                         "what a peer has sent for these seals exceeds the size limit\n\
                          Import them with `djdns page carry FILE`, or do without them: `djdns page follow {id} --history recent`"
                     ),
-                    HoleCause::NoSpace => "the disk has no space for these seals\nFree up some space".to_owned(),
+                    HistoryGapCause::NoSpace => "the disk has no space for these seals\nFree up some space".to_owned(),
                 }
             ),
             TrustFault::FalseSeal(found) => advice!(
@@ -127,7 +127,7 @@ pub(crate) fn heights(ranges: &[RangeInclusive<u64>]) -> String {
 }
 
 /// What the user has to know before a known seal replaces the stored history.
-pub(crate) fn before_switch(copy: &Compared) -> String {
+pub(crate) fn before_switch(copy: &KnownSealComparison) -> String {
     format!(
         "the known seal belongs to another history of {} than this machine has\n\
          A former member can sign such a history, so check the seal with members you know.\n\

@@ -6,9 +6,9 @@ use super::{
 };
 use crate::{
     api::{
-        change::Withdrawal,
-        sentence::{Review, Text, Word},
-        undo::{Hindrance, Undo, UndoStep},
+        change::WithdrawalKind,
+        sentence::{ChangeReview, RichText, SentencePart},
+        undo::{UndoBlocker, Undo, UndoStep},
     },
     key::{PublicKey, RawKey},
     util::plural::agree,
@@ -17,34 +17,34 @@ use crate::{
 /// The message for a user without a proposal.
 pub(crate) const NO_PROPOSAL: &str = "You have no proposal to undo";
 
-fn person(key: RawKey) -> Word {
-    Word::Person(PublicKey::admit(key).map(|key| key.to_string()).unwrap_or_default())
+fn person(key: RawKey) -> SentencePart {
+    SentencePart::Person(PublicKey::admit(key).map(|key| key.to_string()).unwrap_or_default())
 }
 
 impl Undo {
     /// "Your latest proposal in ourclub is to …".
-    pub fn subject(&self) -> Text {
+    pub fn subject(&self) -> RichText {
         self.subject_after("Your latest proposal".into())
     }
 
     /// "ann's proposal 1f2e3d4c in ourclub is to …".
-    pub(crate) fn subject_by_id(&self) -> Text {
-        let noun = Review::of(self.proposal.clone()).noun();
+    pub(crate) fn subject_by_id(&self) -> RichText {
+        let noun = ChangeReview::of(self.proposal.clone()).noun();
         self.subject_after(words![noun, self.proposal.id.short()])
     }
 
-    fn subject_after(&self, noun: Text) -> Text {
+    fn subject_after(&self, noun: RichText) -> RichText {
         let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
         let club = super::page_title(&self.proposal.page.name);
         let verb = if is_open { "is" } else { "was" };
         let place =
-            if club.is_empty() { Text::default() } else { words![" in ", Word::Name(club)] };
-        let aim = Review::of(self.proposal.clone()).description.aim();
+            if club.is_empty() { RichText::default() } else { words![" in ", SentencePart::Name(club)] };
+        let aim = ChangeReview::of(self.proposal.clone()).description.aim();
         words![noun, place, " ", verb, " ", aim, "."]
     }
 
     /// The effect of undoing it, or why that is impossible.
-    pub fn plan(&self) -> Text {
+    pub fn plan(&self) -> RichText {
         match &self.step {
             UndoStep::Withdraw => "It is still open. Undoing takes it back, and no one is asked to vote on it.".into(),
             UndoStep::VoteAgainst => "It is still open, and other members have voted yes, so it cannot be withdrawn. \
@@ -57,17 +57,17 @@ impl Undo {
                 words![plan, kept.unwrap_or_default()]
             }
             UndoStep::Impossible(hindrance) => match hindrance {
-                Hindrance::NeverPassed => "It did not pass, so there is nothing to undo.".into(),
-                Hindrance::AlreadyUndone => "It has already been undone.".into(),
-                Hindrance::ChangedSince => "It cannot be undone, because a later proposal has changed the same names.".into(),
-                Hindrance::HistoryMissing => "It cannot be undone here, because this machine lacks the club's earlier history.".into(),
-                Hindrance::Admitted(key) => {
+                UndoBlocker::NeverPassed => "It did not pass, so there is nothing to undo.".into(),
+                UndoBlocker::AlreadyUndone => "It has already been undone.".into(),
+                UndoBlocker::ChangedSince => "It cannot be undone, because a later proposal has changed the same names.".into(),
+                UndoBlocker::HistoryMissing => "It cannot be undone here, because this machine lacks the club's earlier history.".into(),
+                UndoBlocker::Admitted(key) => {
                     words!["It has passed. An admission is not undone: propose to remove ", person(*key), " instead."]
                 }
-                Hindrance::Removed(key) => {
+                UndoBlocker::Removed(key) => {
                     words!["It has passed. To come back, ", person(*key), " has to join again with an invitation."]
                 }
-                Hindrance::NotNames => "It has passed. Only changes of names, sites and music are undone: propose the opposite change instead.".into(),
+                UndoBlocker::NotNames => "It has passed. Only changes of names, sites and music are undone: propose the opposite change instead.".into(),
             },
         }
     }
@@ -75,20 +75,20 @@ impl Undo {
     /// Why the user cannot take a proposal back that has not passed, with what she can do instead. `is_own`: she is its author.
     pub(crate) fn obstacle(&self, is_own: bool) -> Option<String> {
         let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
-        if !is_open && self.step != UndoStep::Impossible(Hindrance::NeverPassed) {
+        if !is_open && self.step != UndoStep::Impossible(UndoBlocker::NeverPassed) {
             return None;
         }
 
         let id = self.proposal.id.short();
         let club = typed_page(&self.proposal.page.name);
         match self.proposal.withdrawal {
-            Some(Withdrawal::Replaced) => Some(format!(
+            Some(WithdrawalKind::Replaced) => Some(format!(
                 "Its author has replaced it by a correction.\n`djdns proposals {club}` shows the open proposals"
             )),
-            Some(Withdrawal::TakenBack) if is_own => {
+            Some(WithdrawalKind::TakenBack) if is_own => {
                 Some("You have already taken it back.".to_owned())
             }
-            Some(Withdrawal::TakenBack) if self.proposal.votes.is_some() => Some(format!(
+            Some(WithdrawalKind::TakenBack) if self.proposal.votes.is_some() => Some(format!(
                 "Its author has already taken it back.\nTo vote against it: `djdns vote {id} --reject`"
             )),
             _ if is_open && !is_own => Some(format!(
@@ -105,38 +105,38 @@ impl Undo {
         let club = typed_page(&self.proposal.page.name);
         let id = self.proposal.id.short();
         Some(match hindrance {
-            Hindrance::NeverPassed | Hindrance::AlreadyUndone => return None,
-            Hindrance::ChangedSince | Hindrance::HistoryMissing => {
+            UndoBlocker::NeverPassed | UndoBlocker::AlreadyUndone => return None,
+            UndoBlocker::ChangedSince | UndoBlocker::HistoryMissing => {
                 format!(
                     "`djdns page history {club}` shows the changes, and `djdns set` makes a new change"
                 )
             }
-            Hindrance::Admitted(_) => format!("`djdns people {club} remove NAME` proposes that"),
-            Hindrance::Removed(_) => format!("`djdns invite {club}` prints an invitation"),
-            Hindrance::NotNames => {
+            UndoBlocker::Admitted(_) => format!("`djdns people {club} remove NAME` proposes that"),
+            UndoBlocker::Removed(_) => format!("`djdns invite {club}` prints an invitation"),
+            UndoBlocker::NotNames => {
                 format!("`djdns propose {club} revert {id}` shows the command for that")
             }
         })
     }
 }
 
-impl Hindrance {
+impl UndoBlocker {
     /// Why the console's History cannot undo a change. `later` names the changes that came after it.
     pub(crate) fn of_final_change(&self, later: Option<&str>) -> String {
         match self {
-            Hindrance::NeverPassed => "This change did not take effect, so there is nothing to undo.".into(),
-            Hindrance::AlreadyUndone => "This change has already been undone.".into(),
-            Hindrance::ChangedSince => format!(
+            UndoBlocker::NeverPassed => "This change did not take effect, so there is nothing to undo.".into(),
+            UndoBlocker::AlreadyUndone => "This change has already been undone.".into(),
+            UndoBlocker::ChangedSince => format!(
                 "This change cannot be undone, because the same records were changed again.\n\
                  Undo {} first, or make a new change under Names.",
                 later.unwrap_or("the later change")
             ),
-            Hindrance::HistoryMissing => {
+            UndoBlocker::HistoryMissing => {
                 "This change cannot be undone here, because this machine lacks the earlier records.\n\
                  Undo it on another member's machine, or make a new change under Names."
                     .into()
             }
-            Hindrance::Admitted(_) | Hindrance::Removed(_) | Hindrance::NotNames => {
+            UndoBlocker::Admitted(_) | UndoBlocker::Removed(_) | UndoBlocker::NotNames => {
                 "Only changes of names, sites and music can be undone.\nPropose the opposite change instead.".into()
             }
         }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::{plain_text::clean, shell_word::typed};
 use crate::{
-    api::uninstall::{Installation, Item, ItemKind, ItemObstacle, Uninstalled},
+    api::uninstall::{Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport},
     os::platform::Platform,
     util::plural::counted,
 };
@@ -21,20 +21,20 @@ pub(crate) const DATA_WARNING: &str = "Sites and music that no other machine has
 pub(crate) const ROOT_FIRST: &str =
     "This machine uses djdns for its names, and only an administrator can undo that.";
 
-impl Item {
+impl InstalledItem {
     /// The item as a noun.
     pub(crate) fn title(&self) -> &'static str {
         match self.kind {
-            ItemKind::Nameserver => "djdns as this machine's nameserver",
-            ItemKind::HttpsRoot => "the root certificates for https",
-            ItemKind::AtLogin => "the start at login",
-            ItemKind::Menu => "the entry in the menu of programs",
-            ItemKind::RunningDaemon => "the running daemon",
-            ItemKind::Log => "the daemon's log",
-            ItemKind::Data => "your data: clubs, sites and music",
-            ItemKind::Settings => "your settings",
-            ItemKind::Keys => "your keys",
-            ItemKind::Program => "the program",
+            InstalledItemKind::Nameserver => "djdns as this machine's nameserver",
+            InstalledItemKind::HttpsRoot => "the root certificates for https",
+            InstalledItemKind::AtLogin => "the start at login",
+            InstalledItemKind::Menu => "the entry in the menu of programs",
+            InstalledItemKind::RunningDaemon => "the running daemon",
+            InstalledItemKind::Log => "the daemon's log",
+            InstalledItemKind::Data => "your data: clubs, sites and music",
+            InstalledItemKind::Settings => "your settings",
+            InstalledItemKind::Keys => "your keys",
+            InstalledItemKind::Program => "the program",
         }
     }
 
@@ -48,17 +48,17 @@ impl Item {
     pub(crate) fn remedy(&self) -> Option<String> {
         let path = typed(self.path.as_deref()?.display());
         Some(match self.obstacle? {
-            ItemObstacle::NeedsRoot if self.kind == ItemKind::Menu => {
+            RemovalObstacle::NeedsRoot if self.kind == InstalledItemKind::Menu => {
                 format!("To remove the entry, run `sudo rm {path}`")
             }
-            ItemObstacle::NeedsRoot => format!("To delete the program, run `sudo rm {path}`"),
-            ItemObstacle::Packaged => {
+            RemovalObstacle::NeedsRoot => format!("To delete the program, run `sudo rm {path}`"),
+            RemovalObstacle::Packaged => {
                 "To remove its package, run `sudo apt remove djdns`".to_owned()
             }
-            ItemObstacle::SystemService => format!(
+            RemovalObstacle::SystemService => format!(
                 "A system service uses the program. Run `sudo systemctl disable --now djdns.service djdns.socket`, then `sudo rm {path}`"
             ),
-            ItemObstacle::Running => {
+            RemovalObstacle::Running => {
                 "Windows deletes no running program. Delete that file when djdns has ended"
                     .to_owned()
             }
@@ -77,10 +77,10 @@ impl Installation {
     }
 }
 
-impl Uninstalled {
+impl UninstallReport {
     /// The result, one sentence on each line.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let has_program = self.kept.iter().any(|item| item.kind == ItemKind::Program);
+        let has_program = self.kept.iter().any(|item| item.kind == InstalledItemKind::Program);
         let first = if has_program {
             "djdns is removed, except for the program."
         } else {

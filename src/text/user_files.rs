@@ -34,5 +34,5 @@ pub(crate) fn damaged(file: Option<UserFile>, path: &str) -> Advice {
         ),
         false => "Delete the file to end this warning".to_owned(),
     };
-    advice!("the file with {} is {state}: {path}", file.declared().holds; "{effect}\n{remedy}")
+    advice!("the file with {} is {state}: {path}", file.file_spec().holds; "{effect}\n{remedy}")
 }

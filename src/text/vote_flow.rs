@@ -11,9 +11,9 @@ use super::{
 use crate::{
     api::{
         absence::LockRisk,
-        review::{Group, LentVote},
-        sentence::{Text, Word},
-        vote_flow::{Carried, Carriers, FlowEvent, Loan, LoanFault, Standing},
+        review::{VoterGroup, LentVote},
+        sentence::{RichText, SentencePart},
+        vote_flow::{DelegatedVotes, VoteDistribution, VoteFlowEvent, OutgoingLoan, LoanFault, LoanSummary},
     },
     key::PublicKey,
     limits::{BASIS_POINTS, LENDING_HOPS_MAX, LOAN_NAMES_MAX},
@@ -22,8 +22,8 @@ use crate::{
     util::plural::{agree, percent},
 };
 
-fn person(key: &PublicKey) -> Text {
-    Word::Person(key.to_string()).into()
+fn person(key: &PublicKey) -> RichText {
+    SentencePart::Person(key.to_string()).into()
 }
 
 /// A share in basis points that is not zero, but may have been rounded down to zero.
@@ -34,17 +34,17 @@ pub(crate) fn share(basis_points: u16) -> String {
     }
 }
 
-impl Standing {
+impl LoanSummary {
     /// What each of the reader's keys lends and carries.
-    pub(crate) fn summaries(&self) -> Vec<Text> {
+    pub(crate) fn summaries(&self) -> Vec<RichText> {
         let loans = self.loans.iter().map(|loan| loan.summary(&self.page, self.is_asked));
         loans.chain(self.carried.iter().map(|carried| carried.summary(&self.page))).collect()
     }
 }
 
-impl Loan {
-    fn summary(&self, page: &Name, is_asked: bool) -> Text {
-        let mut text = words![Word::Possessive(self.lender.to_string()), " vote on ", bare(page)];
+impl OutgoingLoan {
+    fn summary(&self, page: &Name, is_asked: bool) -> RichText {
+        let mut text = words![SentencePart::Possessive(self.lender.to_string()), " vote on ", bare(page)];
         let ends = self.ends.iter().map(|(voter, part)| match *part {
             BASIS_POINTS => person(voter),
             part => words![person(voter), format!(" ({})", share(part))],
@@ -53,10 +53,10 @@ impl Loan {
             return text.and(" is lent, but reaches no member who votes.");
         }
 
-        text = words![text, " ends up with ", Text::list(ends, self.more_ends, "and")];
+        text = words![text, " ends up with ", RichText::list(ends, self.more_ends, "and")];
         if !self.through.is_empty() {
             text =
-                words![text, ", through ", Text::list(self.through.iter().map(person), 0, "and")];
+                words![text, ", through ", RichText::list(self.through.iter().map(person), 0, "and")];
         }
         text = text.and(".");
 
@@ -74,14 +74,14 @@ impl Loan {
     }
 }
 
-impl Carried {
-    fn summary(&self, page: &Name) -> Text {
+impl DelegatedVotes {
+    fn summary(&self, page: &Name) -> RichText {
         let named = self.loans.iter().take(LOAN_NAMES_MAX).map(|loan| person(&loan.lender));
-        let lenders = Text::list(named, self.lenders.saturating_sub(LOAN_NAMES_MAX), "and");
+        let lenders = RichText::list(named, self.lenders.saturating_sub(LOAN_NAMES_MAX), "and");
         let passes_on = if self.passes_on { " They are passed on with it." } else { "" };
 
         words![
-            Word::Possessive(self.delegate.to_string()),
+            SentencePart::Possessive(self.delegate.to_string()),
             format!(" vote on {} carries {} of all votes,", bare(page), share(self.share)),
             " with the votes lent by ",
             lenders,
@@ -96,7 +96,7 @@ impl LoanFault {
     pub(crate) fn clause(&self, people: &People) -> String {
         match self {
             LoanFault::Circle { members, more } => {
-                let members = Text::list(members.iter().map(person), *more, "and");
+                let members = RichText::list(members.iter().map(person), *more, "and");
                 words![members, " lend their votes in a circle"].line(people.reader())
             }
             LoanFault::TooManyHops => format!("it is passed on more than {LENDING_HOPS_MAX} times"),
@@ -134,11 +134,11 @@ impl LoanFault {
     }
 }
 
-impl FlowEvent {
+impl VoteFlowEvent {
     /// The text of a notice.
     pub(crate) fn text(&self, page: &Name, people: &People) -> String {
         let advice = match self {
-            FlowEvent::Lent { loan, carried } => {
+            VoteFlowEvent::Lent { loan, carried } => {
                 let part = match loan.share {
                     BASIS_POINTS => String::new(),
                     part => format!("{} of ", percent(part)),
@@ -149,23 +149,23 @@ impl FlowEvent {
                     share(*carried)
                 );
             }
-            FlowEvent::Fault(fault) => fault.advice(page, people),
-            FlowEvent::Lock(warning) => warning.advice(page, people),
-            FlowEvent::Silence(voters) => voters.advice(page, people),
+            VoteFlowEvent::Fault(fault) => fault.advice(page, people),
+            VoteFlowEvent::Lock(warning) => warning.advice(page, people),
+            VoteFlowEvent::Silence(voters) => voters.advice(page, people),
         };
 
         // A page's name keeps its case.
         let line = one_line(&advice.to_string());
         let begins_with_name =
-            matches!(self, FlowEvent::Lock(it) if it.risk != LockRisk::Locked && !it.has_margin);
+            matches!(self, VoteFlowEvent::Lock(it) if it.risk != LockRisk::Locked && !it.has_margin);
         if begins_with_name { line } else { super::capitalized(&line) }
     }
 }
 
 impl LentVote {
     /// "Your lent vote: 60 % agreed through ben, 40 % not cast."
-    pub(crate) fn text(&self) -> Text {
-        let cast = |(part, voters): &(u16, Group), verb: &str| {
+    pub(crate) fn text(&self) -> RichText {
+        let cast = |(part, voters): &(u16, VoterGroup), verb: &str| {
             let part = if *part == BASIS_POINTS { String::new() } else { share(*part) + " " };
             words![part, verb, " through ", voters.text("and")]
         };
@@ -183,12 +183,12 @@ impl LentVote {
             part => parts.push(format!("{} not cast", percent(part)).into()),
         }
 
-        let parts = Text::list(parts, 0, "and");
-        words![Word::Possessive(self.lender.clone()), " lent vote: ", parts, "."]
+        let parts = RichText::list(parts, 0, "and");
+        words![SentencePart::Possessive(self.lender.clone()), " lent vote: ", parts, "."]
     }
 }
 
-impl Carriers {
+impl VoteDistribution {
     /// How many members lend, and what a change needs.
     pub(crate) fn summary(&self) -> String {
         format!(

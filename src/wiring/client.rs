@@ -4,13 +4,13 @@ use std::{net::SocketAddr, path::Path};
 
 use crate::{
     api::{
-        grants::{Grant, Holder, Right},
+        grants::{AccessGrant, GrantHolder, GrantedRight},
         problem::Problem,
-        uninstall::ItemKind,
+        uninstall::InstalledItemKind,
     },
     client::{
         Client, Result, SystemOptions, SystemState,
-        hooks::{ClientHooks, ClubLinks, SystemItem},
+        hooks::{ClientHooks, ClubUrlFn, SystemInstalledItem},
         status::StatusHooks,
     },
     features::{
@@ -35,7 +35,7 @@ impl ClientHooks for Features {
         system::client::problem::is_set_up(data_dir)
     }
 
-    fn machine_obstacle(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
+    fn find_resolver_problem(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
         system::client::problem::for_name(data_dir, name, is_page)
     }
 
@@ -47,18 +47,18 @@ impl ClientHooks for Features {
         client.missing_music_problems()
     }
 
-    fn end_local_grant(client: &mut Client, grant: &Grant) -> Result<bool> {
+    fn revoke_local_grant(client: &mut Client, grant: &AccessGrant) -> Result<bool> {
         match (&grant.right, grant.holder) {
-            (Right::Gateway { service, .. }, Holder::Node(node)) => {
+            (GrantedRight::Gateway { service, .. }, GrantHolder::Node(node)) => {
                 client.refuse_gateway(service, &node)?;
             }
-            (Right::AgentTasks { agent }, Holder::Key(key)) => client.refuse_sender(agent, &key)?,
+            (GrantedRight::AgentTasks { agent }, GrantHolder::Key(key)) => client.refuse_sender(agent, &key)?,
             _ => return Ok(false),
         }
         Ok(true)
     }
 
-    fn club_links(client: &mut Client) -> Result<ClubLinks> {
+    fn club_links(client: &mut Client) -> Result<ClubUrlFn> {
         let scope = client.gateway_scope()?;
         Ok(Box::new(move |club| {
             let scope = scope.as_ref().filter(|scope| scope.pages.contains(club))?;
@@ -70,17 +70,17 @@ impl ClientHooks for Features {
         client.has_https()
     }
 
-    fn system_items(client: &Client, options: &SystemOptions) -> Result<Vec<SystemItem>> {
+    fn system_items(client: &Client, options: &SystemOptions) -> Result<Vec<SystemInstalledItem>> {
         let status = client.system_status(options)?;
 
         let mut items = Vec::new();
         if status.state != SystemState::Off || status.service.is_some() {
             let data_dir = status.service.map(|service| service.data_dir);
-            items.push(SystemItem { kind: ItemKind::Nameserver, data_dir, dns: status.addresses });
+            items.push(SystemInstalledItem { kind: InstalledItemKind::Nameserver, data_dir, dns: status.addresses });
         }
         if let Some(https) = status.https {
             let data_dir = Some(https.data_dir);
-            items.push(SystemItem { kind: ItemKind::HttpsRoot, data_dir, dns: Vec::new() });
+            items.push(SystemInstalledItem { kind: InstalledItemKind::HttpsRoot, data_dir, dns: Vec::new() });
         }
         Ok(items)
     }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use crate::{
-    api::{report::PageSummary, sentence::Review},
+    api::{report::PageSummary, sentence::ChangeReview},
     client::Client,
     console::{
         Console, FeatureView, Machine, OwnKey,
@@ -44,13 +44,13 @@ impl ViewHooks for Features {
     }
 
     fn explain(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup) {
-        match console.load(|client| client.web_of(name)) {
+        match console.load(|client| client.find_web_target(name)) {
             Some(web) => (Some(gateway::console::web_card(console, name, &web)), html! {}),
             None => (None, sites::console::kept_versions(console, name)),
         }
     }
 
-    fn proposal_parts(review: &Review, media: Option<&str>) -> Markup {
+    fn proposal_parts(review: &ChangeReview, media: Option<&str>) -> Markup {
         html! {
             (music::console::proposed_albums(&review.albums, media))
             (sites::console::proposed(review))

@@ -2,15 +2,15 @@
 
 use crate::{
     api::{
-        carry_over::{Binding, Replacement},
-        change::{Change, EntryChange, Operations},
+        carry_over::{PageBoundItem, PageReplacement},
+        change::{ChangeDetails, EntryChange, OperationsSummary},
         internal::{InternalAnswer, InternalRequest},
         problem::{Problem, Remedy, RestoreStep},
         proposal::Proposal,
         report::running::ContentStats,
         request::{Answer, Failure, Request},
         timeline::ProposedEntry,
-        trace::Web,
+        trace::WebTarget,
     },
     daemon::{
         handle::DaemonHandle,
@@ -117,7 +117,7 @@ impl HandlerHooks for Features {
         problems
     }
 
-    fn browser_destination(api: Api<'_>, name: &Name) -> Option<Web> {
+    fn browser_destination(api: Api<'_>, name: &Name) -> Option<WebTarget> {
         gateway::handlers::web_of(api, name)
     }
 
@@ -142,25 +142,25 @@ impl GrantHooks for Features {
 }
 
 impl CarryOverHooks for Features {
-    fn list_bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding> {
+    fn list_bindings(api: Api<'_>, pages: &PageReplacement) -> Vec<PageBoundItem> {
         let node = api.node;
         let old = &pages.old;
 
         let mut found = node.services().bindings(&old.id);
         found.extend(node.agent_bindings(&old.id));
-        found.extend(node.has_own_sites(&old.id).then_some(Binding::Sites));
-        found.extend(node.chosen_keep(&old.id).map(|_| Binding::MusicCopies));
+        found.extend(node.has_own_sites(&old.id).then_some(PageBoundItem::Sites));
+        found.extend(node.chosen_keep(&old.id).map(|_| PageBoundItem::MusicCopies));
         if pages.is_renaming()
             && node.public_settings().is_some_and(|settings| settings.pages.contains(&old.name))
         {
-            found.push(Binding::GatewaySetting);
+            found.push(PageBoundItem::GatewaySetting);
         }
         found
     }
 
-    fn carry_over(api: Api<'_>, pages: &Replacement) -> Result<(), Failure> {
+    fn carry_over(api: Api<'_>, pages: &PageReplacement) -> Result<(), Failure> {
         let node = api.node;
-        let Replacement { old, new } = pages;
+        let PageReplacement { old, new } = pages;
 
         // One damaged file must not keep the other features open to the members who were left out.
         let results = [
@@ -174,7 +174,7 @@ impl CarryOverHooks for Features {
 }
 
 impl ReviewHooks for Features {
-    fn summarize_batch(page: &Governance, entries: &[&EntryChange], into: &mut Operations) {
+    fn summarize_batch(page: &Governance, entries: &[&EntryChange], into: &mut OperationsSummary) {
         into.music = music::handlers::review::of(page, entries);
     }
 
@@ -182,7 +182,7 @@ impl ReviewHooks for Features {
         sites::handlers::entry_preview(api, entry)
     }
 
-    fn add_change_details(api: Api<'_>, page: &Governance, changes: &mut [Change]) {
+    fn add_change_details(api: Api<'_>, page: &Governance, changes: &mut [ChangeDetails]) {
         sites::handlers::compare_sites(api, page, changes);
     }
 

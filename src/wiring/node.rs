@@ -1,7 +1,7 @@
 //! The events of a node that features follow.
 
 use crate::{
-    api::space::CopyNote,
+    api::space::ReplicationWarning,
     content::budget::StoredItem,
     features::{services, sites::node::SiteHooks},
     governance::Governance,
@@ -50,7 +50,7 @@ impl NodeHooks for Features {
         node.site_store().evict(id);
     }
 
-    fn under_replicated_pages(node: &Node) -> Vec<CopyNote> {
+    fn under_replicated_pages(node: &Node) -> Vec<ReplicationWarning> {
         node.music_copy_notes()
     }
 

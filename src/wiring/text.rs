@@ -2,8 +2,8 @@
 
 use crate::{
     api::{
-        change::Operations,
-        sentence::{Description, Review, Text},
+        change::OperationsSummary,
+        sentence::{ChangeDescription, ChangeReview, RichText},
     },
     features::{agents, gateway, music, services, sites, updates},
     hooks::Features,
@@ -21,11 +21,11 @@ impl TextHooks for Features {
         gateway::text::FILE_LOSSES,
     ];
 
-    fn describe(page: &Name, operations: &Operations) -> Description {
+    fn describe(page: &Name, operations: &OperationsSummary) -> ChangeDescription {
         music::text::describe(page, &operations.music)
     }
 
-    fn details(review: &Review) -> Vec<Text> {
+    fn details(review: &ChangeReview) -> Vec<RichText> {
         review.albums.iter().map(music::text::songs).collect()
     }
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use super::client::ClientError;
 use crate::{
-    api::{petition::PetitionState, proposal::ProposalState, request::Failure, shares::Shares},
+    api::{petition::PetitionState, proposal::ProposalState, request::Failure, shares::PowerShares},
     id::Id,
     key::PublicKey,
     page::{
@@ -246,7 +246,7 @@ impl From<ActionError> for ClientError {
 }
 
 /// The proposal that gives every participant this many slots.
-pub(crate) struct MoreSlots {
+pub(crate) struct SlotIncreaseProposal {
     pub page: String,
     pub slots: u32,
     /// The share of the votes that it needs, in basis points.
@@ -254,7 +254,7 @@ pub(crate) struct MoreSlots {
 }
 
 /// A participant's slots, of which none is free for the next proposal.
-pub(crate) struct FullSlots {
+pub(crate) struct ExhaustedSlots {
     pub name: Name,
     pub slots: u32,
     /// The slots that are reserved for changes of participants and parameters.
@@ -262,14 +262,14 @@ pub(crate) struct FullSlots {
     /// The states of the proposals in the slots, each with its count.
     pub occupied: Vec<(String, usize)>,
     /// When the accepted proposals among them become final.
-    pub sealing: Option<Sealing>,
+    pub sealing: Option<FinalityEstimate>,
     pub has_open: bool,
-    pub more: MoreSlots,
+    pub more: SlotIncreaseProposal,
 }
 
 /// When accepted proposals become final.
-pub(crate) enum Sealing {
+pub(crate) enum FinalityEstimate {
     Alone { seconds: u32 },
-    WhileOnline { seconds: u32, shares: Shares, quorum: u64 },
-    AfterSignatures { shares: Shares, quorum: u64 },
+    WhileOnline { seconds: u32, shares: PowerShares, quorum: u64 },
+    AfterSignatures { shares: PowerShares, quorum: u64 },
 }

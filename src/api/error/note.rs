@@ -3,7 +3,7 @@
 //! A field `page` is the page as a command names it.
 
 use crate::{
-    api::shares::Shares,
+    api::shares::PowerShares,
     id::Id,
     key::PublicKey,
     page::{
@@ -22,24 +22,24 @@ pub(crate) enum ActionNote {
     /// This machine has had no contact with the chosen node.
     NodeNotMet {
         page: String,
-        node: NamedNode,
+        node: NodeOwnership,
     },
     /// The previous node signs until the next seal (S2).
     Handover {
         page: String,
-        old: NamedNode,
+        old: NodeOwnership,
         new: PublicKey,
     },
     /// When changes become final.
     Outlook {
         page: String,
-        shares: Shares,
+        shares: PowerShares,
         quorum: u64,
-        step: HostingStep,
+        step: HostingRemedy,
     },
     DelegationOutlasts {
         name: Name,
-        shares: Shares,
+        shares: PowerShares,
         quorum: u64,
     },
     DelegateLeft {
@@ -50,7 +50,7 @@ pub(crate) enum ActionNote {
         page: String,
         proposal: Id,
         author: PublicKey,
-        approval: Approval,
+        approval: DuplicateApproval,
     },
     SubpageUnknown {
         id: Id,
@@ -81,7 +81,7 @@ pub(crate) enum ActionNote {
 
 /// A node, with what the page says about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum NamedNode {
+pub(crate) enum NodeOwnership {
     This,
     /// A machine of the user, by its name.
     Own(String),
@@ -92,7 +92,7 @@ pub(crate) enum NamedNode {
 
 /// A remedy by which changes become final.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum HostingStep {
+pub(crate) enum HostingRemedy {
     /// More demonstration keys choose this node. `chosen` participants have a node.
     HostAsOthers {
         chosen: usize,
@@ -105,7 +105,7 @@ pub(crate) enum HostingStep {
 
 /// The user's vote on an open proposal that equals the user's own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Approval {
+pub(crate) enum DuplicateApproval {
     NotCast,
     Earlier,
     Cast,

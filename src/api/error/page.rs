@@ -36,7 +36,7 @@ pub(crate) enum PageError {
     /// The command needs the whole page.
     OnlyLightCopy { name: Name, selector: String },
     /// The page cannot become a light copy.
-    StaysWhole { name: Name, reason: WholeReason },
+    StaysWhole { name: Name, reason: FullCopyReason },
     /// The most pages have follow settings.
     TooManyPolicies,
     /// The most pages have a setting for history.
@@ -70,7 +70,7 @@ impl From<PageError> for Failure {
 
 /// Why a page cannot become a light copy.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum WholeReason {
+pub(crate) enum FullCopyReason {
     Demonstration,
     SealedHere,
     UsedHere,

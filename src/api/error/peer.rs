@@ -1,7 +1,7 @@
 //! Failures to reach other nodes.
 
 use crate::{
-    api::{peers::Dht, request::Failure},
+    api::{peers::DhtStatus, request::Failure},
     beacon::Short,
     key::PublicKey,
 };
@@ -14,7 +14,7 @@ pub(crate) enum PeerError {
     /// The DHT has an address at which the node does not respond.
     Silent { node: Short, address: String },
     /// A short beacon needs discovery. `dht` is the state of the DHT, unless that is off too.
-    DiscoveryOff { node: Short, dht: Option<Dht> },
+    DiscoveryOff { node: Short, dht: Option<DhtStatus> },
     /// Discovery found no node with this beacon.
     NotFound { node: Short },
     /// No connected peer has a file.

@@ -32,7 +32,7 @@ pub(crate) enum SuccessorError {
         selector: String,
         successor: Id,
         power: u64,
-        shares: crate::api::shares::Shares,
+        shares: crate::api::shares::PowerShares,
         hearing: crate::api::reader_news::MemberActivity,
     },
     NoLinkToChange {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{CheckedLink, NewLink, Parent};
+use super::{CheckedLink, NewLink, ParentPage};
 use crate::{api::news::ClubNews, id::Id, key::PublicKey, page::name::Name};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -21,7 +21,7 @@ pub enum LinksRequest {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum LinksAnswer {
-    Parent(Parent),
+    Parent(ParentPage),
     Beacons(Vec<String>),
     Checked(Vec<CheckedLink>),
     News(Vec<ClubNews>),

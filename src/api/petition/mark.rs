@@ -3,11 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::Petition;
-use crate::{api::links::SealChange, governance::owners::AuthorRelation, id::Id, key::PublicKey};
+use crate::{api::links::KnownSealChange, governance::owners::AuthorRelation, id::Id, key::PublicKey};
 
 /// The kind of decision that a waiting request needs. Each request has one mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mark {
+pub(crate) enum TriageMark {
     New,
     FromOwner,
     /// For a free name that another key has requested too.
@@ -26,7 +26,7 @@ pub(crate) enum Mark {
 
 /// What the history of a linked page says about a request for its name (T9). It counts before the name's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum LinkStanding {
+pub(crate) enum LinkRequestStatus {
     /// The request changes only the known seal, to a later seal of the history that this machine follows.
     FollowedSeal,
     /// This other request, or this open proposal, changes only the known seal too, to the same or a later seal.
@@ -40,81 +40,81 @@ pub(crate) enum LinkStanding {
 
 /// Another waiting request for the same name, or for a name above or below it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Related {
+pub(crate) struct RelatedRequest {
     pub id: Id,
     pub author: PublicKey,
 }
 
-impl Mark {
-    pub(crate) const ALL: [Mark; 9] = [
-        Mark::New,
-        Mark::FromOwner,
-        Mark::Contested,
-        Mark::NoOwner,
-        Mark::NotFromOwner,
-        Mark::Outdated,
-        Mark::ProvedSeal,
-        Mark::UnprovedSeal,
-        Mark::Join,
+impl TriageMark {
+    pub(crate) const ALL: [TriageMark; 9] = [
+        TriageMark::New,
+        TriageMark::FromOwner,
+        TriageMark::Contested,
+        TriageMark::NoOwner,
+        TriageMark::NotFromOwner,
+        TriageMark::Outdated,
+        TriageMark::ProvedSeal,
+        TriageMark::UnprovedSeal,
+        TriageMark::Join,
     ];
 
     /// The mark in options, addresses and JSON.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
-            Mark::New => "new",
-            Mark::FromOwner => "from-owner",
-            Mark::Contested => "contested",
-            Mark::NoOwner => "no-owner",
-            Mark::NotFromOwner => "not-from-owner",
-            Mark::Outdated => "outdated",
-            Mark::ProvedSeal => "proved-seal",
-            Mark::UnprovedSeal => "unproved-seal",
-            Mark::Join => "join",
+            TriageMark::New => "new",
+            TriageMark::FromOwner => "from-owner",
+            TriageMark::Contested => "contested",
+            TriageMark::NoOwner => "no-owner",
+            TriageMark::NotFromOwner => "not-from-owner",
+            TriageMark::Outdated => "outdated",
+            TriageMark::ProvedSeal => "proved-seal",
+            TriageMark::UnprovedSeal => "unproved-seal",
+            TriageMark::Join => "join",
         }
     }
 
-    pub(crate) fn parse(word: &str) -> Option<Mark> {
-        Mark::ALL.into_iter().find(|mark| mark.word() == word)
+    pub(crate) fn parse(word: &str) -> Option<TriageMark> {
+        TriageMark::ALL.into_iter().find(|mark| mark.as_str() == word)
     }
 }
 
 impl Petition {
     /// `None` if it is decided, or waits only on other nodes.
-    pub(crate) fn mark(&self) -> Option<Mark> {
+    pub(crate) fn triage_mark(&self) -> Option<TriageMark> {
         if self.joins_as.is_some() {
-            return self.is_pending().then_some(Mark::Join);
+            return self.is_pending().then_some(TriageMark::Join);
         }
 
         let by_owner = self.mark_by_owner()?;
         let mut seals = self.checked_links.iter().filter_map(|link| link.seal);
-        if seals.any(SealChange::is_risky) {
-            return Some(Mark::UnprovedSeal);
+        if seals.any(KnownSealChange::is_risky) {
+            return Some(TriageMark::UnprovedSeal);
         }
 
         Some(match self.link_standing {
-            Some(LinkStanding::FollowedSeal) if by_owner != Mark::FromOwner => Mark::ProvedSeal,
-            Some(LinkStanding::Covered(_)) => Mark::Outdated,
-            Some(LinkStanding::OwnerLeft) => Mark::NotFromOwner,
-            Some(LinkStanding::OwnerUnchecked) => Mark::UnprovedSeal,
+            Some(LinkRequestStatus::FollowedSeal) if by_owner != TriageMark::FromOwner => TriageMark::ProvedSeal,
+            Some(LinkRequestStatus::Covered(_)) => TriageMark::Outdated,
+            Some(LinkRequestStatus::OwnerLeft) => TriageMark::NotFromOwner,
+            Some(LinkRequestStatus::OwnerUnchecked) => TriageMark::UnprovedSeal,
             _ => by_owner,
         })
     }
 
     /// Whether the decision on another request settles this one.
-    pub(crate) fn is_covered(&self) -> bool {
-        matches!(self.link_standing, Some(LinkStanding::Covered(_)))
+    pub(crate) fn is_settled_by_other(&self) -> bool {
+        matches!(self.link_standing, Some(LinkRequestStatus::Covered(_)))
     }
 
-    fn mark_by_owner(&self) -> Option<Mark> {
+    fn mark_by_owner(&self) -> Option<TriageMark> {
         Some(match self.standing? {
             AuthorRelation::Free if self.related.iter().any(|related| related.author != self.author) => {
-                Mark::Contested
+                TriageMark::Contested
             }
-            AuthorRelation::Free => Mark::New,
-            AuthorRelation::FromOwner | AuthorRelation::HandsOver(_) | AuthorRelation::GivesUp => Mark::FromOwner,
-            AuthorRelation::Outdated => Mark::Outdated,
-            AuthorRelation::Unowned | AuthorRelation::CannotBeOwned => Mark::NoOwner,
-            AuthorRelation::NotFromOwner(_) | AuthorRelation::WritesOwner => Mark::NotFromOwner,
+            AuthorRelation::Free => TriageMark::New,
+            AuthorRelation::FromOwner | AuthorRelation::HandsOver(_) | AuthorRelation::GivesUp => TriageMark::FromOwner,
+            AuthorRelation::Outdated => TriageMark::Outdated,
+            AuthorRelation::Unowned | AuthorRelation::CannotBeOwned => TriageMark::NoOwner,
+            AuthorRelation::NotFromOwner(_) | AuthorRelation::WritesOwner => TriageMark::NotFromOwner,
         })
     }
 }

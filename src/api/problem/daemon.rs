@@ -70,11 +70,11 @@ pub enum BindReason {
 }
 
 impl BindFailure {
-    pub(crate) fn of_tcp(address: SocketAddr, error: &io::Error) -> BindFailure {
+    pub(crate) fn for_tcp(address: SocketAddr, error: &io::Error) -> BindFailure {
         BindFailure::new(address, false, error)
     }
 
-    pub(crate) fn of_udp(address: SocketAddr, error: &io::Error) -> BindFailure {
+    pub(crate) fn for_udp(address: SocketAddr, error: &io::Error) -> BindFailure {
         BindFailure::new(address, true, error)
     }
 

@@ -27,7 +27,7 @@ pub(crate) enum InternalProblem {
     /// A replaced key or a stolen machine needs attention.
     OldKey(crate::api::old_key::OldKeyProblem),
     /// An addition waits for the nodes of earlier newcomers (G4).
-    AdmissionsHeld(crate::api::admissions::HeldAdmissions),
+    AdmissionsHeld(crate::api::admissions::DelayedAdmissions),
     /// Absences endanger a page, in a way that [`ParticipantsAway`](super::ProblemKind::ParticipantsAway) cannot express.
     Absences { page: Name, warning: crate::api::absence::LockWarning },
     /// The user's lent vote may not be cast.
@@ -39,9 +39,9 @@ pub(crate) enum InternalProblem {
     /// A lent seat needs attention.
     Seats(Box<crate::api::seats::SeatProblem>),
     /// Services or agents of this machine still belong to a replaced page.
-    NotCarriedOver(Box<crate::api::carry_over::NotCarriedOver>),
+    NotCarriedOver(Box<crate::api::carry_over::CarryOverLeftovers>),
     /// A trusted page has a successor (G17).
-    ReaderNews(Box<crate::api::reader_news::ReaderNews>),
+    ReaderNews(Box<crate::api::reader_news::SuccessorNews>),
     /// The parent still links the page that the user has left.
     OutdatedLink(crate::api::reader_news::OutdatedLink),
     /// The root page has records at or below these domains, for which the public DNS or this network answers.
@@ -51,7 +51,7 @@ pub(crate) enum InternalProblem {
     /// So many pages that only a followed tree keeps are stale.
     TreePagesStale(usize),
     /// The data directory is a copy, and the old machine may have the same node key (S5).
-    CopiedHome(crate::api::copied_home::CopyStage),
+    CopiedHome(crate::api::copied_home::CopiedHomeStage),
     /// The file of an identity key is missing or damaged.
     KeyMissing(crate::api::missing_key::MissingKey),
     /// Pages of a followed tree are missing or do not fit, or the tree has no page (N14).
@@ -77,7 +77,7 @@ pub(crate) enum InternalProblem {
     /// Something weakens the proof of a page (T4, T9, N18).
     Trust(Box<crate::api::trust::TrustProblem>),
     /// A page does not catch up or does not seal, and no other problem says why.
-    Stop(Box<super::stop::PageStop>),
+    Stop(Box<super::stop::PageStall>),
     /// A page lacks the votes of members whose machines are on.
     SilentVoters { page: Name, voters: crate::api::absence::SilentVoters },
     /// This host has no space to keep so many subpages of a page (U1). `first` are some of them.

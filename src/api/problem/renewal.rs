@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     api::{
-        shares::Shares,
+        shares::PowerShares,
         successors::{Succession, Successor},
     },
     id::Id,
@@ -36,7 +36,7 @@ pub(crate) enum RenewalState {
     /// The user has switched, but the old page lacks her endorsement.
     NotEndorsed,
     /// Too few members of the successor with this name have switched for its first seal.
-    TooFewSwitched { successor: Name, shares: Shares, hosted: u64, quorum: u64 },
+    TooFewSwitched { successor: Name, shares: PowerShares, hosted: u64, quorum: u64 },
     /// The old page has changed this many names, and the successor has not.
     MissedChanges(usize),
     /// The old page has lost this many members, and the successor has not.
@@ -45,21 +45,21 @@ pub(crate) enum RenewalState {
 
 impl RenewalProblem {
     /// The problems of one page. A user who is not a member has none.
-    pub(crate) fn all(succession: &Succession) -> Vec<RenewalProblem> {
-        let chosen = succession.chosen().filter(|_| succession.is_member());
+    pub(crate) fn find_all(succession: &Succession) -> Vec<RenewalProblem> {
+        let chosen = succession.chosen_successor().filter(|_| succession.is_member());
         let mut states = Vec::new();
 
-        match succession.undecided().count() {
+        match succession.undecided_successors().count() {
             0 if succession.is_deserted() => states.push(RenewalState::Deserted),
             0 => {}
             1 if let Some(rival) =
-                succession.undecided().find(|rival| Some(rival.power) == chosen.map(|own| own.power)) =>
+                succession.undecided_successors().find(|rival| Some(rival.power) == chosen.map(|own| own.power)) =>
             {
                 states.push(RenewalState::EqualRival(rival.page));
             }
             _ if chosen.is_some() => states.push(RenewalState::StrongerRival),
-            _ if succession.undecided().all(Successor::leaves_user_out) => {
-                let club = succession.undecided().find(|candidate| succession.can_rejoin(candidate));
+            _ if succession.undecided_successors().all(Successor::leaves_user_out) => {
+                let club = succession.undecided_successors().find(|candidate| succession.can_rejoin(candidate));
                 states.push(
                     club.map_or(RenewalState::LeftOut, |rejoinable| RenewalState::LeftBehind(rejoinable.page)),
                 );
@@ -122,7 +122,7 @@ mod tests {
             page: Id::ZERO,
             name: Name::parse("club").unwrap(),
             selector: "club".to_owned(),
-            shares: Shares::of([1; 12]),
+            shares: PowerShares::of([1; 12]),
             total_power: 12,
             track1_power: 4,
             track2_power: 9,
@@ -140,7 +140,7 @@ mod tests {
     }
 
     fn states(succession: &Succession) -> Vec<RenewalState> {
-        RenewalProblem::all(succession).into_iter().map(|problem| problem.state).collect()
+        RenewalProblem::find_all(succession).into_iter().map(|problem| problem.state).collect()
     }
 
     #[test]

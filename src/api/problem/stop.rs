@@ -8,7 +8,7 @@ use crate::{api::quorum::SealProgress, id::Id, key::PublicKey, page::name::Name}
 
 /// How a page has stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum PageStop {
+pub(crate) enum PageStall {
     /// A node with a seat has shown a newer seal or statement, and fetching it makes no progress (N3). `peer` is the key of
     /// the member whose machine that is.
     NotCatchingUp { page: Name, peer: PublicKey, duration: Duration },

@@ -5,21 +5,21 @@ use serde::{Deserialize, Serialize};
 use crate::key::PublicKey;
 
 /// Participants that are named for one node (choice: fits into a table cell).
-const NAMES_SHOWN: usize = 3;
+const NAMES_PER_NODE_MAX: usize = 3;
 
 /// The answer to [`Request::Connections`](crate::api::request::Request::Connections).
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Connections {
-    pub reachability: Reachability,
+pub struct ConnectionsReport {
+    pub reachability: ReachabilityReport,
     /// Whether this node has joined the DHT.
     pub in_dht: bool,
     /// The connected peers. Nodes of participants come first.
-    pub routes: Vec<Route>,
+    pub routes: Vec<PeerRoute>,
 }
 
 /// Whether nodes on other networks can open a connection to this node.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Reachability {
+pub struct ReachabilityReport {
     /// The public address, if it is known.
     pub address: Option<String>,
     /// `None` until that is known.
@@ -30,7 +30,7 @@ pub struct Reachability {
 
 /// A connected peer, and the way to it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Route {
+pub struct PeerRoute {
     pub key: String,
     /// Participants of stored pages who named this node with `djdns host`. Long lists are cut.
     pub participants: Vec<String>,
@@ -43,38 +43,38 @@ pub struct Route {
     pub(crate) stream: Option<String>,
 }
 
-impl Connections {
+impl ConnectionsReport {
     /// Names each peer. `name_of` knows the names of participant keys and node keys.
-    pub fn named(mut self, name_of: impl Fn(&str) -> Option<String>) -> Connections {
+    pub fn named(mut self, name_of: impl Fn(&str) -> Option<String>) -> ConnectionsReport {
         for route in &mut self.routes {
-            route.name = name_of(&route.key).or_else(|| names(&route.participants, &name_of));
+            route.name = name_of(&route.key).or_else(|| join_participant_names(&route.participants, &name_of));
         }
         self
     }
 
     /// The route to a peer. `None` if the peer has disconnected.
-    pub fn route(&self, key: &str) -> Option<&Route> {
+    pub fn route(&self, key: &str) -> Option<&PeerRoute> {
         self.routes.iter().find(|route| route.key == key)
     }
 
     /// The name of a peer, or the first letters of its key.
     pub fn name(&self, key: &str) -> String {
-        self.route(key).and_then(|route| route.name.clone()).unwrap_or_else(|| stub(key))
+        self.route(key).and_then(|route| route.name.clone()).unwrap_or_else(|| abbreviate_key(key))
     }
 }
 
 /// The names of a node's participants. Participants with a known name come first.
-fn names(participants: &[String], name_of: impl Fn(&str) -> Option<String>) -> Option<String> {
+fn join_participant_names(participants: &[String], name_of: impl Fn(&str) -> Option<String>) -> Option<String> {
     let named = participants.iter().filter_map(|key| name_of(key));
     let unnamed = participants.iter().filter(|key| name_of(key).is_none());
-    let unnamed = unnamed.map(|key| format!("participant {}", stub(key)));
-    let mut names: Vec<String> = named.chain(unnamed).take(NAMES_SHOWN).collect();
-    names.extend((participants.len() > NAMES_SHOWN).then(|| "and more".to_owned()));
+    let unnamed = unnamed.map(|key| format!("participant {}", abbreviate_key(key)));
+    let mut names: Vec<String> = named.chain(unnamed).take(NAMES_PER_NODE_MAX).collect();
+    names.extend((participants.len() > NAMES_PER_NODE_MAX).then(|| "and more".to_owned()));
     (!names.is_empty()).then(|| names.join(", "))
 }
 
 /// The first letters of a key.
-pub(crate) fn stub(key: &str) -> String {
+pub(crate) fn abbreviate_key(key: &str) -> String {
     PublicKey::parse(key).map_or_else(|_| key.to_owned(), |key| key.stub())
 }
 
@@ -82,8 +82,8 @@ pub(crate) fn stub(key: &str) -> String {
 mod tests {
     use super::*;
 
-    fn connections() -> Connections {
-        let route = |key: &str, participants: &[&str], relay: Option<&str>| Route {
+    fn connections() -> ConnectionsReport {
+        let route = |key: &str, participants: &[&str], relay: Option<&str>| PeerRoute {
             key: key.to_owned(),
             participants: participants.iter().map(|key| (*key).to_owned()).collect(),
             name: None,
@@ -98,7 +98,7 @@ mod tests {
             route("n5", &[], None),
         ];
         let name_of = |key: &str| (key == key.to_uppercase()).then(|| key.to_lowercase());
-        Connections { routes, ..Connections::default() }.named(name_of)
+        ConnectionsReport { routes, ..ConnectionsReport::default() }.named(name_of)
     }
 
     #[test]
@@ -108,6 +108,6 @@ mod tests {
         assert_eq!(connections().summary(5).as_deref(), Some(expect));
         let short = connections().summary(1);
         assert_eq!(short.as_deref(), Some("ann: direct; 4 more, see `djdns peers`"));
-        assert_eq!(Connections::default().summary(5), None);
+        assert_eq!(ConnectionsReport::default().summary(5), None);
     }
 }

@@ -14,7 +14,7 @@ pub struct HourReport {
     /// Responses by source, as in [`Queries::sources`](super::running::Queries::sources).
     pub(crate) sources: BTreeMap<String, u64>,
     /// Responses from local data, from the cache, and from upstream resolvers.
-    pub(crate) latencies: [Latency; 3],
+    pub(crate) latencies: [LatencyTotal; 3],
     /// Bytes of the datagrams from and to peers.
     pub(crate) received_bytes: u64,
     pub(crate) sent_bytes: u64,
@@ -22,27 +22,27 @@ pub struct HourReport {
 
 /// A number of responses, and the time that they took together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Latency {
+pub(crate) struct LatencyTotal {
     pub count: u64,
     pub microseconds: u64,
 }
 
 impl HourReport {
     /// The number of responses from these sources.
-    pub(crate) fn responses(&self, sources: &[&str]) -> u64 {
+    pub(crate) fn count_responses(&self, sources: &[&str]) -> u64 {
         sources.iter().filter_map(|source| self.sources.get(*source)).sum()
     }
 
-    pub(crate) fn queries(&self) -> u64 {
+    pub(crate) fn count_queries(&self) -> u64 {
         self.sources.values().sum()
     }
 
     /// The difference between these totals and later totals.
-    pub(crate) fn until(&self, later: &HourReport) -> HourReport {
+    pub(crate) fn delta_to(&self, later: &HourReport) -> HourReport {
         let since = |(word, count): (&String, &u64)| {
-            (word.clone(), count.saturating_sub(self.responses(&[word])))
+            (word.clone(), count.saturating_sub(self.count_responses(&[word])))
         };
-        let latency = |n: usize| Latency {
+        let latency = |n: usize| LatencyTotal {
             count: later.latencies[n].count.saturating_sub(self.latencies[n].count),
             microseconds: later.latencies[n]
                 .microseconds

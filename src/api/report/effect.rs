@@ -46,16 +46,16 @@ pub struct ChangedEntry {
 
 /// An entry without a change.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Undone {
+pub(crate) struct RevertedEntry {
     pub sets: Vec<RecordSet>,
     /// Types whose records were changed again since. They stay.
     pub kept: Vec<RecordType>,
 }
 
 /// Takes a change out of the present records of an entry. Later changes stay.
-pub(crate) fn undo(changed: &ChangedEntry, now: &[RecordSet]) -> Undone {
-    let mut undone = Undone { sets: now.to_vec(), kept: Vec::new() };
-    for rtype in types(changed) {
+pub(crate) fn undo_entry_change(changed: &ChangedEntry, now: &[RecordSet]) -> RevertedEntry {
+    let mut undone = RevertedEntry { sets: now.to_vec(), kept: Vec::new() };
+    for rtype in changed_types(changed) {
         let of = |sets: &[RecordSet]| sets.iter().find(|set| set.rtype == rtype).cloned();
         let before = of(&changed.before);
         let after = of(&changed.after);
@@ -63,7 +63,7 @@ pub(crate) fn undo(changed: &ChangedEntry, now: &[RecordSet]) -> Undone {
         if now == before {
             continue;
         }
-        let Some(set) = undo_set(before, after, now) else {
+        let Some(set) = undo_record_set_change(before, after, now) else {
             undone.kept.push(rtype);
             continue;
         };
@@ -75,7 +75,7 @@ pub(crate) fn undo(changed: &ChangedEntry, now: &[RecordSet]) -> Undone {
 }
 
 /// The types that a change touched.
-pub(crate) fn types(changed: &ChangedEntry) -> Vec<RecordType> {
+pub(crate) fn changed_types(changed: &ChangedEntry) -> Vec<RecordType> {
     let ChangedEntry { before, after, .. } = changed;
     let gone = before.iter().filter(|set| !after.contains(set));
     let new = after.iter().filter(|set| !before.contains(set));
@@ -84,7 +84,7 @@ pub(crate) fn types(changed: &ChangedEntry) -> Vec<RecordType> {
 }
 
 /// The records of one type without a change; `None` if a later change touched the same ones.
-fn undo_set(
+fn undo_record_set_change(
     before: Option<RecordSet>,
     after: Option<RecordSet>,
     now: Option<RecordSet>,

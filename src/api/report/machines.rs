@@ -4,14 +4,14 @@ use serde::{Deserialize, Serialize};
 
 use super::Participant;
 use crate::{
-    api::{problem::Problem, quorum::Obstacle, shares::Shares},
+    api::{problem::Problem, quorum::QuorumObstacle, shares::PowerShares},
     key::RawKey,
     time::Timestamp,
 };
 
 /// Which pages to report.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum MachinesOf {
+pub enum MachinesQuery {
     /// Only the key of this node.
     Nothing,
     /// One page, by its name or id.
@@ -20,9 +20,9 @@ pub enum MachinesOf {
     Own(Vec<RawKey>),
 }
 
-/// The response to [`MachinesOf`].
+/// The response to [`MachinesQuery`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Machines {
+pub struct MachinesReport {
     /// The key of this node.
     pub node: String,
     pub pages: Vec<PageMachines>,
@@ -32,15 +32,15 @@ pub struct Machines {
 pub struct PageMachines {
     pub page: String,
     pub page_id: String,
-    /// The most powerful participants. Empty for [`MachinesOf::Page`], whose caller has the page's report.
+    /// The most powerful participants. Empty for [`MachinesQuery::Page`], whose caller has the page's report.
     pub roster: Vec<Participant>,
     pub participants: usize,
-    pub seal: NextSeal,
+    pub seal: NextSealStatus,
 }
 
 /// How far the changes of a page are from being final (S8).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct NextSeal {
+pub struct NextSealStatus {
     /// The accepted changes that wait for a seal.
     pub waiting: usize,
     /// The time of the newest seal, and the earliest time of the next.
@@ -52,7 +52,7 @@ pub struct NextSeal {
     pub awaited: Vec<String>,
     /// A daemon of version 0.3 sends only the sentences below. They are empty in the reply to a request for data.
     #[serde(default)]
-    pub needs: Option<SealNeeds>,
+    pub needs: Option<SealRequirements>,
     /// Whose machines must sign: "3 of 4 members".
     pub quorum: String,
     pub delay: Option<String>,
@@ -61,17 +61,17 @@ pub struct NextSeal {
 
 /// The conditions of the next seal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SealNeeds {
+pub struct SealRequirements {
     /// The power of all participants, and the power that has to sign.
-    pub shares: Shares,
+    pub shares: PowerShares,
     pub quorum: u64,
     /// Why this node holds the seal back.
     pub delay: Option<Problem>,
     /// Why no seal is possible.
-    pub obstacle: Option<Obstacle>,
+    pub obstacle: Option<QuorumObstacle>,
 }
 
-impl NextSeal {
+impl NextSealStatus {
     /// Whether too few nodes can sign.
     pub fn is_blocked(&self) -> bool {
         self.needs.as_ref().map_or(self.obstacle.is_some(), |needs| needs.obstacle.is_some())

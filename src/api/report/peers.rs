@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 /// Why a running daemon has no peers, and what to do. Every command that needs them says so.
-pub(crate) const ARE_OFF: &str = "peer connections are off\n\
+pub(crate) const PEERS_OFF_MESSAGE: &str = "peer connections are off\n\
      Restart the daemon without `--listen off` or `listen = \"off\"` below [peers], or with a free port";
 
 /// The answer to `djdns peers`.
@@ -62,7 +62,7 @@ pub struct Peer {
 
 impl Peer {
     /// The address for people. The port 0 marks the address of a relay, and the port 4 the other end of a stream.
-    pub(crate) fn place(&self) -> String {
+    pub(crate) fn display_address(&self) -> String {
         match self.address.rsplit_once(':') {
             Some((relay, "0")) => format!("relay {relay}"),
             Some((end, "4")) => end.to_owned(),

@@ -7,7 +7,7 @@ use crate::id::Id;
 
 /// The page that a name comes from now, compared with a new page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Comparison {
+pub struct ReplacementComparison {
     /// The page in use.
     pub current: Id,
     pub source: NameSource,
@@ -18,7 +18,7 @@ pub struct Comparison {
     /// Whether the new page is stored only for this comparison.
     pub is_temporary: bool,
     /// `None` unless both pages are stored and undamaged.
-    pub rosters: Option<Rosters>,
+    pub rosters: Option<RosterComparison>,
 }
 
 /// How a name comes from a page.
@@ -36,10 +36,10 @@ pub enum NameSource {
 
 /// The participants of the page in use, and what they have to do with the new page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rosters {
+pub struct RosterComparison {
     /// Participants of the page in use with a verified signature on the new page, and without one.
-    pub signed: SomeKeys,
-    pub unsigned: SomeKeys,
+    pub signed: KeySample,
+    pub unsigned: KeySample,
     /// The number of participants of the new page, and how many of them take part in the page in use.
     pub listed: usize,
     pub shared: usize,
@@ -49,7 +49,7 @@ pub struct Rosters {
 
 /// A number of keys, and the first few of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SomeKeys {
+pub struct KeySample {
     pub count: usize,
     pub first: Vec<String>,
 }

@@ -7,7 +7,7 @@ use crate::{
     cli::{context::Context, output},
     client::{
         ClientError, Result,
-        settings_file::{Change, SettingsFile},
+        settings_file::{SettingChange, SettingsFile},
     },
     clock,
     config::{self, edit::SettingName},
@@ -108,15 +108,15 @@ pub(super) fn unset(context: &mut Context, names: &[String]) -> Result<()> {
     Ok(())
 }
 
-fn change(context: &mut Context, changes: &[Change<'_>]) -> Result<()> {
+fn change(context: &mut Context, changes: &[SettingChange<'_>]) -> Result<()> {
     let path = context.config_path()?;
-    let is_changed = SettingsFile::open(&path)?.change(context, changes)?;
+    let is_changed = SettingsFile::open(&path)?.apply_changes(context, changes)?;
 
     if is_changed {
-        context.note(format!("saved in {}", path.display()));
+        context.show_note(format!("saved in {}", path.display()));
         apply(context)?;
     } else {
-        context.note(format!("{} needs no change", path.display()));
+        context.show_note(format!("{} needs no change", path.display()));
     }
 
     if context.json {
@@ -133,7 +133,7 @@ fn apply(context: &mut Context) -> Result<()> {
         context.warn(remark);
     }
     if context.require_daemon().is_err() {
-        context.note("it takes effect when djdns starts");
+        context.show_note("it takes effect when djdns starts");
         return Ok(());
     }
 
@@ -144,7 +144,7 @@ fn apply(context: &mut Context) -> Result<()> {
         matches!(problem.kind, ProblemKind::Setting(SettingProblem::RestartNeeded { .. }))
     }) {
         Some(restart) => context.warn(restart),
-        None => context.note("the daemon has read its configuration again. Its own options and variables override the file"),
+        None => context.show_note("the daemon has read its configuration again. Its own options and variables override the file"),
     }
     Ok(())
 }

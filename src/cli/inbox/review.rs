@@ -8,7 +8,7 @@ use crate::{
     client::{
         Choice, ClientError, ErrorKind, Inbox, ProposeOptions, Result,
         keys::ring::Keyring,
-        signing::{self, Acquaintances},
+        signing::{self, KeyNames},
     },
     id::Id,
     key::{PublicKey, SecretKey},
@@ -53,7 +53,7 @@ type Prompt<'a> = &'a mut dyn FnMut(&str) -> Result<Option<String>>;
 pub(super) fn signable<'i>(context: &Context, inboxes: &'i [Inbox]) -> Result<Vec<&'i Inbox>> {
     let ring = Keyring::open(context)?;
     let can_sign = |inbox: &&Inbox| {
-        signing::is_demonstration(&inbox.key) || matches!(ring.of(&inbox.key), Ok(Some(_)))
+        signing::is_demo_key(&inbox.key) || matches!(ring.find_by_public_key(&inbox.key), Ok(Some(_)))
     };
     Ok(inboxes.iter().filter(can_sign).collect())
 }
@@ -81,7 +81,7 @@ pub(super) fn run(
     review(&items, &mut output::print_paged, &mut terminal::prompt, &mut |item, decision| {
         let key = match unlocked.take().filter(|key| key.public() == item.key) {
             Some(key) => Ok(key),
-            None => signing::signer(context, Some(signer.unwrap_or(&item.key.to_string()))),
+            None => signing::unlock_signer(context, Some(signer.unwrap_or(&item.key.to_string()))),
         };
         let result =
             key.and_then(|key| submit(context, item, decision, unlocked.insert(key), view.known));
@@ -97,7 +97,7 @@ pub(super) fn run(
 /// The items of an inbox, in the order of its listing. `names_key`: several inboxes are reviewed.
 fn items(inbox: &Inbox, names_key: bool, view: &View<'_>) -> Vec<Item> {
     let role = if names_key {
-        format!("You decide as {}\n", view.known.person(&inbox.key))
+        format!("You decide as {}\n", view.known.display_name(&inbox.key))
     } else {
         String::new()
     };
@@ -215,25 +215,25 @@ fn submit(
     item: &Item,
     decision: &Decision,
     key: &SecretKey,
-    known: &Acquaintances,
+    known: &KeyNames,
 ) -> Result<()> {
     let id = item.id.to_string();
     let (choice, reason, verb) = match (decision, item.is_petition) {
         (Decision::Approve, true) => {
             let proposal =
-                context.propose_petition_with(&item.page, &id, &ProposeOptions::default(), key)?;
+                context.propose_petition_with_key(&item.page, &id, &ProposeOptions::default(), key)?;
             return propose::show(context, &item.page, &proposal);
         }
         (Decision::Reject { reason }, true) => {
-            context.refuse_petition_with(&id, reason, key)?;
-            context.note(format!("you refused the request {}", item.id.short()));
+            context.refuse_petition_with_key(&id, reason, key)?;
+            context.show_note(format!("you refused the request {}", item.id.short()));
             return Ok(());
         }
         (Decision::Approve, false) => (Choice::Approve, "", "approved"),
         (Decision::Reject { reason }, false) => (Choice::Reject, reason.as_str(), "rejected"),
     };
-    let tally = context.vote_with(&item.page, &[id], choice, reason, key)?;
-    context.note(match tally.proposals.first() {
+    let tally = context.vote_with_key(&item.page, &[id], choice, reason, key)?;
+    context.show_note(match tally.proposals.first() {
         Some(proposal) if !context.details => {
             format!("you {verb} the proposal. {}", cards::state(proposal))
         }

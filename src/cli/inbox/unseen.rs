@@ -2,7 +2,7 @@
 
 use super::View;
 use crate::{
-    api::{sentence::Review, timeline::Unseen},
+    api::{sentence::ChangeReview, timeline::UnseenChanges},
     cli::{
         output::{Paint, clean},
         proposals::cards::Cards,
@@ -14,7 +14,7 @@ use crate::{
 pub(super) const SHOWN: usize = 100;
 
 /// A section for each page. `follows_text`: the first section needs a gap too.
-pub(super) fn render(pages: &[Unseen<Review>], view: &View<'_>, follows_text: bool) -> String {
+pub(super) fn render(pages: &[UnseenChanges<ChangeReview>], view: &View<'_>, follows_text: bool) -> String {
     let View { style, known, reviews, .. } = *view;
     let cards = Cards { known, reviews, style };
 

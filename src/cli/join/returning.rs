@@ -8,11 +8,11 @@ use zeroize::Zeroizing;
 use crate::{
     cli::{context::Context, key::recovery, output::clean, terminal},
     client::{
-        ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, Question, Result,
+        ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, QuestionKind, Result,
         SecretText, TrustedPage, gone_machines,
         keys::{code, file::read_text, retired::review::TheftAnswers},
         pending_join,
-        presence::person_name,
+        presence::parse_person_name,
         signing,
     },
     text::{bare, recovery::restored, shell_word::typed_page},
@@ -37,7 +37,7 @@ pub(crate) fn refuse_code_in(arguments: &[String]) -> Result<()> {
     let words: Vec<&str> =
         arguments.iter().flat_map(|argument| argument.split_whitespace()).collect();
     let loose: Vec<&str> = words.into_iter().filter(|word| !word.contains([':', '/'])).collect();
-    if code::read(&loose.join(" ")).is_err() {
+    if code::parse_recovery_code(&loose.join(" ")).is_err() {
         return Ok(());
     }
     Err(ClientError::invalid(
@@ -53,7 +53,7 @@ pub(crate) fn read_code(context: &Context) -> Result<SecretText> {
         let unreadable =
             |error| ClientError::refused(format!("cannot read the recovery code: {error}"));
         let text = read_text(&mut io::stdin().lock()).map_err(unreadable)?;
-        code::read(&text).map_err(ClientError::refused)?;
+        code::parse_recovery_code(&text).map_err(ClientError::refused)?;
         return Ok(text);
     }
 
@@ -68,11 +68,11 @@ pub(crate) fn read_code(context: &Context) -> Result<SecretText> {
         // A label would count as a part of the code.
         let line = reply.rsplit_once(':').map_or(reply.as_str(), |(_, rest)| rest);
         text = Zeroizing::new([text.as_str(), line].join("\n"));
-        match code::read(&text) {
+        match code::parse_recovery_code(&text) {
             Ok(_) => return Ok(text),
             Err(error) if error.is_incomplete() && !reply.is_empty() => {}
             Err(error) => {
-                context.note(error);
+                context.show_note(error);
                 text = SecretText::default();
             }
         }
@@ -89,10 +89,10 @@ impl Returning {
         code: Option<&SecretText>,
     ) -> Result<Option<JoinRequest>> {
         if !options.only_follow && trusted.is_here() && context.has_retired_member(trusted.page) {
-            context.note(format!("your old key is a member of {}", bare(&trusted.name)));
-            context.synced_report(trusted.page)?;
+            context.show_note(format!("your old key is a member of {}", bare(&trusted.name)));
+            context.wait_for_synced_report(trusted.page)?;
             let answers = TheftAnswers {
-                asks: context.may_ask(Question::Dialogue),
+                asks: context.may_ask(QuestionKind::Dialogue),
                 ..TheftAnswers::default()
             };
             let proposals = context.resume_key_replacement(&answers)?;
@@ -114,7 +114,7 @@ impl Returning {
         let own = context.machines(Some(&page), options.key.as_deref())?;
         let Some(list) = own.first() else { return self.request(context, trusted, options) };
         let is_new_machine = !list.machines.is_empty() && list.this_machine().is_none();
-        if self.old_machine_gone || (is_new_machine && context.may_ask(Question::Dialogue)) {
+        if self.old_machine_gone || (is_new_machine && context.may_ask(QuestionKind::Dialogue)) {
             return self.restore(context, trusted, list.member).map(|()| None);
         }
         context.request_to_join(trusted, options)
@@ -137,14 +137,14 @@ impl Returning {
         let named = options
             .key
             .as_deref()
-            .map(|name| signing::identity(context, Some(name)))
+            .map(|name| signing::signer_public_key(context, Some(name)))
             .transpose()?;
-        if pending_join::waiting(context, page, named)?.is_some_and(|own| own.replaces_key()) {
+        if pending_join::find_pending_join(context, page, named)?.is_some_and(|own| own.replaces_key()) {
             return context
                 .request_to_join(trusted, &JoinOptions { name: None, ..options.clone() });
         }
         let mut options = options.clone();
-        options.name = options.name.or_else(|| context.unsent_request(page).map(|(_, name)| name));
+        options.name = options.name.or_else(|| context.find_unsent_join_request(page).map(|(_, name)| name));
         loop {
             let key_name = || context.key(options.key.as_deref()).ok().map(|own| own.name);
             let name = options.name.clone().or_else(key_name).unwrap_or_default();
@@ -158,7 +158,7 @@ impl Returning {
                     )));
                 }
                 [] => return context.request_to_join(trusted, &options),
-                _ if context.may_ask(Question::Dialogue) => {
+                _ if context.may_ask(QuestionKind::Dialogue) => {
                     match which_member(context, &taken, &namesakes)? {
                         Some(member) => member,
                         None => {
@@ -173,7 +173,7 @@ impl Returning {
                     )));
                 }
                 _ => {
-                    context.note(format!(
+                    context.show_note(format!(
                         "warning: {taken}, so you ask to become a second {name}\n\
                          If you are that member, run this command again with --recover and your recovery code, or with --lost-key"
                     ));
@@ -185,7 +185,7 @@ impl Returning {
                 return self.recover(context, trusted, &code).map(|()| None);
             }
             let request = context.request_new_key(page, lost, options.key.as_deref())?;
-            context.note(
+            context.show_note(
                 "you ask the other members to replace your lost key\n\
                  Tell them in person or by phone how your new key begins, so that they know it is you",
             );
@@ -217,13 +217,13 @@ impl Returning {
         let count = others.len();
         others.retain(|machine| !gone_machines::is_gone(context, &machine.node));
         let is_known =
-            others.len() < count || gone_machines::replaced_in(context).contains(&trusted.page);
+            others.len() < count || gone_machines::pages_with_replacement(context).contains(&trusted.page);
         let is_one_gone = self.old_machine_gone && !is_known;
 
         let mut lost = Vec::new();
         if is_one_gone && others.len() <= 1 {
             lost.extend(others.iter().map(|machine| machine.node));
-        } else if context.may_ask(Question::Dialogue) {
+        } else if context.may_ask(QuestionKind::Dialogue) {
             for machine in &others {
                 let question = format!(
                     "Is your other machine ({}) gone for good? Answer yes only if it will never run djdns again",
@@ -239,11 +239,11 @@ impl Returning {
             )));
         }
         let list = context.restore_member(trusted.page, member, &lost)?;
-        context.note(restored(&list));
+        context.show_note(restored(&list));
         if !lost.is_empty() {
-            context.note("if the old machine was stolen, its key can still vote as you. Run `djdns key replace`");
-        } else if !others.is_empty() && !is_known && !context.may_ask(Question::Dialogue) {
-            context.note("if your old machine is gone for good, run this command again with --old-machine-gone");
+            context.show_note("if the old machine was stolen, its key can still vote as you. Run `djdns key replace`");
+        } else if !others.is_empty() && !is_known && !context.may_ask(QuestionKind::Dialogue) {
+            context.show_note("if your old machine is gone for good, run this command again with --old-machine-gone");
         }
         Ok(())
     }
@@ -275,9 +275,9 @@ fn other_name(context: &Context) -> Result<String> {
     loop {
         let reply =
             terminal::prompt("Choose a name that tells you apart, such as your full name:")?;
-        match person_name(&reply.ok_or_else(|| ClientError::refused("no request was sent"))?) {
+        match parse_person_name(&reply.ok_or_else(|| ClientError::refused("no request was sent"))?) {
             Ok(name) => return Ok(name),
-            Err(why) => context.note(why),
+            Err(why) => context.show_note(why),
         }
     }
 }

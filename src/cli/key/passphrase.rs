@@ -3,7 +3,7 @@
 use zeroize::Zeroizing;
 
 use crate::{
-    client::{ClientError, Result, session::environment},
+    client::{ClientError, Result, session::read_env_var},
     os::terminal,
 };
 
@@ -37,7 +37,7 @@ pub(crate) fn of(key: &str) -> Result<Zeroizing<String>> {
 }
 
 fn from_environment() -> Result<Option<Zeroizing<String>>> {
-    let Some(phrase) = environment("DJDNS_PASSPHRASE").filter(|phrase| !phrase.is_empty()) else {
+    let Some(phrase) = read_env_var("DJDNS_PASSPHRASE").filter(|phrase| !phrase.is_empty()) else {
         return Ok(None);
     };
     let text = phrase

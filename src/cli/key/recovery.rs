@@ -5,10 +5,10 @@ use std::io::{self, IsTerminal};
 use serde_json::{Value, json};
 
 use crate::{
-    api::{grants::Right, old_key::OldKeyProblem},
+    api::{grants::GrantedRight, old_key::OldKeyProblem},
     cli::{context::Context, output},
     client::{
-        ClientError, KeyProposal, Question, ReplacedKey, Result,
+        ClientError, KeyProposal, QuestionKind, ReplacedKey, Result,
         keys::{copies, retired::review::TheftAnswers},
     },
     text::{old_key::OTHER_PAGES, shell_word::typed_page},
@@ -22,10 +22,10 @@ pub(crate) fn code(context: &mut Context, name: Option<&str>) -> Result<()> {
         let text = code.code.as_str();
         return output::print_json(&json!({ "name": code.name, "key": key, "code": text }));
     }
-    context.note("write this recovery code on paper, and keep it away from this machine:");
+    context.show_note("write this recovery code on paper, and keep it away from this machine:");
     output::print_bytes(code.code.as_bytes())?;
     output::print("\n")?;
-    context.note(
+    context.show_note(
         "anyone who has the code can vote as you, so show it to no one\n\
          On a new machine, run `djdns join INVITATION --recover` with any invitation to your club",
     );
@@ -43,11 +43,11 @@ pub(crate) fn replace(
     context.confirm_preview(preview, false)?;
 
     let question = "Replace your key? The other members have to vote for that";
-    if confirms && context.may_ask(Question::Consent) && !context.confirm(question)? {
+    if confirms && context.may_ask(QuestionKind::Consent) && !context.confirm(question)? {
         return Err(ClientError::refused("nothing was changed"));
     }
 
-    let ReplacedKey { new, proposals } = context.replace_key_with(name, answers)?;
+    let ReplacedKey { new, proposals } = context.replace_key_with_answers(name, answers)?;
     if context.json {
         return output::print_json(&json!({
             "name": new.name,
@@ -58,7 +58,7 @@ pub(crate) fn replace(
     }
 
     report(context, &proposals)?;
-    context.note(OTHER_PAGES);
+    context.show_note(OTHER_PAGES);
     let next = if is_only_member(context, &proposals) {
         "the old key can vote until the change is final".to_owned()
     } else {
@@ -68,7 +68,7 @@ pub(crate) fn replace(
             new.key.stub()
         )
     };
-    context.note(format!(
+    context.show_note(format!(
         "{next}\nThe new key has a new recovery code. Write it down: `djdns key code`"
     ));
     Ok(())
@@ -111,16 +111,16 @@ pub(crate) fn report(context: &mut Context, proposals: &[KeyProposal]) -> Result
         let club = typed_page(&proposal.page);
         output::print(&format!("you proposed to replace your key in {club}\n"))?;
         if proposal.needs_other_machine {
-            context.note(format!(
+            context.show_note(format!(
                 "warning: {club} cannot make this final without your other machine\n\
                  If that machine is gone for good, run `djdns host {club} --old-node-lost`"
             ));
         }
     }
 
-    let kept = context.kept_machines();
+    let kept = context.retained_machine_names();
     if !kept.is_empty() {
-        context.note(format!(
+        context.show_note(format!(
             "your new key keeps your other machines: {}\n\
              To vote there, run `djdns join INVITATION --recover` with the new recovery code",
             output::clean(&kept.join(", "))
@@ -130,13 +130,13 @@ pub(crate) fn report(context: &mut Context, proposals: &[KeyProposal]) -> Result
     let problems = context.old_key_problems();
     for problem in &problems {
         let is_reported = matches!(problem, OldKeyProblem::Remains { grant, is_begun: true }
-            if matches!(grant.right, Right::Vote { .. }));
+            if matches!(grant.right, GrantedRight::Vote { .. }));
         if !is_reported {
-            context.note(problem.advice());
+            context.show_note(problem.advice());
         }
     }
     if problems.is_empty() {
-        context.note("your old key and your stolen machines can do nothing on the pages here");
+        context.show_note("your old key and your stolen machines can do nothing on the pages here");
     }
     Ok(())
 }
@@ -144,28 +144,28 @@ pub(crate) fn report(context: &mut Context, proposals: &[KeyProposal]) -> Result
 /// Switches this machine to a new key whose proposal has become final. After a failure, the next command tries again.
 pub(crate) fn finish_replacements(context: &mut Context) {
     for club in context.finish_key_replacements().unwrap_or_default() {
-        context.note(format!("your new key has replaced your old key in {}", typed_page(&club)));
+        context.show_note(format!("your new key has replaced your old key in {}", typed_page(&club)));
     }
     context.disconnect();
 }
 
 /// Reports requests to join that were not sent, and reminds a user at a terminal once to write down the recovery code.
 pub(crate) fn remind(context: &mut Context) {
-    let early = copies::read(context).early_requests;
+    let early = copies::read_recovery_state(context).early_requests;
     let is_read = io::stderr().is_terminal() && !context.json;
     if (early.is_empty() && !is_read) || !context.daemon_runs().unwrap_or(false) {
         return;
     }
     for (page, ..) in early {
-        if let Some((_, name)) = context.unsent_request(page) {
-            context.note(format!(
+        if let Some((_, name)) = context.find_unsent_join_request(page) {
+            context.show_note(format!(
                 "note: your request to join was not sent, because a member is called {name} too\n\
                  Run `djdns join` with the invitation again, which asks whether that member is you"
             ));
         }
     }
-    if is_read && let Some(key) = context.key_without_copy() {
-        context.note(
+    if is_read && let Some(key) = context.find_key_without_backup() {
+        context.show_note(
             "note: your key has no copy yet, so you would lose your vote with this machine\n\
              Run `djdns key code`, and write the recovery code on paper. This is the only reminder",
         );

@@ -30,7 +30,7 @@ use crate::{
 )]
 pub(crate) struct Claim {
     /// A name directly below a page, such as home.ourclub
-    #[arg(value_name = "NAME", value_parser = args::name)]
+    #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
     /// Found a whole page instead, and trust it on this machine. No vote is needed
     #[arg(long, conflicts_with = "reason")]
@@ -57,7 +57,7 @@ pub(crate) struct List {}
 )]
 pub(crate) struct Follow {
     /// A claimed name, or a name below it
-    #[arg(value_name = "NAME", value_parser = args::name)]
+    #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
     /// Follow the addresses in the local network instead of the public addresses
     #[arg(long)]
@@ -77,7 +77,7 @@ pub(crate) struct Follow {
 )]
 pub(crate) struct Release {
     /// A claimed name
-    #[arg(value_name = "NAME", value_parser = args::name)]
+    #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
     /// Do not ask for a confirmation
     #[arg(long)]
@@ -137,7 +137,7 @@ impl Claim {
                 return output::print_json(&Row::of(&claimed));
             }
             output::print(&format!("{}\n", claimed.page))?;
-            context.note(format!(
+            context.show_note(format!(
                 "{name} is a page that this machine changes without votes, and it resolves here\n\
                  For octoDNS, external-dns or nsupdate: `djdns name secret {name}`\n\
                  For other machines: `djdns page invite {name}`"
@@ -172,7 +172,7 @@ impl Claim {
                 "the participants of {parent} get your request for {name}. `djdns request status` shows their decision"
             ),
         };
-        context.note(format!(
+        context.show_note(format!(
             "{state}\nTo give it this machine's public address: `djdns name follow {name}`\n\
              Or its address in the local network: `djdns name follow {name} --lan`\n\
              For a router or an ACME client: `djdns name secret {name}`"
@@ -190,7 +190,7 @@ impl List {
         }
         if names.is_empty() {
             context
-                .note("this machine has claimed no names. `djdns name claim NAME` claims a name");
+                .show_note("this machine has claimed no names. `djdns name claim NAME` claims a name");
             return Ok(());
         }
         let mut table = Table::new(["NAME", "STATE", "FOLLOWS", "ADDRESSES"]);
@@ -212,7 +212,7 @@ impl List {
         output::print(&table.render(context.style))?;
         for claimed in &names {
             match &claimed.trouble {
-                Some(trouble) => context.note(format!("warning: {trouble}")),
+                Some(trouble) => context.show_note(format!("warning: {trouble}")),
                 None => claimed.followed.iter().for_each(|followed| warn(context, followed)),
             }
         }
@@ -240,10 +240,10 @@ impl Follow {
         output::print(&format!("{} follows this machine's {which} addresses{list}\n", self.name))?;
         warn(context, followed);
         if !has_daemon {
-            context.note("note: the records are set once `djdns serve` runs");
+            context.show_note("note: the records are set once `djdns serve` runs");
         }
         if matches!(claimed.state, ClaimState::Waiting | ClaimState::NotGranted) {
-            context.note(format!("note: {} resolves once the participants grant it", claimed.name));
+            context.show_note(format!("note: {} resolves once the participants grant it", claimed.name));
         }
         Ok(())
     }
@@ -260,13 +260,13 @@ impl Release {
         output::print(&format!("released {}\n", self.name))?;
         if let Some(proposal @ Proposal { id, .. }) = &release.proposal {
             let parent = typed_page(self.name.parent().unwrap_or(Name::root()));
-            context.note(format!(
+            context.show_note(format!(
                 "proposed {}: {}",
                 id.short(),
                 propose::tally(proposal, &People::unnamed())
             ));
             if proposal.votes_needed.is_some() {
-                context.note(format!(
+                context.show_note(format!(
                     "Participants approve with `djdns vote {parent} {}`",
                     id.short()
                 ));
@@ -274,10 +274,10 @@ impl Release {
         }
         let page = release.released.page.short();
         match release.released.state {
-            ClaimState::Trusted => context.note(format!(
+            ClaimState::Trusted => context.show_note(format!(
                 "Its page still resolves here. `djdns page forget {page} --untrust` removes it"
             )),
-            ClaimState::Granted | ClaimState::Waiting => context.note(format!(
+            ClaimState::Granted | ClaimState::Waiting => context.show_note(format!(
                 "When no link leads to its empty page any more, `djdns page forget {page}` removes that page"
             )),
             ClaimState::NotGranted => {}
@@ -303,6 +303,6 @@ fn addresses(followed: &FollowedName) -> String {
 
 fn warn(context: &Context, followed: &FollowedName) {
     if let Some(trouble) = &followed.trouble {
-        context.note(format!("note: {} may be out of date: {trouble}", followed.name));
+        context.show_note(format!("note: {} may be out of date: {trouble}", followed.name));
     }
 }

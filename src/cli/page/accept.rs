@@ -25,7 +25,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns page accept ff.ct --as frank")]
 pub(crate) struct Accept {
     /// The page: its whole id, or its name if the page is on this machine
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     #[command(flatten)]
     author: Author,
@@ -49,10 +49,10 @@ impl Accept {
             return output::print_json(&Accepted { page_id, key, acceptance: code });
         }
         output::print(&format!("{code}\n"))?;
-        context.note(format!("a participant of {called} proposes you with this line:"));
+        context.show_note(format!("a participant of {called} proposes you with this line:"));
         let page = typed(&called);
         context
-            .suggest(&format!("djdns propose {page} participant add {author} --acceptance {code}"));
+            .suggest_command(&format!("djdns propose {page} participant add {author} --acceptance {code}"));
         Ok(())
     }
 }

@@ -10,7 +10,7 @@ use crate::{
         context::Context,
         output,
     },
-    client::{Result, links::LinkRequest},
+    client::{Result, links::LinkSubmission},
 };
 
 /// Ask the parent page to bring its link up to date.
@@ -28,7 +28,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns page ask-parent ff.ct")]
 pub(crate) struct AskParent {
     /// The old or the new page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     #[command(flatten)]
     author: Author,
@@ -44,11 +44,11 @@ struct Asked {
 
 impl AskParent {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let asked = context.ask_parent_again(&self.page, self.author.key.as_deref())?;
+        let asked = context.request_parent_link_update(&self.page, self.author.key.as_deref())?;
         let id = asked.id().to_string();
 
         if context.json {
-            let is_proposal = matches!(asked, LinkRequest::Proposed(_));
+            let is_proposal = matches!(asked, LinkSubmission::Proposed(_));
             return output::print_json(&Asked { id, is_proposal });
         }
         output::print(&format!("{id}\n"))

@@ -10,9 +10,9 @@ use crate::{
     cli::{anchor, context::Context, output, zone},
     client::{
         ClientError, Result,
-        bundle::{carry_increment, check_id},
+        bundle::{import_incremental_bundle, check_page_id},
         pages::anchor::NewAnchor,
-        petition::page_id,
+        petition::parse_page_id,
         tree_file,
     },
     governance::increment::IncrementalBundle,
@@ -42,13 +42,13 @@ pub(crate) struct Carry {
     #[arg(long)]
     replace: bool,
     /// Refuse the file unless its page has this whole id. Any page can have the same name
-    #[arg(long, value_name = "PAGE-ID", value_parser = page_id)]
+    #[arg(long, value_name = "PAGE-ID", value_parser = parse_page_id)]
     id: Option<Id>,
 }
 
 impl Carry {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        context.allow_creating();
+        context.allow_creating_data_dir();
         let Some(bytes) = zone::read_if(&self.file, bundle::is_bundle)? else {
             if self.file.as_os_str() == "-" {
                 return Err(ClientError::refused(
@@ -61,7 +61,7 @@ impl Carry {
             )));
         };
         if let Some(expected) = self.id {
-            check_id(&bytes, expected)?;
+            check_page_id(&bytes, expected)?;
         }
 
         if IncrementalBundle::matches_file_header(&bytes) {
@@ -70,14 +70,14 @@ impl Carry {
                     "--replace needs a whole bundle, and this file has only the newest changes\nOmit --replace",
                 ));
             }
-            let report = carry_increment(context, &bytes, None)?;
+            let report = import_incremental_bundle(context, &bytes, None)?;
             return visit::report_import(context, &report, &self.file);
         }
-        if tree_file::is_tree(&bytes) {
+        if tree_file::is_tree_file(&bytes) {
             return carry_tree(context, &bytes, self.replace);
         }
 
-        let mut carried = crate::client::bundle::carry(context, &bytes, |_| Ok(()))?;
+        let mut carried = crate::client::bundle::import_bundle(context, &bytes, |_| Ok(()))?;
         if !self.replace || CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
             return report(context, &carried);
         }
@@ -91,7 +91,7 @@ impl Carry {
 }
 
 fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> {
-    let tree = tree_file::carry(context, file)?;
+    let tree = tree_file::import_tree(context, file)?;
     if context.json {
         output::print_json(&tree)?;
     } else {
@@ -105,7 +105,7 @@ fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> 
     }
     // The pages below a refused page are skipped because of that refusal.
     if tree.unlinked > 0 && (tree.problems.is_empty() || tree.is_damaged) {
-        context.note(format!(
+        context.show_note(format!(
             "skipped {} that no page above links to",
             counted(tree.unlinked, "page")
         ));
@@ -117,7 +117,7 @@ fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> 
             NewAnchor { name: &name, page, replaces }.trust(context)?;
         } else if let Some(hint) = hint(&top.page) {
             let hint = rivalry(context, &top.page).unwrap_or(hint);
-            context.note(hint);
+            context.show_note(hint);
         }
     }
 
@@ -142,10 +142,10 @@ fn rivalry(context: &mut Context, imported: &PageSummary) -> Option<String> {
     let (name, page) = name_and_id(imported).ok()?;
     let anchor = NewAnchor { name: &name, page, replaces: false };
     // The import has succeeded, with or without a comparison.
-    let comparison = anchor.compare(context).ok()?.filter(|comparison| comparison.needs_consent)?;
+    let comparison = anchor.compare_with_current(context).ok()?.filter(|comparison| comparison.needs_consent)?;
     Some(format!(
         "{}\nThe page in use stays in use.\nTo replace it: djdns page join {} {page}",
-        anchor.describe(context, &comparison),
+        anchor.describe_comparison(context, &comparison),
         typed(&name)
     ))
 }
@@ -166,7 +166,7 @@ pub(crate) fn report(context: &mut Context, carried: &Carried) -> Result<()> {
     }
     if let Some(hint) = hint(&carried.page).filter(|_| outcome == Some(CarryOutcome::New)) {
         let hint = rivalry(context, &carried.page).unwrap_or(hint);
-        context.note(hint);
+        context.show_note(hint);
     }
     Ok(())
 }

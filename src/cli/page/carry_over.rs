@@ -4,7 +4,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::{
-    api::{carry_over::Binding, request::PageSelector},
+    api::{carry_over::PageBoundItem, request::PageSelector},
     cli::{args, context::Context, output},
     client::Result,
     text::carry_over::noun,
@@ -21,19 +21,19 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns page carry-over 3fa2c1d0 ff.ct")]
 pub(crate) struct CarryOver {
     /// The replaced page: the first digits of its id, or its name after a renaming
-    #[arg(value_name = "OLD", value_parser = args::page)]
+    #[arg(value_name = "OLD", value_parser = args::parse_page_selector)]
     old: PageSelector,
     /// The page in use: its name, or the first digits of its id
-    #[arg(value_name = "NEW", value_parser = args::page)]
+    #[arg(value_name = "NEW", value_parser = args::parse_page_selector)]
     new: PageSelector,
 }
 
 impl CarryOver {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let carried = context.carry_over_selected(&self.old, &self.new)?;
+        let carried = context.carry_over_by_name(&self.old, &self.new)?;
 
         if context.json {
-            let nouns = |bindings: &[Binding]| bindings.iter().map(noun).collect::<Vec<_>>();
+            let nouns = |bindings: &[PageBoundItem]| bindings.iter().map(noun).collect::<Vec<_>>();
             return output::print_json(&json!({
                 "old": carried.pages.old.id.to_string(),
                 "new": carried.pages.new.id.to_string(),
@@ -43,7 +43,7 @@ impl CarryOver {
         }
 
         if carried.moved.is_empty() {
-            context.note("this machine has nothing to move");
+            context.show_note("this machine has nothing to move");
         }
         context.show_carried_over(&carried);
         Ok(())

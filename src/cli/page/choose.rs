@@ -40,7 +40,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns page choose ff.ct 3fa2c1")]
 pub(crate) struct Choose {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// The seal to keep: at least the first six digits of its id, or a known seal as HEIGHT:SEAL
     #[arg(value_name = "SEAL", value_parser = parse_seal)]
@@ -54,7 +54,7 @@ enum SealArgument {
 }
 
 fn parse_seal(text: &str) -> Result<SealArgument, String> {
-    match args::prefix(text) {
+    match args::parse_id_prefix(text) {
         Err(_) if text.contains(':') => {
             args::known_seal(text).map(SealArgument::Known).map_err(|error| error.to_string())
         }
@@ -71,7 +71,7 @@ struct ChosenKnownSeal {
 }
 
 fn choose_known(context: &mut Context, page: &str, known: KnownSeal) -> Result<()> {
-    let before = known_seal::choose(context, page, known)?;
+    let before = known_seal::choose_history(context, page, known)?;
     let replaced = before.as_ref().is_some_and(|copy| copy.agreement != KnownSealAgreement::Agrees);
     if context.json {
         return output::print_json(&ChosenKnownSeal { known_seal: known.to_string(), replaced });
@@ -89,7 +89,7 @@ fn choose_known(context: &mut Context, page: &str, known: KnownSeal) -> Result<(
 impl Choose {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let chosen = match &self.seal {
-            SealArgument::OfFork(digits) => context.choose_report(&self.page, digits)?,
+            SealArgument::OfFork(digits) => context.choose_fork_with_report(&self.page, digits)?,
             SealArgument::Known(known) => return choose_known(context, &self.page, *known),
         };
         if context.json {
@@ -98,7 +98,7 @@ impl Choose {
             output::print(&(sentence(&chosen) + "\n"))?;
         }
         if let Some(hint) = hint(&chosen) {
-            context.note(hint);
+            context.show_note(hint);
         }
         Ok(())
     }

@@ -22,7 +22,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns page confirm ff.ct")]
 pub(crate) struct Confirm {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// Sign without the other members' nodes. The page forks if the lost node has signed a seal that is missing here
     #[arg(long)]

@@ -19,7 +19,7 @@ use crate::{
     },
     client::{
         ClientError, CreatedPage, NewPage, Result, ZoneFile,
-        input::Limit,
+        input::InputLimit,
         pages::{founders, lookup, survival::Survival},
         participant, signing,
     },
@@ -50,10 +50,10 @@ use crate::{
 )]
 pub(crate) struct Create {
     /// The page's name
-    #[arg(value_parser = args::name)]
+    #[arg(value_parser = args::parse_name)]
     name: Name,
     /// A participant's key, and its power, the weight of its vote [default: 1]; may be repeated
-    #[arg(long, value_name = "KEY[=POWER]", required_unless_present = "participants", value_parser = args::key_and_power)]
+    #[arg(long, value_name = "KEY[=POWER]", required_unless_present = "participants", value_parser = args::parse_key_and_power)]
     participant: Vec<(String, u32)>,
     /// A file with a KEY[=POWER] on each line, or a CSV file with keys and a column `power`; `-` is standard input
     #[arg(long, value_name = "FILE")]
@@ -65,7 +65,7 @@ pub(crate) struct Create {
     #[arg(long, value_name = "NAME=VALUE", value_parser = args::assignment)]
     param: Vec<(String, String)>,
     /// The parent page, in which the link is proposed
-    #[arg(long, value_name = "PAGE", value_parser = args::page)]
+    #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector)]
     parent: Option<PageSelector>,
     #[command(flatten)]
     author: Author,
@@ -88,9 +88,9 @@ struct Created {
 
 impl Create {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        context.allow_creating();
+        context.allow_creating_data_dir();
         if self.parent.is_none() && self.author.key.is_some() {
-            context.note("note: --as has no effect without --parent");
+            context.show_note("note: --as has no effect without --parent");
         }
         let mut new = NewPage::new(self.name.clone());
         new.parameters = parameters(&self.param)?;
@@ -104,12 +104,12 @@ impl Create {
         let CreatedPage { page, survival, warning } = context.create_page(&new)?;
         if !context.json {
             output::print(&format!("{}\n", page.id))?;
-            context.note(format!(
+            context.show_note(format!(
                 "{} is founded with {} and {}\n{}",
                 page.name,
                 entries(page.entries),
                 counted(page.participants, "participant"),
-                survival.sentence()
+                survival.describe()
             ));
         }
         let summary = context.json.then(|| context.new_page_summary(&page)).transpose()?;
@@ -149,15 +149,15 @@ fn participants(context: &mut Context, given: &[(String, u32)]) -> Result<Vec<(P
     let mut participants: Vec<(PublicKey, u32)> = Vec::new();
     let mut seen = HashSet::new();
     for (key, power) in given {
-        let public = signing::key_named(context, key)?;
+        let public = signing::resolve_public_key(context, key)?;
         if !seen.insert(public) {
             return Err(ClientError::invalid(format!(
                 "`{key}` is named twice. Name it once, as KEY=POWER"
             )));
         }
-        if signing::is_demonstration(&public) {
+        if signing::is_demo_key(&public) {
             context
-                .note(format!("warning: the key of `{key}` is public, so anyone can vote with it"));
+                .show_note(format!("warning: the key of `{key}` is public, so anyone can vote with it"));
         }
         participants.push((public, *power));
     }
@@ -168,12 +168,12 @@ fn participants(context: &mut Context, given: &[(String, u32)]) -> Result<Vec<(P
 const FOUNDERS_BYTES_MAX: u64 = 256 << 20;
 
 fn read_founders(context: &Context, file: &Path) -> Result<Vec<(PublicKey, u32)>> {
-    let limit = Limit {
+    let limit = InputLimit {
         bytes: FOUNDERS_BYTES_MAX,
         of: "a list of participants",
         remedy: "Keep only the columns of keys and powers",
     };
-    let founders = founders::read(&input::read(file, limit)?).map_err(|refusal| {
+    let founders = founders::parse_founders(&input::read(file, limit)?).map_err(|refusal| {
         ClientError::invalid(format!("nothing was founded: {}", clean(&refusal.to_string())))
     })?;
 
@@ -183,7 +183,7 @@ fn read_founders(context: &Context, file: &Path) -> Result<Vec<(PublicKey, u32)>
 
     for (name, key) in demo::people() {
         if founders.members.iter().any(|(founder, _)| *founder == key) {
-            context.note(format!(
+            context.show_note(format!(
                 "warning: the key of `{name}` is public, so anyone can vote with it"
             ));
         }
@@ -205,7 +205,7 @@ pub(crate) fn link(
     author: &Author,
 ) -> Result<Option<String>> {
     let Some(above) = name.parent() else {
-        context.note(format!("to use it as your root page: djdns page join . {page}"));
+        context.show_note(format!("to use it as your root page: djdns page join . {page}"));
         return Ok(None);
     };
     let label = typed(name.relative_to(&above).map(|owner| owner.to_string()).unwrap_or_default());
@@ -215,12 +215,12 @@ pub(crate) fn link(
     let by_hand = |parent: &str| by_command("propose", parent);
     let Some(parent) = parent else {
         let name = typed_page(name);
-        context.note(format!("to use it on this machine: djdns page join {name} {page}"));
+        context.show_note(format!("to use it on this machine: djdns page join {name} {page}"));
         let above = above.to_string();
-        if lookup::all(context)?.iter().any(|page| page.name == above) {
+        if lookup::list_all_pages(context)?.iter().any(|page| page.name == above) {
             let all = "for all users of the parent page";
-            let is_stranger = participant::members(context, &above).unwrap_or_default().is_empty();
-            context.note(match is_stranger {
+            let is_stranger = participant::own_participant_keys(context, &above).unwrap_or_default().is_empty();
+            context.show_note(match is_stranger {
                 false => format!("to propose a link {all}: {}", by_hand(&above)),
                 true => format!("to request a link {all}: {}", by_command("request", &above)),
             });
@@ -229,11 +229,11 @@ pub(crate) fn link(
     };
     match propose_link(context, &parent, name, page, author) {
         Ok(operation) => {
-            context.note(format!("the link is proposed in {parent} as operation {operation}"));
+            context.show_note(format!("the link is proposed in {parent} as operation {operation}"));
             Ok(Some(operation))
         }
         Err(ClientError::Failed(failure)) => {
-            context.note(format!(
+            context.show_note(format!(
                 "the link is not proposed: {failure}\nA participant of the parent page can run: {}",
                 by_hand(&parent)
             ));
@@ -250,8 +250,8 @@ fn propose_link(
     page: Id,
     author: &Author,
 ) -> Result<String> {
-    let key = signing::signer(context, author.key.as_deref())?;
-    let draft = signing::drafted(context, parent, &key.public(), Vec::new(), 0)?;
+    let key = signing::unlock_signer(context, author.key.as_deref())?;
+    let draft = signing::fetch_draft_unchecked(context, parent, &key.public(), Vec::new(), 0)?;
     let owner = name.relative_to(&draft.name).map_err(ClientError::refused)?;
     if owner.label_count() != 1 {
         return Err(ClientError::refused(format!(
@@ -259,7 +259,7 @@ fn propose_link(
             draft.name
         )));
     }
-    Ok(context.link_with(parent, owner, page, &key)?.id.to_string())
+    Ok(context.propose_link_with_key(parent, owner, page, &key)?.id.to_string())
 }
 
 #[cfg(test)]

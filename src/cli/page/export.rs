@@ -30,7 +30,7 @@ use crate::{
 )]
 pub(crate) struct Export {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// The file format
     #[arg(

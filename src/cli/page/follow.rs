@@ -7,7 +7,7 @@ use clap::{Args, ValueEnum};
 use crate::{
     api::{report::Following, request::PageSelector},
     cli::{args, context::Context, output},
-    client::{FollowOptions, Result, text::short},
+    client::{FollowOptions, Result, text::abbreviate_id},
     sync::Pace,
 };
 
@@ -27,13 +27,13 @@ const IGNORED: &str = "ignored: this node signs the page's seals, so it updates 
 )]
 pub(crate) struct Follow {
     /// The page: its name, or the first digits of its id; all digits if it is not on this machine yet
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// Update immediately after each change; this is the default
     #[arg(long, group = "pace")]
     live: bool,
     /// Update at this interval, such as 30m, 6h or 1d
-    #[arg(long, value_name = "D", group = "pace", value_parser = args::span)]
+    #[arg(long, value_name = "D", group = "pace", value_parser = args::parse_duration)]
     every: Option<Duration>,
     /// Do not update
     #[arg(long, group = "pace")]
@@ -91,7 +91,7 @@ impl Follow {
         if self.reverse_names || self.no_reverse_names {
             context.set_reverse_names(&self.page, self.reverse_names)?;
             let state = if self.reverse_names { "used" } else { "not used" };
-            context.note(format!("the root page's reverse names are {state}"));
+            context.show_note(format!("the root page's reverse names are {state}"));
         }
         if self.tree {
             return super::tree::follow(context, &self.page, self.max_size);
@@ -113,11 +113,11 @@ impl Follow {
             announce: (self.announce || self.no_announce).then_some(self.announce),
             light: (self.light || self.whole).then_some(self.light),
         };
-        let (following, copy) = context.follow_report(&self.page, &options)?;
+        let (following, copy) = context.follow_with_report(&self.page, &options)?;
         if let Some(history) = self.history {
             let is_whole = (history != History::Auto).then_some(history == History::Whole);
             let part = if context.keep_history(&self.page, is_whole)? { "whole" } else { "recent" };
-            context.note(format!("this node keeps the page's {part} history"));
+            context.show_note(format!("this node keeps the page's {part} history"));
         }
         // A light copy and a page that is not here yet have no report, and no seats.
         let is_signer = following.pace() != Pace::Live
@@ -126,12 +126,12 @@ impl Follow {
             if is_signer {
                 context.warn(format!("the pace is {IGNORED}"));
             }
-            copy.into_iter().for_each(|words| context.note(format!("this node keeps {words}")));
+            copy.into_iter().for_each(|words| context.show_note(format!("this node keeps {words}")));
             return output::print_json(&following);
         }
         let name = following.name.as_deref();
         let page =
-            name.map_or_else(|| format!("the page {}", short(&following.page_id)), str::to_owned);
+            name.map_or_else(|| format!("the page {}", abbreviate_id(&following.page_id)), str::to_owned);
         if let Some(words) = copy {
             output::print(&format!("{page}: this node keeps {}\n", output::clean(&words)))?;
         }
@@ -144,7 +144,7 @@ pub(crate) fn words(following: &Following, is_signer: bool) -> String {
     let mut words = match following.pace() {
         Pace::Live => "live, as soon as the page changes".to_owned(),
         Pace::Paused => "paused".to_owned(),
-        Pace::Every(every) => format!("every {}", args::span_words(every.as_secs())),
+        Pace::Every(every) => format!("every {}", args::format_duration(every.as_secs())),
     };
     if is_signer && following.pace() != Pace::Live {
         words += &format!(" ({IGNORED})");

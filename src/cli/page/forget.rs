@@ -21,7 +21,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns page forget music.ct")]
 pub(crate) struct Forget {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// Also stop trusting the page (undoes `djdns page join`)
     #[arg(long)]
@@ -34,14 +34,14 @@ pub(crate) struct Forget {
 impl Forget {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let options = ForgetOptions { untrust: self.untrust, force: self.yes };
-        let forgotten = context.forget_report(&self.page, &options)?;
+        let forgotten = context.forget_with_report(&self.page, &options)?;
         if context.json {
             output::print_json(&forgotten)?;
         } else {
             output::print(&deleted(&forgotten))?;
         }
         if let Some(warning) = warning(&forgotten) {
-            context.note(warning);
+            context.show_note(warning);
         }
         Ok(())
     }

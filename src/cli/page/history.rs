@@ -6,12 +6,12 @@ use clap::Args;
 
 use crate::{
     api::{
-        change::Tense,
-        history::{Contents, Row, Sealed, Signed},
+        change::ChangeTense,
+        history::{HistoryRowContents, HistoryRow, SealEffect, SealSignatures},
         proposal::ProposalState,
         report::history::{Event, RowKind},
         request::PageSelector,
-        sentence::Review,
+        sentence::ChangeReview,
         timeline::EventCards,
     },
     cli::{
@@ -23,8 +23,8 @@ use crate::{
         table::{Table, text},
     },
     client::{
-        HistoryOptions, Result, attendance, pages::history::Parts, review::Reviews,
-        signing::Acquaintances, timeline,
+        HistoryOptions, Result, attendance, pages::history::HistoryPager, review::ReviewsById,
+        signing::KeyNames, timeline,
     },
     id::Id,
     key::PublicKey,
@@ -44,7 +44,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns page history ff.ct --diff --limit 20")]
 pub(crate) struct History {
     /// The page: its name, or the first digits of its id; or the id of a proposal
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// Show the records that each change removed and added
     #[arg(long)]
@@ -63,15 +63,15 @@ impl History {
         // Without a daemon, each connection would open the data directory again.
         let in_parts = context.daemon_runs()? && !context.json;
         let mut parts =
-            Parts::new(&self.page, &HistoryOptions { diff: self.diff, limit: self.limit });
-        let events = if in_parts { parts.next(context)? } else { parts.rest(context)? };
+            HistoryPager::new(&self.page, &HistoryOptions { diff: self.diff, limit: self.limit });
+        let events = if in_parts { parts.fetch_next(context)? } else { parts.fetch_remaining(context)? };
         if context.json {
             return output::print_json(&Vec::from_iter(events.into_iter().map(Event::from)));
         }
 
         let mut listing = Listing::new(&self.page, context.style);
-        let is_short = context.listing() == attendance::Listing::Short;
-        let mut render = |context: &mut Context, mut events: Vec<Row>, is_last: bool| {
+        let is_short = context.listing() == attendance::MemberListLength::Short;
+        let mut render = |context: &mut Context, mut events: Vec<HistoryRow>, is_last: bool| {
             if context.details {
                 return listing.table(context, &events);
             }
@@ -92,7 +92,7 @@ impl History {
             return context.print_paged(&first);
         }
         let rest = std::iter::from_fn(|| {
-            let events = parts.has_more().then(|| parts.next(context))?;
+            let events = parts.has_more().then(|| parts.fetch_next(context))?;
             let part = events.and_then(|events| render(context, events, !parts.has_more()));
             // The daemon may have ended while the user was reading.
             context.release_data_dir();
@@ -103,7 +103,7 @@ impl History {
 }
 
 /// The keys that these events and their cards name.
-fn mentioned(events: &[Row], cards: &EventCards) -> BTreeSet<String> {
+fn mentioned(events: &[HistoryRow], cards: &EventCards) -> BTreeSet<String> {
     let mut keys: BTreeSet<&PublicKey> =
         events.iter().flat_map(|event| &event.author).collect_tree();
     for seal in events.iter().flat_map(|event| &event.seal) {
@@ -144,7 +144,7 @@ impl<'a> Listing<'a> {
     }
 
     /// Removes all but the first settings of members in a row. Returns how many were removed before each remaining event.
-    fn drop_settings(&mut self, events: &mut Vec<Row>) -> HashMap<Id, usize> {
+    fn drop_settings(&mut self, events: &mut Vec<HistoryRow>) -> HashMap<Id, usize> {
         let mut unlisted = HashMap::new();
         events.retain(|event| {
             if event.kind == RowKind::Presence {
@@ -163,26 +163,26 @@ impl<'a> Listing<'a> {
     fn cards(
         &mut self,
         context: &mut Context,
-        events: &[Row],
+        events: &[HistoryRow],
         unlisted: &HashMap<Id, usize>,
     ) -> String {
         if events.is_empty() {
             return String::new();
         }
 
-        let found = timeline::event_cards(context, self.page, events);
+        let found = timeline::fetch_event_cards(context, self.page, events);
         let has_cards = found.is_some();
         if !has_cards && !std::mem::replace(&mut self.has_hinted, true) {
-            context.hint("to read proposals as sentences, run `djdns serve --restart`");
+            context.show_hint("to read proposals as sentences, run `djdns serve --restart`");
         }
         let found = found.unwrap_or_default();
 
-        let known = Acquaintances::for_keys(context, self.page, &mentioned(events, &found));
-        let known = &known.with_replaced(&found.replaced_keys);
+        let known = KeyNames::for_keys(context, self.page, &mentioned(events, &found));
+        let known = &known.with_replaced_keys(&found.replaced_keys);
         let cards = Cards::new(known, self.style);
 
         let failures = HashMap::<_, _>::from_iter(found.failures.iter().copied());
-        let mut by_event: HashMap<Id, Vec<&Review>> = HashMap::new();
+        let mut by_event: HashMap<Id, Vec<&ChangeReview>> = HashMap::new();
         for (event, review) in &found.cards {
             by_event.entry(*event).or_default().push(review);
         }
@@ -222,9 +222,9 @@ impl<'a> Listing<'a> {
         out
     }
 
-    fn table(&mut self, context: &mut Context, events: &[Row]) -> Result<String> {
+    fn table(&mut self, context: &mut Context, events: &[HistoryRow]) -> Result<String> {
         let changes = events.iter().flat_map(|event| event.described(APPLIED_SHOWN));
-        let reviews = &context.reviews(self.page, changes)?;
+        let reviews = &context.fetch_reviews(self.page, changes)?;
         let known = &context.people();
 
         let style = self.style;
@@ -241,8 +241,8 @@ impl<'a> Listing<'a> {
             ]);
         };
         add(widest.clone());
-        let describe = |event: &Row| match reviews.get(event.id) {
-            Some(review) => sentences::lines(review, Tense::Wanted, known),
+        let describe = |event: &HistoryRow| match reviews.get(event.id) {
+            Some(review) => sentences::lines(review, ChangeTense::Wanted, known),
             None => vec![event.summary(known.people())],
         };
         let mut descriptions: Vec<Vec<String>> = events.iter().map(describe).collect();
@@ -251,7 +251,7 @@ impl<'a> Listing<'a> {
                 event.time.map_or(String::new(), |time| time.to_string()),
                 event.kind.into(),
                 event.id.short(),
-                event.author.as_ref().map_or(String::new(), |key| known.person(key)),
+                event.author.as_ref().map_or(String::new(), |key| known.display_name(key)),
                 lines.remove(0),
             ];
             // The last column moves no other column.
@@ -291,7 +291,7 @@ fn more_settings(count: usize) -> String {
 }
 
 /// The card of a proposal, with its id, or of a member's settings, which have no votes.
-fn card(cards: &Cards<'_>, review: &Review, failure: Option<&ProposalState>) -> String {
+fn card(cards: &Cards<'_>, review: &ChangeReview, failure: Option<&ProposalState>) -> String {
     let mut title = sentences::line(&review.sentence(cards.known.reader()), cards.known);
     if review.votes.is_some() {
         title += &format!(" (proposal {})", review.id.short());
@@ -302,10 +302,10 @@ fn card(cards: &Cards<'_>, review: &Review, failure: Option<&ProposalState>) -> 
 }
 
 /// An event that is on no card.
-fn line(event: &Row, known: &Acquaintances) -> String {
+fn line(event: &HistoryRow, known: &KeyNames) -> String {
     match (event.kind, &event.author, &event.seal) {
         (RowKind::Presence, Some(key), _) => {
-            format!("{} updated their name, machines or lent vote", known.person(key))
+            format!("{} updated their name, machines or lent vote", known.display_name(key))
         }
         (RowKind::Founded, ..) => "the page was founded".to_owned(),
         (RowKind::Jump, ..) => {
@@ -313,7 +313,7 @@ fn line(event: &Row, known: &Acquaintances) -> String {
         }
         (RowKind::Seal, _, Some(seal)) => match seal.applied.len() {
             0 => "the machines confirmed the page without a change".to_owned(),
-            _ if matches!(event.contents, Contents::Seal { operations: 0, .. }) => {
+            _ if matches!(event.contents, HistoryRowContents::Seal { operations: 0, .. }) => {
                 "settings of members became final".to_owned()
             }
             changes => format!("{} became final", counted(changes, "change")),
@@ -331,9 +331,9 @@ fn line(event: &Row, known: &Acquaintances) -> String {
 const APPLIED_SHOWN: usize = 10;
 
 /// The signers and operations of a seal, below its row.
-fn sealed(seal: &Sealed, known: &Acquaintances, reviews: &Reviews) -> String {
+fn sealed(seal: &SealEffect, known: &KeyNames, reviews: &ReviewsById) -> String {
     let mut signers: Vec<String> =
-        seal.signed.signers.iter().map(|key| known.person(key)).collect();
+        seal.signed.signers.iter().map(|key| known.display_name(key)).collect();
     if signers.len() > APPLIED_SHOWN {
         let more = signers.split_off(APPLIED_SHOWN).len();
         signers.push(format!("{more} more"));
@@ -344,7 +344,7 @@ fn sealed(seal: &Sealed, known: &Acquaintances, reviews: &Reviews) -> String {
     }
     for (id, contents) in seal.applied.iter().take(APPLIED_SHOWN) {
         let description = match reviews.get(*id) {
-            Some(review) => sentences::lines(review, Tense::Done, known).join("\n      "),
+            Some(review) => sentences::lines(review, ChangeTense::Done, known).join("\n      "),
             None => clean(&contents.summary(known.people())),
         };
         out += &format!("    {} {description}\n", id.short());
@@ -355,18 +355,18 @@ fn sealed(seal: &Sealed, known: &Acquaintances, reviews: &Reviews) -> String {
     out
 }
 
-fn voted_twice(node: &PublicKey, known: &Acquaintances) -> String {
-    let node = known.person(node);
+fn voted_twice(node: &PublicKey, known: &KeyNames) -> String {
+    let node = known.display_name(node);
     format!("{node} voted for two seals: the node is dishonest, or two nodes share its key")
 }
 
 /// Both seals of a fork, with their signers and nodes.
-fn evidence(event: &Row, known: &Acquaintances) -> String {
+fn evidence(event: &HistoryRow, known: &KeyNames) -> String {
     let Some(seal) = &event.seal else { return String::new() };
     let Some((held_id, held)) = &seal.contradicts else { return String::new() };
-    let line = |seal: &Id, which: &str, Signed { signers, nodes }: &Signed| {
+    let line = |seal: &Id, which: &str, SealSignatures { signers, nodes }: &SealSignatures| {
         let by = agree(nodes.len(), "node", "nodes");
-        let names = joined(signers.iter().map(|key| known.person(key)), ", ");
+        let names = joined(signers.iter().map(|key| known.display_name(key)), ", ");
         let nodes = joined(nodes, ", ");
         format!("    {seal} ({which}), signed for {names} by the {by} {nodes}\n")
     };

@@ -15,8 +15,8 @@ use crate::{
     },
     client::{
         ApplyOptions, ProposeOptions, Result,
-        bundle::carry_increment,
-        propose::{apply, hosts::Ending},
+        bundle::import_incremental_bundle,
+        propose::{apply, hosts::SuffixPolicy},
     },
     governance::increment::IncrementalBundle,
     page::bundle,
@@ -34,7 +34,7 @@ use crate::{
 )]
 pub(crate) struct Import {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// The file; `-` is standard input
     file: PathBuf,
@@ -52,17 +52,17 @@ impl Import {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let bytes = zone::read(&self.file)?;
         if IncrementalBundle::matches_file_header(&bytes) {
-            let report = carry_increment(context, &bytes, Some(&self.page))?;
+            let report = import_incremental_bundle(context, &bytes, Some(&self.page))?;
             return visit::report_import(context, &report, &self.file);
         }
         if bundle::is_bundle(&bytes) {
-            let imported = context.import_report(&bytes, Some(&self.page))?;
+            let imported = context.import_with_report(&bytes, Some(&self.page))?;
             return carry::report(context, &imported);
         }
         let propose = ProposeOptions { list_changes: !context.json, ..self.casting.options() };
         let options = ApplyOptions { propose, dry_run: false, yes: self.yes };
-        let ending = Ending::of(None, self.yes);
-        let import = apply::Import { file: &self.file, text: &bytes, prune: self.prune, ending };
+        let ending = SuffixPolicy::from_options(None, self.yes);
+        let import = apply::FileImport { file: &self.file, text: &bytes, prune: self.prune, ending };
         propose::apply(context, &self.page, &import, &options)
     }
 }

@@ -22,10 +22,10 @@ use crate::{
     },
     client::{
         ClientError, Result,
-        attendance::Listing,
+        attendance::MemberListLength,
         pages::{anchor::check_name, known_seal, lookup},
-        signing::Acquaintances,
-        text::short,
+        signing::KeyNames,
+        text::abbreviate_id,
     },
     clock,
     governance::known_seal::KnownSeal,
@@ -78,7 +78,7 @@ pub(crate) struct List {
 #[command(after_help = "EXAMPLE\n  djdns page show ff.ct")]
 pub(crate) struct Show {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
 }
 
@@ -94,7 +94,7 @@ pub(crate) struct Show {
 #[command(after_help = "EXAMPLE\n  djdns page participants ff.ct")]
 pub(crate) struct Participants {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
 }
 
@@ -111,7 +111,7 @@ pub(crate) struct Participants {
 #[command(after_help = "EXAMPLE\n  djdns page verify ff.ct --full")]
 pub(crate) struct Verify {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// Check every entry, signature and certificate
     #[arg(long)]
@@ -134,10 +134,10 @@ pub(crate) struct Verify {
 #[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1 12:9b41…64-digits…07")]
 pub(crate) struct Join {
     /// The name
-    #[arg(value_parser = args::name)]
+    #[arg(value_parser = args::parse_name)]
     name: Name,
     /// The page id; its first six or more digits are enough if the page is on this machine
-    #[arg(value_name = "PAGE-ID", value_parser = args::prefix)]
+    #[arg(value_name = "PAGE-ID", value_parser = args::parse_id_prefix)]
     page: String,
     /// The known seal, from which all later seals are proved
     #[arg(value_name = "HEIGHT:SEAL", value_parser = args::known_seal)]
@@ -185,19 +185,19 @@ impl List {
             return super::tree::list(context);
         }
         let mut pages: Vec<Listed> =
-            lookup::rows(context)?.into_iter().map(Listed::whole).collect();
+            lookup::list_page_rows(context)?.into_iter().map(Listed::whole).collect();
         let name = |row: &Listed| Name::parse(&row.page.name).unwrap_or_else(|_| Name::root());
-        for copy in context.light_reports(None)?.into_iter().map(Listed::of) {
+        for copy in context.light_copy_reports(None)?.into_iter().map(Listed::of) {
             let is_after = |row: &Listed| name(row).labels().rev().gt(name(&copy).labels().rev());
             pages.insert(pages.iter().position(is_after).unwrap_or(pages.len()), copy);
         }
         if context.json {
             return output::print_json(&pages);
         }
-        let unlisted = lookup::unlisted(context)?;
+        let unlisted = lookup::list_hidden_page_ids(context)?;
         pages.retain(|row| self.all || !unlisted.contains(&row.page.page_id));
         if pages.is_empty() {
-            context.note("no page is on this machine. Create a page with `djdns page create`");
+            context.show_note("no page is on this machine. Create a page with `djdns page create`");
         }
         let details = context.details;
         let (names, members) = if details { ("ENTRIES", "PEOPLE") } else { ("NAMES", "MEMBERS") };
@@ -212,7 +212,7 @@ impl List {
             table.row([
                 text(if details { page.name.clone() } else { bare(&page.name) })
                     .painted(Paint::Bold),
-                text(short(&page.page_id)),
+                text(abbreviate_id(&page.page_id)),
                 figure(page.entries.to_string()),
                 figure(page.soft_entries.to_string()),
                 figure(proposals.to_string()),
@@ -233,20 +233,20 @@ impl List {
 impl Show {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         // Only JSON has the participants.
-        let listing = if context.json { Listing::All } else { Listing::Short };
-        let report = match context.listed_members(&self.page, listing) {
+        let listing = if context.json { MemberListLength::All } else { MemberListLength::Short };
+        let report = match context.page_report_with_members(&self.page, listing) {
             Ok(report) => report,
             Err(error @ ClientError::Failed(_)) => {
-                let copy = context.light_reports(Some(&self.page))?.pop().ok_or(error)?;
+                let copy = context.light_copy_reports(Some(&self.page))?.pop().ok_or(error)?;
                 return light::show(context, &copy);
             }
             Err(error) => return Err(error),
         };
-        let known_seal = known_seal::own(context, &self.page).map(|known| known.to_string());
+        let known_seal = known_seal::fetch_own_known_seal(context, &self.page).map(|known| known.to_string());
         if context.json {
             return output::print_json(&Shown { report: &report, known_seal });
         }
-        context.note_founding(&self.page)?;
+        context.show_founding_notice(&self.page)?;
         let page = &report.summary;
         let mut table = Table::new(["", ""]);
         let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
@@ -289,7 +289,7 @@ impl Show {
             row("peers", remarks::beside(page, beside));
         }
         for decided in &report.decided {
-            let seal = short(&decided.seal);
+            let seal = abbreviate_id(&decided.seal);
             row("your decision", format!("the seal {seal} at height {}", decided.height));
         }
         for (name, value) in &report.parameters {
@@ -315,17 +315,17 @@ fn with_unit(name: &str, value: u32) -> String {
 impl Participants {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let listing = context.listing();
-        let report = context.listed_members(&self.page, listing)?;
+        let report = context.page_report_with_members(&self.page, listing)?;
         if context.json {
             return output::print_json(&report.roster);
         }
-        context.note_founding(&self.page)?;
+        context.show_founding_notice(&self.page)?;
         let known = context.people();
         let mut table = Table::new(["KEY", "POWER", "SHARE", "NAME", "NODE", "LENDS TO"]);
         for participant in &report.roster {
             let share = participant.share_bp;
             table.row([
-                key(&participant.key, &Acquaintances::stub(&participant.key)),
+                key(&participant.key, &KeyNames::abbreviate_key(&participant.key)),
                 number(participant.power),
                 number(padded_percent(share)),
                 text(known.name(&participant.key).unwrap_or_default()),
@@ -343,31 +343,31 @@ impl Participants {
 }
 
 /// The node that signs for a participant, whether it is missing, and the node that takes over from it.
-fn nodes(participant: &Participant, known: &Acquaintances) -> String {
+fn nodes(participant: &Participant, known: &KeyNames) -> String {
     let Participant { node, voting_node, there, last_met, .. } = participant;
     let missing = match (there, last_met) {
         (Some(false), Some(met)) => format!(" (last seen {})", since(*met, clock::now())),
         (Some(false), None) => " (not seen)".to_owned(),
         _ => String::new(),
     };
-    let now = voting_node.as_ref().map(|now| known.short(now) + &missing);
+    let now = voting_node.as_ref().map(|now| known.name_or_abbreviation(now) + &missing);
     let next = node.as_ref().filter(|next| voting_node.as_ref() != Some(next));
-    let next = next.map(|next| format!("next {}", known.short(next)));
+    let next = next.map(|next| format!("next {}", known.name_or_abbreviation(next)));
     now.into_iter().chain(next).collect::<Vec<_>>().join(", ")
 }
 
 /// The line about a participant who signed two contradictory statements (G11); empty for others.
-fn contradiction(participant: &Participant, known: &Acquaintances) -> String {
+fn contradiction(participant: &Participant, known: &KeyNames) -> String {
     let Some([one, other]) = &participant.contradiction else { return String::new() };
-    let who = known.short(&participant.key);
-    let one = short(one);
-    let other = short(other);
+    let who = known.name_or_abbreviation(&participant.key);
+    let one = abbreviate_id(one);
+    let other = abbreviate_id(other);
     format!("- {who} signed two statements that contradict each other: {one} and {other}\n")
 }
 
 /// The delegates of a participant who is away, with their shares.
-fn lending(participant: &Participant, known: &Acquaintances) -> String {
-    let share = |(key, bp): &(String, u16)| format!("{} {}", known.short(key), percent(*bp));
+fn lending(participant: &Participant, known: &KeyNames) -> String {
+    let share = |(key, bp): &(String, u16)| format!("{} {}", known.name_or_abbreviation(key), percent(*bp));
     let mut text = participant.away.iter().map(share).collect::<Vec<_>>().join(", ");
     if let Some(until) = participant.until {
         text += &format!(" until {}", date(until));
@@ -377,7 +377,7 @@ fn lending(participant: &Participant, known: &Acquaintances) -> String {
 
 impl Verify {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let verified = context.verify_report(&self.page, self.full)?;
+        let verified = context.verify_with_report(&self.page, self.full)?;
         let forked = verified.forked.clone().map(ClientError::refused);
         let skipped = context.skipped_heights(&verified);
         if context.json {
@@ -419,12 +419,12 @@ impl Verify {
             ))?;
         }
         if !skipped.is_empty() {
-            let page = short(&verified.page_id);
+            let page = abbreviate_id(&verified.page_id);
             output::print(&format!(
                 "not checked: the proposals and votes at {}\n",
                 heights(&skipped)
             ))?;
-            context.note(format!(
+            context.show_note(format!(
                 "`djdns page follow {page} --history whole` fetches and checks them"
             ));
         }
@@ -440,12 +440,12 @@ impl Verify {
 
 impl Join {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        context.allow_creating();
+        context.allow_creating_data_dir();
         let Join { name, page, known, replace, light } = self;
         check_name(&name)?;
-        let page = lookup::meant(context, &page)?.id;
+        let page = lookup::find_by_id_prefix(context, &page)?.id;
         if let Some(known) = known {
-            known_seal::require(context, page, known, replace)?;
+            known_seal::require_known_seal(context, page, known, replace)?;
         }
         let trusted = match light {
             true => context.trust_light_copy(&name, page, replace)?,

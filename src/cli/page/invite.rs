@@ -19,7 +19,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns page invite ff.ct")]
 pub(crate) struct Invite {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     pub page: PageSelector,
     /// Also draw it as a QR code
     #[arg(long)]
@@ -46,7 +46,7 @@ impl Invite {
         }
         output::print(&format!("{line}\n"))?;
         let has_daemon = context.daemon_runs()?;
-        context.note(match has_daemon {
+        context.show_note(match has_daemon {
             true => "your friends run `djdns join` with this line".to_owned(),
             false => "warning: this line does not lead to this machine, because the daemon is not running\n\
  Start it with `djdns serve`, then run this command again".to_owned(),

@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::follow;
 use crate::{
     api::{
-        light::{LightFacts, LightReport},
+        light::{LightCopyDetails, LightCopyReport},
         page::{PageDamage, PageRow},
         report::PageSummary,
     },
@@ -26,13 +26,13 @@ pub(crate) struct Listed {
     #[serde(flatten)]
     pub page: PageSummary,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub light: Option<LightFacts>,
+    pub light: Option<LightCopyDetails>,
     #[serde(skip)]
     is_too_large: bool,
 }
 
 impl Listed {
-    pub(crate) fn of(report: LightReport) -> Listed {
+    pub(crate) fn of(report: LightCopyReport) -> Listed {
         Listed { page: report.summary, light: Some(report.light), is_too_large: false }
     }
 
@@ -56,7 +56,7 @@ impl Listed {
 }
 
 /// The stored part of a page, such as `2 buckets with 610 of about 10000000 entries`.
-pub(crate) fn stored(page: &PageSummary, light: &LightFacts) -> String {
+pub(crate) fn stored(page: &PageSummary, light: &LightCopyDetails) -> String {
     let buckets = counted(light.buckets, "bucket");
     let entries = page.entries;
     match light.page_entries {
@@ -72,11 +72,11 @@ fn rounded(number: u64) -> u64 {
 }
 
 /// Prints `page show`.
-pub(crate) fn show(context: &Context, report: &LightReport) -> Result<()> {
+pub(crate) fn show(context: &Context, report: &LightCopyReport) -> Result<()> {
     if context.json {
         return output::print_json(report);
     }
-    let LightReport { summary: page, light, following } = report;
+    let LightCopyReport { summary: page, light, following } = report;
     let mut table = Table::new(["", ""]);
     let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
     row("name", page.name.clone());

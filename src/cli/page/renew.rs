@@ -5,13 +5,13 @@ use serde::Serialize;
 
 use super::create;
 use crate::{
-    api::{report::PageSummary, request::PageSelector, successors::Detail},
+    api::{report::PageSummary, request::PageSelector, successors::SuccessorDetailLevel},
     cli::{
         args::{self, Author},
         context::Context,
         output,
     },
-    client::{RenewOptions, RenewedPage, Result, links::LinkRequest, pages::invite},
+    client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite},
     page::name::Name,
     text::shell_word::typed_page,
     util::plural::counted,
@@ -46,7 +46,7 @@ use crate::{
 )]
 pub(crate) struct Renew {
     /// The page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// A participant to leave out, by name or key; may be repeated
     #[arg(long, value_name = "MEMBER")]
@@ -58,7 +58,7 @@ pub(crate) struct Renew {
     #[arg(long)]
     replace: bool,
     /// Give the new page this name. The old page may then be healthy
-    #[arg(long, value_name = "NAME", value_parser = args::name)]
+    #[arg(long, value_name = "NAME", value_parser = args::parse_name)]
     rename: Option<Name>,
     /// Do not ask, also if a renaming leaves some names behind
     #[arg(long)]
@@ -85,7 +85,7 @@ struct Renewed {
 impl Renew {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let mut options = RenewOptions {
-            without: context.members_or_keys(&self.page, &self.without)?,
+            without: context.resolve_members(&self.page, &self.without)?,
             replace: self.replace,
             key: self.author.key.clone(),
             rename: self.rename.clone(),
@@ -100,19 +100,19 @@ impl Renew {
         let name = &page.name;
         if !context.json {
             output::print(&format!("{}\n", page.id))?;
-            context.note(format!(
+            context.show_note(format!(
                 "{name} is renewed with {} and {}\nThis machine now resolves its names from the new page",
                 create::entries(page.entries),
                 counted(page.participants, "participant"),
             ));
         }
         let summary = context.new_page_summary(&page)?;
-        let invitation = invite::invitation(context, &summary)?.line;
+        let invitation = invite::build_invitation(context, &summary)?.line;
         if context.json {
             let instead_of = previous.to_string();
             let (link, link_request) = match link {
-                Some(LinkRequest::Proposed(proposal)) => (Some(proposal.id.to_string()), None),
-                Some(LinkRequest::Requested(request)) => (None, Some(request.id.to_string())),
+                Some(LinkSubmission::Proposed(proposal)) => (Some(proposal.id.to_string()), None),
+                Some(LinkSubmission::Requested(request)) => (None, Some(request.id.to_string())),
                 None => (None, None),
             };
             let renewed = Renewed { page: summary, instead_of, invitation, link, link_request };
@@ -120,7 +120,7 @@ impl Renew {
         }
         output::print(&format!("{invitation}\n"))?;
 
-        let succession = context.succession(&previous.to_string(), Detail::Summary)?;
+        let succession = context.fetch_succession(&previous.to_string(), SuccessorDetailLevel::Summary)?;
         let by_invitation = format!(
             "runs `djdns join` with this line, and a participant then `djdns host {}`",
             typed_page(name)
@@ -130,14 +130,14 @@ impl Renew {
         } else {
             String::new()
         };
-        context.note(match succession.chosen().is_some_and(|successor| successor.endorsers.count > 0) {
+        context.show_note(match succession.chosen_successor().is_some_and(|successor| successor.endorsers.count > 0) {
             true => format!(
                 "each remaining member now finds the new page in `djdns inbox`, and approves it there{older}"
             ),
             false => format!("every user of {name} {by_invitation}"),
         });
         if self.only_active && !options.without.is_empty() {
-            context.note(format!(
+            context.show_note(format!(
                 "the new page leaves out {}. When they return, `djdns status` shows them how to join again",
                 counted(options.without.len(), "member")
             ));

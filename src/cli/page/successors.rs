@@ -7,7 +7,7 @@ use crate::{
     api::{
         error::successor::SuccessorError,
         request::PageSelector,
-        successors::{Detail, Succession, Successor},
+        successors::{SuccessorDetailLevel, Succession, Successor},
     },
     cli::{
         args::{self, Author},
@@ -16,8 +16,8 @@ use crate::{
         terminal,
     },
     client::{
-        ClientError, Question, Result,
-        pages::{reader::check_support, successors::SwitchOptions},
+        ClientError, QuestionKind, Result,
+        pages::{reader::check_successor_support, successors::SwitchOptions},
         signing,
     },
     clock,
@@ -48,7 +48,7 @@ pub(in crate::cli) use json::SuccessionJson;
 #[command(after_help = "EXAMPLE\n  djdns page successors ff.ct")]
 pub(crate) struct Successors {
     /// The old or the new page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// List up to 1,000 differences of each kind, with their whole records
     #[arg(long)]
@@ -72,10 +72,10 @@ pub(crate) struct Successors {
 )]
 pub(crate) struct Switch {
     /// The old page: its name, or the first digits of its id
-    #[arg(value_name = "PAGE", value_parser = args::page)]
+    #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// The first digits of the new page's id [default: the only endorsed page]
-    #[arg(value_name = "SUCCESSOR", value_parser = args::prefix, conflicts_with_all = ["back", "propose_changes", "dismiss_changes"])]
+    #[arg(value_name = "SUCCESSOR", value_parser = args::parse_id_prefix, conflicts_with_all = ["back", "propose_changes", "dismiss_changes"])]
     successor: Option<String>,
     /// Switch without asking
     #[arg(long)]
@@ -116,12 +116,12 @@ struct Outcome {
 impl Successors {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
         let succession =
-            context.succession(&self.page, if self.all { Detail::All } else { Detail::Card })?;
+            context.fetch_succession(&self.page, if self.all { SuccessorDetailLevel::All } else { SuccessorDetailLevel::Card })?;
         if context.json {
             return output::print_json(&SuccessionJson::new(&succession));
         }
         if succession.successors.count == 0 {
-            context.note(format!("no member of {} endorses a successor", bare(&succession.name)));
+            context.show_note(format!("no member of {} endorses a successor", bare(&succession.name)));
             return Ok(());
         }
 
@@ -137,29 +137,29 @@ impl Successors {
 
 impl Switch {
     pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let succession = context.succession(&self.page, Detail::Summary)?;
+        let succession = context.fetch_succession(&self.page, SuccessorDetailLevel::Summary)?;
         let old = succession.page;
         let name = bare(&succession.name);
         let key = self.author.key.as_deref();
         let mut vote_on = Vec::new();
 
         if self.back {
-            context.switch_back(&succession, key)?;
-            context.note(format!("this machine uses the old page of {name} again"));
+            context.switch_back_to_old_page(&succession, key)?;
+            context.show_note(format!("this machine uses the old page of {name} again"));
         } else if self.propose_changes {
             let batch = context.propose_missed_changes(&succession, key)?;
             let count = counted(batch.changes.len() - batch.left_out, "change");
-            context.note(format!(
+            context.show_note(format!(
                 "you proposed {count} on the new page. The other members vote in `djdns inbox`"
             ));
             vote_on = batch.vote_on;
         } else if self.dismiss_changes {
             context.dismiss_missed_changes(old)?;
-            context.note(format!(
+            context.show_note(format!(
                 "the present changes of the old page of {name} are no longer offered"
             ));
         } else if self.decline {
-            decline(context, old, succession.select(self.successor.as_deref())?.page)?;
+            decline(context, old, succession.select_successor(self.successor.as_deref())?.page)?;
         } else {
             self.switch(context, &succession)?;
         }
@@ -169,9 +169,9 @@ impl Switch {
         }
         // A switch deletes the light copy of the old page.
         let switched_to = if succession.is_light && !self.decline {
-            Some(succession.select(self.successor.as_deref())?.page)
+            Some(succession.select_successor(self.successor.as_deref())?.page)
         } else {
-            context.succession(&old.to_string(), Detail::Summary)?.switched_to
+            context.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?.switched_to
         };
         output::print_json(&Outcome {
             old_page_id: old.to_string(),
@@ -182,13 +182,13 @@ impl Switch {
 
     fn switch(&self, context: &mut Context, summary: &Succession) -> Result<()> {
         let old = summary.page;
-        let new = summary.select(self.successor.as_deref())?.page;
+        let new = summary.select_successor(self.successor.as_deref())?.page;
         if !summary.is_light {
             context.fetch_successor(old, new)?;
         }
 
-        let succession = context.succession(&old.to_string(), Detail::Card)?;
-        let successor = succession.select(Some(&new.to_string()))?;
+        let succession = context.fetch_succession(&old.to_string(), SuccessorDetailLevel::Card)?;
+        let successor = succession.select_successor(Some(&new.to_string()))?;
         if succession.switched_to != Some(new) {
             self.get_consent(context, &succession, successor)?;
         }
@@ -201,7 +201,7 @@ impl Switch {
         };
         if self.rejoin && successor.leaves_user_out() {
             let name = bare(&context.rejoin_successor(old, new, &options)?);
-            context.note(format!("you have asked the members of {name} to admit you again. Its names now come from the new page"));
+            context.show_note(format!("you have asked the members of {name} to admit you again. Its names now come from the new page"));
             return Ok(());
         }
         switch(context, old, new, &options)
@@ -221,23 +221,23 @@ impl Switch {
         };
         let card = card_text(&writer.card(succession, successor), Style::plain());
 
-        if let Err(refusal) = check_support(
+        if let Err(refusal) = check_successor_support(
             succession,
             successor.page,
             self.replace || self.rejoin && succession.can_rejoin(successor),
         ) {
-            context.note(card.trim_end());
+            context.show_note(card.trim_end());
             return Err(refusal);
         }
-        if !self.yes && context.may_ask(Question::Consent) {
+        if !self.yes && context.may_ask(QuestionKind::Consent) {
             return match context.confirm(&format!("{card}Switch to the new page?"))? {
                 true => Ok(()),
                 false => Err(ClientError::refused("nothing was changed")),
             };
         }
 
-        context.note(card.trim_end());
-        if self.yes || self.successor.is_some() && succession.only_leaves_out(successor) {
+        context.show_note(card.trim_end());
+        if self.yes || self.successor.is_some() && succession.only_drops_members(successor) {
             return Ok(());
         }
         Err(SuccessorError::NoConsent {
@@ -252,11 +252,11 @@ fn switch(context: &mut Context, old: Id, new: Id, options: &SwitchOptions) -> R
     let switched = context.switch_to_successor(old, new, options)?;
     let name = bare(&switched.name);
 
-    context.note(match switched.member {
+    context.show_note(match switched.member {
         Some(_) => format!("you have switched to the new page of {name}, and the other members see that you endorse it"),
         None => format!("this machine now has the names of {name} from the new page"),
     });
-    context.note(match &switched.light_copy {
+    context.show_note(match &switched.light_copy {
         Some(name) => {
             format!("To go back: `djdns page join {} {old} --light --replace`", typed_page(name))
         }
@@ -267,7 +267,7 @@ fn switch(context: &mut Context, old: Id, new: Id, options: &SwitchOptions) -> R
 
 fn decline(context: &mut Context, old: Id, successor: Id) -> Result<()> {
     context.decline_successor(old, successor)?;
-    context.note(format!(
+    context.show_note(format!(
         "you have declined the new page {}\n`djdns page successors {}` still shows it",
         successor.short(),
         old.short()
@@ -279,7 +279,7 @@ fn decline(context: &mut Context, old: Id, successor: Id) -> Result<()> {
 pub(in crate::cli) fn waiting(context: &mut Context, key: Option<&str>) -> Result<Vec<Succession>> {
     let mut waiting = context.waiting_successions()?;
     if key.is_some() {
-        let key = signing::identity(context, key)?;
+        let key = signing::signer_public_key(context, key)?;
         waiting.retain(|succession| succession.own_keys.contains(&key));
     }
     Ok(waiting)
@@ -303,7 +303,7 @@ pub(in crate::cli) fn review(
 
     for succession in waiting {
         for successor in
-            succession.undecided().filter(|successor| successor.stored.is_some() && !successor.leaves_user_out())
+            succession.undecided_successors().filter(|successor| successor.stored.is_some() && !successor.leaves_user_out())
         {
             let question = format!(
                 "Switch {} to the new page {}?\nApprove, reject, skip or quit? [a/r/S/q]",
@@ -368,7 +368,7 @@ fn render(context: &mut Context, succession: &Succession, is_complete: bool) -> 
     }
 
     let removed = &succession.missed_removals.first;
-    let chosen = succession.chosen().and_then(|successor| successor.stored.as_ref());
+    let chosen = succession.chosen_successor().and_then(|successor| successor.stored.as_ref());
     if let Some(new) = chosen.filter(|_| !removed.is_empty()) {
         text += &card_text(&writer.missed_removals(succession), style);
         text += &step(format!(

@@ -17,7 +17,7 @@ use crate::{
 };
 
 pub(super) fn list(context: &mut Context) -> Result<()> {
-    let hierarchy = context.hierarchy()?;
+    let hierarchy = context.fetch_page_hierarchy()?;
     if context.json {
         let pages: Vec<Value> = hierarchy.pages.iter().map(page_json).collect();
         return output::print_json(
@@ -57,7 +57,7 @@ pub(super) fn follow(context: &mut Context, page: &str, max_size: Option<u64>) -
     }
 
     output::print(&summaries(&trees))?;
-    context.note("the daemon fetches all pages below it, also later pages. `djdns page list --tree` shows them");
+    context.show_note("the daemon fetches all pages below it, also later pages. `djdns page list --tree` shows them");
     Ok(())
 }
 

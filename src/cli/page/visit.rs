@@ -5,7 +5,7 @@ use std::path::Path;
 use serde::Serialize;
 
 use crate::{
-    api::increment::VisitReport,
+    api::increment::IncrementReport,
     cli::{context::Context, output},
     client::Result,
     governance::route::BundleTask,
@@ -40,7 +40,7 @@ struct NextStop {
 /// Prints what an import has changed, and how to go from there. The next file is meant to replace `file`.
 pub(super) fn report_import(
     context: &mut Context,
-    report: &VisitReport,
+    report: &IncrementReport,
     file: &Path,
 ) -> Result<()> {
     let known = context.people();
@@ -92,7 +92,7 @@ pub(super) fn report_import(
 }
 
 /// Says on standard error where a written file should go. A vote since the import may have changed that.
-pub(super) fn report_export(context: &mut Context, report: &VisitReport) {
+pub(super) fn report_export(context: &mut Context, report: &IncrementReport) {
     let known = context.people();
     if let Some(silence) = text::silence(report) {
         context.warn(silence);
@@ -100,7 +100,7 @@ pub(super) fn report_export(context: &mut Context, report: &VisitReport) {
 
     let mut lines = text::changes(report);
     lines.extend(text::next_stops(report, known.people()));
-    context.note(lines.join("\n"));
+    context.show_note(lines.join("\n"));
 }
 
 fn purpose(errand: BundleTask) -> &'static str {

@@ -3,11 +3,11 @@
 use serde::Serialize;
 
 use crate::{
-    api::grants::{Grant, Holder, Holdings},
+    api::grants::{AccessGrant, GrantHolder, MemberGrants},
     cli::{context::Context, members, output, propose, seats},
     client::{
-        ClientError, ProposeOptions, Question, Result, grants::EndedGrant, seats::Leaver,
-        signing::Acquaintances,
+        ClientError, ProposeOptions, QuestionKind, Result, grants::RevocationResult, seats::LeavingMember,
+        signing::KeyNames,
     },
     text::{
         bare,
@@ -48,15 +48,15 @@ struct EndedRow {
 }
 
 impl Row {
-    fn new(grant: &Grant) -> Row {
+    fn new(grant: &AccessGrant) -> Row {
         let holder = match grant.holder {
-            Holder::Key(key) | Holder::Node(key) => Some(key.to_string()),
-            Holder::Anyone | Holder::Unknown => None,
+            GrantHolder::Key(key) | GrantHolder::Node(key) => Some(key.to_string()),
+            GrantHolder::Anyone | GrantHolder::Unknown => None,
         };
 
         Row {
             kind: kind(&grant.right),
-            name: grant.subject(),
+            name: grant.selector(),
             page: grant.page.as_ref().map(|page| page.name.to_string()),
             holder,
             is_sure: grant.is_sure,
@@ -65,7 +65,7 @@ impl Row {
 }
 
 pub(super) fn show(context: &mut Context, club: &str, name: &str) -> Result<()> {
-    let Holdings { page, member, takes_part, grants } = context.holdings(club, name)?;
+    let MemberGrants { page, member, takes_part, grants } = context.list_member_grants(club, name)?;
     if context.json {
         return output::print_json(&Report {
             page: page.name.to_string(),
@@ -101,8 +101,8 @@ pub(super) fn remove_many(
     ends_grants: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
-    let keys = context.members_called(club, names)?;
-    if !seats::before_removal(context, club, Leaver::Several(&keys), options.key.as_deref())? {
+    let keys = context.find_members_by_name(club, names)?;
+    if !seats::before_removal(context, club, LeavingMember::Several(&keys), options.key.as_deref())? {
         return Ok(());
     }
 
@@ -110,8 +110,8 @@ pub(super) fn remove_many(
     members::show(context, club, &proposed)?;
 
     if ends_grants {
-        context.end_grants_of_all(club, &keys, &proposed.proposals, options)?;
-        context.note(
+        context.schedule_revocations(club, &keys, &proposed.proposals, options)?;
+        context.show_note(
             "once a removal is final, your next djdns command proposes to end what that member holds",
         );
     }
@@ -125,15 +125,15 @@ pub(super) fn remove(
     mut ends_grants: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
-    if !seats::before_removal(context, club, Leaver::Member(name), options.key.as_deref())? {
+    if !seats::before_removal(context, club, LeavingMember::Member(name), options.key.as_deref())? {
         return Ok(());
     }
 
     let proposal = context.remove_member(club, name, options)?;
     propose::show(context, club, &proposal)?;
 
-    let holdings = context.holdings(club, name)?;
-    let grants = holdings.endable();
+    let holdings = context.list_member_grants(club, name)?;
+    let grants = holdings.revocable_grants();
     if grants.is_empty() && !ends_grants {
         return Ok(());
     }
@@ -141,20 +141,20 @@ pub(super) fn remove(
     let known = context.people();
     let certain = grants.iter().filter(|grant| grant.is_sure);
     let certain: Vec<String> = certain.map(|grant| describe(grant, known.people())).collect();
-    if !ends_grants && !certain.is_empty() && context.may_ask(Question::Dialogue) {
+    if !ends_grants && !certain.is_empty() && context.may_ask(QuestionKind::Dialogue) {
         let list: String = certain.iter().map(|line| list_item(line)).collect();
         ends_grants = context.confirm(&format!("{list}End these once the removal is final?"))?;
     }
 
     let person = known.people().brief(&holdings.member);
     if ends_grants {
-        context.end_grants_after(&holdings, proposal.id, options)?;
-        context.note(format!(
+        context.schedule_revocation(&holdings, proposal.id, options)?;
+        context.show_note(format!(
             "once the removal is final, your next djdns command proposes to end what {person} holds\n\
              `djdns status` names what is left then"
         ));
     } else {
-        context.note(format!(
+        context.show_note(format!(
             "to end what {person} holds, run this once the removal is final: `djdns people {} end {}`",
             typed_page(&holdings.page.name),
             typed(name)
@@ -170,7 +170,7 @@ pub(super) fn end(
     only: &[String],
     options: &ProposeOptions,
 ) -> Result<()> {
-    let holdings = context.holdings(club, name)?;
+    let holdings = context.list_member_grants(club, name)?;
     let known = context.people();
     let person = known.people().brief(&holdings.member);
     let command = format!("djdns people {}", typed_page(&holdings.page.name));
@@ -182,10 +182,10 @@ pub(super) fn end(
         )));
     }
 
-    let grants = holdings.endable();
-    let is_meant = |grant: &Grant, word: &String| {
+    let grants = holdings.revocable_grants();
+    let is_meant = |grant: &AccessGrant, word: &String| {
         let word = word.trim_end_matches('.');
-        word.eq_ignore_ascii_case(&grant.subject()) || word.to_lowercase() == bare(grant.subject())
+        word.eq_ignore_ascii_case(&grant.selector()) || word.to_lowercase() == bare(grant.selector())
     };
     if let Some(word) = only.iter().find(|word| !grants.iter().any(|grant| is_meant(grant, word))) {
         return Err(ClientError::not_found(format!(
@@ -194,7 +194,7 @@ pub(super) fn end(
         )));
     }
     if grants.is_empty() {
-        context.note(format!("{person} holds nothing that this machine knows of"));
+        context.show_note(format!("{person} holds nothing that this machine knows of"));
     }
 
     let mut chosen = Vec::new();
@@ -204,14 +204,14 @@ pub(super) fn end(
             only.iter().any(|word| is_meant(&grant, word))
         } else if grant.is_sure {
             true
-        } else if context.may_ask(Question::Dialogue) {
+        } else if context.may_ask(QuestionKind::Dialogue) {
             context.confirm(&format!("It is unsure whether {what} is {person}'s. End it?"))?
         } else {
-            context.note(format!(
+            context.show_note(format!(
                 "it is unsure whether {what} is {person}'s, so it stays\n\
                  To end it: `{command} end {} {}`",
                 typed(name),
-                typed(grant.subject())
+                typed(grant.selector())
             ));
             false
         };
@@ -221,7 +221,7 @@ pub(super) fn end(
         }
     }
 
-    let ended = context.end_grants(&chosen, options);
+    let ended = context.revoke_grants(&chosen, options);
     print_ended(context, &ended, &known)?;
     if ended.iter().any(|ended| ended.outcome.is_err()) {
         return Err(ClientError::refused(format!("not all that {person} holds could be ended")));
@@ -231,21 +231,21 @@ pub(super) fn end(
 
 /// Ends what the user wanted to end after a removal that has become final. After a failure, the next command tries again.
 pub(in crate::cli) fn finish_removals(context: &mut Context) {
-    let ended = context.finish_removals().unwrap_or_default();
+    let ended = context.run_due_revocations().unwrap_or_default();
     if !ended.is_empty() {
         let known = context.people();
         let lines: String = ended.iter().map(|ended| list_item(&line(ended, &known))).collect();
-        context.note(format!("a removal that you proposed is final:\n{}", lines.trim_end()));
+        context.show_note(format!("a removal that you proposed is final:\n{}", lines.trim_end()));
     }
 }
 
-fn print_ended(context: &Context, ended: &[EndedGrant], known: &Acquaintances) -> Result<()> {
+fn print_ended(context: &Context, ended: &[RevocationResult], known: &KeyNames) -> Result<()> {
     if !context.json {
         let lines: String = ended.iter().map(|ended| list_item(&line(ended, known))).collect();
         return output::print(&lines);
     }
 
-    let row = |ended: &EndedGrant| EndedRow {
+    let row = |ended: &RevocationResult| EndedRow {
         grant: Row::new(&ended.grant),
         proposal: ended.outcome.as_ref().ok().and_then(|id| id.map(|id| id.to_string())),
         error: ended.outcome.as_ref().err().map(ToString::to_string),
@@ -253,7 +253,7 @@ fn print_ended(context: &Context, ended: &[EndedGrant], known: &Acquaintances) -
     output::print_json(&ended.iter().map(row).collect::<Vec<_>>())
 }
 
-fn line(ended: &EndedGrant, known: &Acquaintances) -> String {
+fn line(ended: &RevocationResult, known: &KeyNames) -> String {
     let what = describe(&ended.grant, known.people());
 
     match &ended.outcome {

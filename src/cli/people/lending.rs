@@ -5,15 +5,15 @@ use serde::Serialize;
 use crate::{
     api::{
         review::LentVote,
-        sentence::Review,
-        vote_flow::{Carriers, Loan, LoanFault, Standing},
+        sentence::ChangeReview,
+        vote_flow::{VoteDistribution, OutgoingLoan, LoanFault, LoanSummary},
     },
     cli::{
         context::Context,
         output::{self, Paint, Style},
         table::{Table, number, text},
     },
-    client::{Result, attendance::Listing, signing::Acquaintances, vote_flow::only_key},
+    client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key},
     key::PublicKey,
     text::{plain_text::list_item, sentence::Reader, shell_word::typed_page},
     util::plural::{counted, padded_percent},
@@ -79,7 +79,7 @@ impl FaultRow {
 }
 
 impl LoanRow {
-    fn new(loan: &Loan) -> LoanRow {
+    fn new(loan: &OutgoingLoan) -> LoanRow {
         LoanRow {
             lender: loan.lender.to_string(),
             ends: loan.ends.iter().map(|(key, share)| (key.to_string(), *share)).collect(),
@@ -90,19 +90,19 @@ impl LoanRow {
 }
 
 pub(super) fn show(context: &mut Context, club: &str, key: Option<&str>) -> Result<()> {
-    let page = context.page_attendance(club, Listing::Short)?;
-    let carriers = context.carriers(club)?;
-    let keys = context.reader_keys(key)?;
-    let standing = context.standings(&keys)?.into_iter().find(|summary| summary.page_id == page.id);
+    let page = context.page_attendance(club, MemberListLength::Short)?;
+    let carriers = context.fetch_vote_distribution(club)?;
+    let keys = context.selected_or_own_keys(key)?;
+    let standing = context.fetch_loan_summaries(&keys)?.into_iter().find(|summary| summary.page_id == page.id);
     let loans = standing.as_ref().map_or(&[][..], |standing| &standing.loans);
 
     let mut reviews = Vec::new();
     if !loans.is_empty() {
-        let voted = context.voted(loans.iter().map(|loan| loan.lender.raw()).collect())?;
+        let voted = context.list_voted_proposals(loans.iter().map(|loan| loan.lender.raw()).collect())?;
         let of_page = voted.into_iter().filter(|voted| voted.page_id == page.id);
-        reviews.extend(of_page.flat_map(|voted| Review::all(voted.changes)));
+        reviews.extend(of_page.flat_map(|voted| ChangeReview::all(voted.changes)));
     }
-    let lent_votes: Vec<(&Review, &LentVote)> = reviews
+    let lent_votes: Vec<(&ChangeReview, &LentVote)> = reviews
         .iter()
         .flat_map(|review| review.votes.iter().flat_map(|votes| &votes.lent).map(move |lent_vote| (review, lent_vote)))
         .collect();
@@ -135,14 +135,14 @@ pub(super) fn show(context: &mut Context, club: &str, key: Option<&str>) -> Resu
     }
 
     let known = context.people();
-    let own = only_key(&keys);
+    let own = sole_key(&keys);
     let reader = Reader { people: known.people(), own: own.as_deref() };
 
     let mut out = format!("{}\n{}", carriers.summary(), table(&carriers, &known, context.style));
     for fault in &carriers.faults {
         out += &context.style.paint(Paint::Notice, &list_item(&fault.clause(known.people())));
     }
-    for summary in standing.iter().flat_map(Standing::summaries) {
+    for summary in standing.iter().flat_map(LoanSummary::summaries) {
         out += &format!("\n{}\n", summary.line(reader));
     }
     for (review, vote) in lent_votes {
@@ -156,11 +156,11 @@ pub(super) fn show(context: &mut Context, club: &str, key: Option<&str>) -> Resu
     context.print_paged(&out)
 }
 
-fn table(carriers: &Carriers, known: &Acquaintances, style: Style) -> String {
+fn table(carriers: &VoteDistribution, known: &KeyNames, style: Style) -> String {
     let mut table = Table::new(["MEMBER", "CARRIES", "OWN", "LENDERS"]);
     for carrier in &carriers.strongest {
         table.row([
-            text(known.person(&carrier.key)),
+            text(known.display_name(&carrier.key)),
             number(padded_percent(carrier.share)),
             number(padded_percent(carrier.own)),
             number(carrier.lenders),
@@ -181,11 +181,11 @@ fn table(carriers: &Carriers, known: &Acquaintances, style: Style) -> String {
 
 /// The lines of `djdns status` about what the user lends and carries.
 pub(in crate::cli) fn status_lines(
-    standings: &[Standing],
+    standings: &[LoanSummary],
     keys: &[PublicKey],
-    known: &Acquaintances,
+    known: &KeyNames,
 ) -> String {
-    let own = only_key(keys);
+    let own = sole_key(keys);
     let reader = Reader { people: known.people(), own: own.as_deref() };
 
     let mut out = String::new();

@@ -7,12 +7,12 @@ use std::sync::LazyLock;
 use super::diff_paint;
 use crate::{
     api::{
-        item::Item,
-        people::OwnProposal,
+        item::VotableItem,
+        people::ProposalWithSetback,
         proposal::any_awaits_seal,
         report::machines::PageMachines,
         review::FinalChange,
-        sentence::{Review, Word},
+        sentence::{ChangeReview, SentencePart},
     },
     cli::{
         context::Context,
@@ -20,8 +20,8 @@ use crate::{
         sentences,
     },
     client::{
-        Batch, Petition, Proposal, ProposalState, Result, notices::Objected, review::Reviews,
-        signing::Acquaintances,
+        Batch, Petition, Proposal, ProposalState, Result, notices::ObjectedProposal, review::ReviewsById,
+        signing::KeyNames,
     },
     clock,
     limits::REVIEW_PARTS_MAX,
@@ -38,15 +38,15 @@ use crate::{
 };
 
 pub(crate) struct Cards<'a> {
-    pub known: &'a Acquaintances,
-    pub reviews: &'a Reviews,
+    pub known: &'a KeyNames,
+    pub reviews: &'a ReviewsById,
     pub style: Style,
 }
 
 impl<'a> Cards<'a> {
     /// For cards whose reviews the caller passes.
-    pub(crate) fn new(known: &'a Acquaintances, style: Style) -> Cards<'a> {
-        static NONE: LazyLock<Reviews> = LazyLock::new(Reviews::default);
+    pub(crate) fn new(known: &'a KeyNames, style: Style) -> Cards<'a> {
+        static NONE: LazyLock<ReviewsById> = LazyLock::new(ReviewsById::default);
         Cards { known, reviews: &NONE, style }
     }
 
@@ -59,11 +59,11 @@ impl<'a> Cards<'a> {
         petitions: &[Petition],
     ) -> Option<String> {
         let card = |item| match item {
-            Item::Batch(batch) => self.batch(page, batch),
-            Item::Operation(operation) => self.alone(operation),
-            Item::Petition(petition) => self.petition(petition),
+            VotableItem::Batch(batch) => self.batch(page, batch),
+            VotableItem::Operation(operation) => self.alone(operation),
+            VotableItem::Petition(petition) => self.petition(petition),
         };
-        Item::all(batches, operations, petitions).into_iter().map(card).collect()
+        VotableItem::list_all(batches, operations, petitions).into_iter().map(card).collect()
     }
 
     /// The card of an operation outside a list. If a batch decides it, the card has the batch's id, and its review if that is loaded.
@@ -83,19 +83,19 @@ impl<'a> Cards<'a> {
         Some(self.operation_with(operation, self.reviews.get(operation.id)?, &state(operation)))
     }
 
-    fn operation_with(&self, operation: &Proposal, review: &Review, last_line: &str) -> String {
+    fn operation_with(&self, operation: &Proposal, review: &ChangeReview, last_line: &str) -> String {
         let mut out = self.change(review);
         if let Some(warning) = warning(operation, self.known) {
             out += &self.lines(Paint::Notice, &format!("Warning: {warning}"));
         }
-        out += &self.conflicts(Item::Operation(operation));
+        out += &self.conflicts(VotableItem::Operation(operation));
         out + &self.lines(Paint::Dim, last_line)
     }
 
-    fn conflicts(&self, item: Item<'_>) -> String {
+    fn conflicts(&self, item: VotableItem<'_>) -> String {
         let mut out = String::new();
         for rival in item.rivals() {
-            let author = self.known.person(&rival.author);
+            let author = self.known.display_name(&rival.author);
             let id = rival.listed_id().short();
             let conflict = format!(
                 "This conflicts with {author}'s proposal {id}. Only one of them can become final."
@@ -115,7 +115,7 @@ impl<'a> Cards<'a> {
             );
             out += &self.lines(Paint::Dim, &all);
         }
-        out += &self.conflicts(Item::Batch(batch));
+        out += &self.conflicts(VotableItem::Batch(batch));
 
         let has_effect = batch.states.iter().any(|(state, _)| state.is_accepted());
         let state = match batch.states[..] {
@@ -140,13 +140,13 @@ impl<'a> Cards<'a> {
     }
 
     /// The sentence with its notes, the files of a site, and the votes.
-    pub(crate) fn change(&self, review: &Review) -> String {
+    pub(crate) fn change(&self, review: &ChangeReview) -> String {
         let sentence = sentences::line(&review.sentence(self.known.reader()), self.known);
         format!("{}\n{}", self.style.paint(Paint::Bold, &sentence), self.body(review))
     }
 
     /// All that a card has below its first line: the changes, the notes, and the votes with their reasons.
-    pub(crate) fn body(&self, review: &Review) -> String {
+    pub(crate) fn body(&self, review: &ChangeReview) -> String {
         let mut out = sentences::contents(review, self.known, self.style);
         for line in review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::site_files) {
             let line = self.style.paint(diff_paint(&line), &clean(line.to_string().trim_start()));
@@ -161,15 +161,15 @@ impl<'a> Cards<'a> {
     }
 
     /// A row of the timeline: the change, its votes, and when it became final.
-    pub(crate) fn final_change(&self, change: &FinalChange<Review>) -> String {
+    pub(crate) fn final_change(&self, change: &FinalChange<ChangeReview>) -> String {
         let since = since(change.time.0, clock::now());
         let state = format!("{} is final since {since}", change.review.id.short());
-        let known = &self.known.with_replaced(&change.replaced_keys);
+        let known = &self.known.with_replaced_keys(&change.replaced_keys);
         Cards { known, ..*self }.change(&change.review) + &self.lines(Paint::Dim, &state)
     }
 
     /// The user's proposal that has failed or is held up, with the cause and the command that takes it further.
-    pub(crate) fn setback(&self, own: &OwnProposal) -> String {
+    pub(crate) fn setback(&self, own: &ProposalWithSetback) -> String {
         let author = key_text(own.change.author);
         let reader = Reader { people: self.known.people(), own: Some(&author) };
         let lines = own_proposal::setback(own).into_iter().map(|text| text.line(reader));
@@ -181,7 +181,7 @@ impl<'a> Cards<'a> {
     }
 
     /// The user's open proposal that a member has rejected.
-    pub(crate) fn objected(&self, Objected { page, review, .. }: &Objected) -> String {
+    pub(crate) fn objected(&self, ObjectedProposal { page, review, .. }: &ObjectedProposal) -> String {
         let id = review.id.short();
         let withdraw = format!("djdns vote {} {id} --withdraw", typed_page(page));
         let last_line = format!(
@@ -194,7 +194,7 @@ impl<'a> Cards<'a> {
     }
 
     /// A proposal that waits for votes or for its seal, as an item of a list.
-    pub(crate) fn waiting(&self, review: &Review) -> String {
+    pub(crate) fn waiting(&self, review: &ChangeReview) -> String {
         let is_accepted = review.votes.as_ref().is_some_and(|votes| votes.is_accepted);
         let state =
             if is_accepted { "has its votes, and is not final yet" } else { "waits for votes" };
@@ -209,7 +209,7 @@ impl<'a> Cards<'a> {
 
     /// The text that a person wrote with a request.
     fn remark(&self, key: &str, text: &str) -> String {
-        let remark = words![Word::Person(key.to_owned()), ": ", quoted(text)];
+        let remark = words![SentencePart::Person(key.to_owned()), ": ", quoted(text)];
         self.lines(Paint::Plain, &sentences::line(&remark, self.known))
     }
 
@@ -232,7 +232,7 @@ pub(crate) fn state(operation: &Proposal) -> String {
 }
 
 /// How a proposal would make it harder for changes to become final.
-pub(crate) fn warning(operation: &Proposal, known: &Acquaintances) -> Option<String> {
+pub(crate) fn warning(operation: &Proposal, known: &KeyNames) -> Option<String> {
     let warning = operation.quorum_warning.as_ref()?;
     Some(standing::warning(warning, known.reader()).to_string())
 }
@@ -247,11 +247,11 @@ pub(crate) fn next_seal(
     if !any_awaits_seal(batches, operations) {
         return Ok(None);
     }
-    context.machines_of(page).map(Some)
+    context.fetch_page_seal_status(page).map(Some)
 }
 
 /// Why accepted changes are not final yet, if there is a known reason.
-pub(crate) fn delay(machines: &PageMachines, known: &Acquaintances) -> Option<String> {
+pub(crate) fn delay(machines: &PageMachines, known: &KeyNames) -> Option<String> {
     let seal = &machines.seal;
     let why = match seal.blocked(known.reader()).or_else(|| seal.held_back(known.people())) {
         Some(advice) => Some(advice.to_string()),

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     api::{
         review::FinalChange,
-        sentence::Review,
+        sentence::ChangeReview,
         timeline::{ProposalCard, ProposalPlace},
     },
     cli::{context::Context, output},
@@ -64,7 +64,7 @@ fn print_json(
     output::print_json(&SingleListing {
         id: place.id.to_string(),
         page_id: place.page.to_string(),
-        state: card.state.map(ProposalState::word),
+        state: card.state.map(ProposalState::as_str),
         not_voted: card.not_voted.named.into_iter().map(|voter| voter.key).collect(),
         not_voted_more: card.not_voted.more,
         listing: Listing { page, batches, operations, more },
@@ -78,8 +78,8 @@ fn render(
     report: Option<ProposalList>,
 ) -> Result<String> {
     let ProposalCard { change, state, is_open, final_since, not_voted, replaced_keys } = card;
-    let review = Review::of(change);
-    let known = context.people().with_replaced(&replaced_keys);
+    let review = ChangeReview::of(change);
+    let known = context.people().with_replaced_keys(&replaced_keys);
     let cards = Cards::new(&known, context.style);
 
     let operation =

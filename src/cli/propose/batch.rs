@@ -8,7 +8,7 @@ use crate::{
         output::{self, Paint},
         proposals::diff_line,
     },
-    client::{ProposedBatch, Result, propose::batch::first_names},
+    client::{ProposedBatch, Result, propose::batch::format_first_names},
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
     text::shell_word::typed_page,
@@ -64,7 +64,7 @@ pub(crate) fn show_differences(context: &mut Context, applied: &ProposedBatch) -
 /// The first names of the changes without a free slot, and how many more there are.
 fn left_out(applied: &ProposedBatch) -> String {
     let left = &applied.changes[applied.changes.len() - applied.left_out..];
-    first_names(left.iter().map(|change| change.name.as_str()))
+    format_first_names(left.iter().map(|change| change.name.as_str()))
 }
 
 /// The beginning of the advice on more slots. One slot stays free, and their number has a limit.
@@ -82,7 +82,7 @@ fn show_left_out(context: &Context, applied: &ProposedBatch, dry_run: bool) {
     let changes = applied.changes.len();
     let fits = changes - applied.left_out;
     let are = if dry_run { "would be" } else { "are" };
-    context.note(format!(
+    context.show_note(format!(
         "{fits} of {changes} changes {are} proposed. You have no free slots for the rest\nLeft out: {}\n\
          {}: {raise}\nOr run this again when these changes are final",
         left_out(applied),
@@ -97,7 +97,7 @@ pub(crate) fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool
     }
     if !applied.kept_links.is_empty() {
         let links = applied.kept_links.join(", ");
-        context.note(format!(
+        context.show_note(format!(
             "these links to subpages are missing from the file, but stay in the page: {links}"
         ));
     }
@@ -106,12 +106,12 @@ pub(crate) fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool
     }
     let changes = applied.changes.len();
     if changes == 0 {
-        context.note(format!("{} already equals the file. Nothing to propose", applied.page));
+        context.show_note(format!("{} already equals the file. Nothing to propose", applied.page));
         return Ok(());
     }
     if dry_run {
         let differ = agree(changes, "entry differs", "entries differ");
-        context.note(format!("{changes} {differ}. Nothing was proposed"));
+        context.show_note(format!("{changes} {differ}. Nothing was proposed"));
         show_left_out(context, applied, dry_run);
         return Ok(());
     }
@@ -121,15 +121,15 @@ pub(crate) fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool
     output::print(&(texts(&applied.vote_on).join("\n") + "\n"))?;
     let count = applied.proposals.len();
     let page = applied.page.to_string();
-    if applied.has_voted && context.machines_of(&page).is_ok_and(|page| page.participants == 1) {
+    if applied.has_voted && context.fetch_page_seal_status(&page).is_ok_and(|page| page.participants == 1) {
         context
-            .note(format!("{count} {} taken effect", agree(count, "change has", "changes have")));
+            .show_note(format!("{count} {} taken effect", agree(count, "change has", "changes have")));
         return Ok(());
     }
 
     let are = agree(count, "change is", "changes are");
     let all = agree(count, "it", "all of them");
-    context.note(format!(
+    context.show_note(format!(
         "{} {are} proposed{}\nThe other members vote on {all} with `djdns vote {} {}`",
         applied.proposals.len(),
         if applied.has_voted { " with your vote" } else { "" },

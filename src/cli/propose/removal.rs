@@ -4,8 +4,8 @@ use super::{batch, show};
 use crate::{
     cli::context::Context,
     client::{
-        Change, ProposeOptions, Question, Result,
-        propose::{batch::first_names, entry},
+        Change, ProposeOptions, QuestionKind, Result,
+        propose::{batch::format_first_names, entry},
     },
     page::name::Owner,
     text::shell_word::typed,
@@ -27,7 +27,7 @@ pub(in crate::cli) fn run(
         Err(_) => Owner::apex(),
     };
     let below = if with_below { None } else { describe_below(context, page, &owner) };
-    let can_ask = context.may_ask(Question::Dialogue);
+    let can_ask = context.may_ask(QuestionKind::Dialogue);
     let is_accepted = match below.as_ref().filter(|_| can_ask) {
         Some(below) => {
             context.confirm(&format!("{below}\nDelete everything below {owner} too?"))?
@@ -35,7 +35,7 @@ pub(in crate::cli) fn run(
         None => with_below,
     };
     if is_accepted {
-        let proposed = context.remove_with_below(page, &owner, options)?;
+        let proposed = context.remove_name_recursively(page, &owner, options)?;
         return batch::show(context, &proposed, false);
     }
     let proposal = context.propose(page, &Change::Delete { name, rtype: None }, options)?;
@@ -43,7 +43,7 @@ pub(in crate::cli) fn run(
     if let Some(below) = below.filter(|_| !can_ask && !context.json) {
         let page = typed(page);
         let name = owner.to_string();
-        context.note(format!(
+        context.show_note(format!(
             "{below}\nTo delete everything below it too: `djdns propose {page} delete {} --below`",
             typed(&name)
         ));
@@ -55,6 +55,6 @@ pub(in crate::cli) fn run(
 fn describe_below(context: &mut Context, page: &str, name: &Owner) -> Option<String> {
     let below = texts(&context.names_below(page, name).ok().filter(|below| !below.is_empty())?);
     let count = below.len();
-    let first = first_names(below.iter().map(String::as_str));
+    let first = format_first_names(below.iter().map(String::as_str));
     Some(format!("{} {} below {name}: {first}", counted(count, "name"), agree(count, "is", "are")))
 }

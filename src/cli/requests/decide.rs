@@ -4,15 +4,15 @@ use serde::Serialize;
 
 use super::render;
 use crate::{
-    api::petition::mark::Mark,
+    api::petition::mark::TriageMark,
     cli::{
         context::Context,
         output::{self, clean},
     },
     client::{
-        ClientError, Id, Petition, Question, Result, SignOptions,
-        moderation::{Decided, Filter},
-        signing::Acquaintances,
+        ClientError, Id, Petition, QuestionKind, Result, SignOptions,
+        moderation::{DecisionReport, RequestFilter},
+        signing::KeyNames,
     },
     text::{request::counts, shell_word::typed},
     util::plural::{agree, counted, texts},
@@ -54,18 +54,18 @@ impl Decision {
         &self,
         context: &mut Context,
         page: &str,
-        filter: &Filter,
+        filter: &RequestFilter,
         matching: Vec<Petition>,
     ) -> Result<()> {
         let (mut chosen, skipped): (Vec<_>, Vec<_>) =
-            matching.into_iter().partition(|request| filter.includes(request, self.is_approval));
+            matching.into_iter().partition(|request| filter.includes_in_decision(request, self.is_approval));
         chosen.truncate(self.limit);
         if !chosen.is_empty() && filter.ids.is_empty() && !self.yes {
             self.confirm(context, &chosen)?;
         }
         let ids: Vec<Id> = chosen.iter().map(|request| request.id).collect();
         let result = if ids.is_empty() {
-            Decided::default()
+            DecisionReport::default()
         } else if self.is_approval {
             context.approve_requests(page, &ids, &self.options)?
         } else {
@@ -99,13 +99,13 @@ impl Decision {
     fn confirm(&self, context: &mut Context, chosen: &[Petition]) -> Result<()> {
         let verb = if self.is_approval { "Approve" } else { "Refuse" };
         let requests = counted(chosen.len(), "request");
-        if !context.may_ask(Question::Dialogue) {
+        if !context.may_ask(QuestionKind::Dialogue) {
             return Err(ClientError::invalid(format!(
                 "nothing was decided, because no terminal can confirm {requests}\n\
                  Name the requests by their ids, or add --yes to decide all that match"
             )));
         }
-        let known = Acquaintances::with_keys(context);
+        let known = KeyNames::load_with_key_suffixes(context);
         context.print_paged(&render(chosen, &known, context.style, true))?;
         if !context.confirm(&format!("{verb} {requests}?"))? {
             return Err(ClientError::refused("nothing was decided"));
@@ -117,22 +117,22 @@ impl Decision {
         &self,
         context: &Context,
         page: &str,
-        result: &Decided,
+        result: &DecisionReport,
         skipped: &[Petition],
     ) -> Result<()> {
         for (id, error) in result.failed.iter().take(FAILURES_SHOWN) {
-            context.note(clean(&format!("{} is left out: {error}", id.short())));
+            context.show_note(clean(&format!("{} is left out: {error}", id.short())));
         }
         let verb = if self.is_approval { "approved" } else { "refused" };
         if !result.decided.is_empty() {
-            context.note(format!("you {verb} {}", counted(result.decided.len(), "request")));
+            context.show_note(format!("you {verb} {}", counted(result.decided.len(), "request")));
         } else if result.failed.is_empty() {
-            context.note(format!("no request was {verb}"));
+            context.show_note(format!("no request was {verb}"));
         }
         if let Some(batch) = result.batch {
             output::print(&format!("{batch}\n"))?;
             let vote = format!("djdns vote {} {}", typed(page), batch.short());
-            context.note(format!("The other members vote on the batch with `{vote}`"));
+            context.show_note(format!("The other members vote on the batch with `{vote}`"));
         }
         for proposal in &result.proposals {
             output::print(&format!("{proposal}\n"))?;
@@ -140,11 +140,11 @@ impl Decision {
         if !result.proposals.is_empty() {
             let ids: Vec<String> = result.proposals.iter().map(Id::short).collect();
             let vote = format!("djdns vote {} {}", typed(page), ids.join(" "));
-            context.note(format!("The other members vote with `{vote}`"));
+            context.show_note(format!("The other members vote with `{vote}`"));
         }
         if !skipped.is_empty() {
-            let needs_ids = skipped.iter().any(|petition| petition.mark() == Some(Mark::UnprovedSeal));
-            context.note(format!(
+            let needs_ids = skipped.iter().any(|petition| petition.triage_mark() == Some(TriageMark::UnprovedSeal));
+            context.show_note(format!(
                 "{} still {} ({})\nDecide such a request by its id{}",
                 counted(skipped.len(), "request"),
                 agree(skipped.len(), "waits", "wait"),

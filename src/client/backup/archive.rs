@@ -26,26 +26,26 @@ use crate::{
     limits::{BACKUP_CHUNK_BYTES, BACKUP_HEAD_BYTES_MAX},
 };
 
-pub(super) const ABOUT: &str = "djdns-backup";
-const CHECKSUM: &str = "checksum";
-pub(crate) const SETTINGS: &str = "settings/djdns.toml";
+pub(super) const HEADER_FILE: &str = "djdns-backup";
+const CHECKSUM_FILE: &str = "checksum";
+pub(crate) const SETTINGS_FILE: &str = "settings/djdns.toml";
 /// The set-up of the machine that is not in its files, as JSON.
-pub(crate) const MACHINE: &str = "machine";
-pub(crate) const KEYS: &str = "keys/";
+pub(crate) const MACHINE_FILE: &str = "machine";
+pub(crate) const KEYS_DIR: &str = "keys/";
 /// The identity keys that were replaced, as `NAME.PUBLIC_KEY`. Versions up to 0.4 skip them.
-pub(crate) const REPLACED_KEYS: &str = "replaced-keys/";
-pub(crate) const KEY_ENDING: &str = ".key";
-pub(crate) const DATA: &str = "data/";
-pub(crate) const MUSIC: &str = "music/";
+pub(crate) const REPLACED_KEYS_DIR: &str = "replaced-keys/";
+pub(crate) const KEY_EXTENSION: &str = ".key";
+pub(crate) const DATA_DIR: &str = "data/";
+pub(crate) const MUSIC_DIR: &str = "music/";
 
 /// The newest format that this version reads and writes.
-const FORMAT: u32 = 1;
+const FORMAT_VERSION: u32 = 1;
 /// Bytes of a tar block (POSIX pax, "ustar Interchange Format").
-const BLOCK: usize = 512;
+const TAR_BLOCK_BYTES: usize = 512;
 
 /// The first file of a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct About {
+pub(crate) struct BackupHeader {
     pub format: u32,
     /// The version of djdns that wrote it.
     pub djdns: String,
@@ -59,73 +59,73 @@ pub(crate) struct About {
     pub keys: bool,
 }
 
-impl About {
+impl BackupHeader {
     /// Describes a backup that begins now.
-    pub(crate) fn new(made: u64, node: Option<String>, keys: bool) -> About {
-        About { format: FORMAT, djdns: env!("CARGO_PKG_VERSION").to_owned(), made, node, keys }
+    pub(crate) fn new(made: u64, node: Option<String>, keys: bool) -> BackupHeader {
+        BackupHeader { format: FORMAT_VERSION, djdns: env!("CARGO_PKG_VERSION").to_owned(), made, node, keys }
     }
 }
 
 /// The running hash over all files of a backup.
 #[derive(Default)]
-struct Sum(Hasher);
+struct ArchiveChecksum(Hasher);
 
-impl Sum {
-    fn add(&mut self, name: &str, size: u64, file: &[u8; 32]) {
+impl ArchiveChecksum {
+    fn add_file(&mut self, name: &str, size: u64, file: &[u8; 32]) {
         self.0.update(&(name.len() as u64).to_be_bytes());
         self.0.update(name.as_bytes());
         self.0.update(&size.to_be_bytes());
         self.0.update(file);
     }
 
-    fn text(&self) -> String {
+    fn to_text(&self) -> String {
         self.0.clone().finish().to_string() + "\n"
     }
 }
 
 /// Writes a backup.
-pub(crate) struct Writer<'a> {
+pub(crate) struct ArchiveWriter<'a> {
     out: &'a mut dyn Write,
     made: u64,
-    sum: Sum,
+    sum: ArchiveChecksum,
     chunk: Zeroizing<Vec<u8>>,
 }
 
 /// Why a file did not get into a backup.
 #[derive(Debug)]
-pub(crate) enum Unwritten {
+pub(crate) enum ArchiveWriteError {
     /// The backup cannot be written.
     Out(io::Error),
     /// The file cannot be read.
     From(io::Error),
 }
 
-impl<'a> Writer<'a> {
+impl<'a> ArchiveWriter<'a> {
     /// Begins a backup.
     ///
     /// # Errors
     /// The system's.
-    pub(crate) fn new(out: &'a mut dyn Write, about: &About) -> Result<Writer<'a>, Unwritten> {
+    pub(crate) fn new(out: &'a mut dyn Write, about: &BackupHeader) -> Result<ArchiveWriter<'a>, ArchiveWriteError> {
         let chunk = Zeroizing::new(vec![0; BACKUP_CHUNK_BYTES]);
-        let mut writer = Writer { out, made: about.made, sum: Sum::default(), chunk };
-        let text = serde_json::to_vec(about).map_err(|error| Unwritten::Out(error.into()))?;
-        writer.add(ABOUT, text.len() as u64, &mut &text[..], &mut |_| {})?;
+        let mut writer = ArchiveWriter { out, made: about.made, sum: ArchiveChecksum::default(), chunk };
+        let text = serde_json::to_vec(about).map_err(|error| ArchiveWriteError::Out(error.into()))?;
+        writer.add(HEADER_FILE, text.len() as u64, &mut &text[..], &mut |_| {})?;
         Ok(writer)
     }
 
     /// Adds a file of this many bytes, and returns its SHA-256. Reports the bytes written.
     ///
     /// # Errors
-    /// [`Unwritten`]; [`io::ErrorKind::UnexpectedEof`] if the file is shorter.
+    /// [`ArchiveWriteError`]; [`io::ErrorKind::UnexpectedEof`] if the file is shorter.
     pub(crate) fn add(
         &mut self,
         name: &str,
         size: u64,
         from: &mut dyn Read,
         on_progress: &mut dyn FnMut(u64),
-    ) -> Result<Id, Unwritten> {
+    ) -> Result<Id, ArchiveWriteError> {
         let mut header = Header::new_ustar();
-        header.set_path(name).map_err(Unwritten::From)?;
+        header.set_path(name).map_err(ArchiveWriteError::From)?;
         header.set_entry_type(EntryType::Regular);
         header.set_size(size);
         header.set_mode(0o600);
@@ -133,26 +133,26 @@ impl<'a> Writer<'a> {
         header.set_uid(0);
         header.set_gid(0);
         header.set_cksum();
-        self.out.write_all(header.as_bytes()).map_err(Unwritten::Out)?;
+        self.out.write_all(header.as_bytes()).map_err(ArchiveWriteError::Out)?;
         let mut hash = Hasher::default();
         let mut left = size;
         while left > 0 {
             let most = self.chunk.len().min(usize::try_from(left).unwrap_or(usize::MAX));
             let read = match from.read(&mut self.chunk[..most]) {
-                Ok(0) => return Err(Unwritten::From(io::ErrorKind::UnexpectedEof.into())),
+                Ok(0) => return Err(ArchiveWriteError::From(io::ErrorKind::UnexpectedEof.into())),
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-                read => read.map_err(Unwritten::From)?,
+                read => read.map_err(ArchiveWriteError::From)?,
             };
             hash.update(&self.chunk[..read]);
-            self.out.write_all(&self.chunk[..read]).map_err(Unwritten::Out)?;
+            self.out.write_all(&self.chunk[..read]).map_err(ArchiveWriteError::Out)?;
             left -= read as u64;
             on_progress(read as u64);
         }
-        let over = (size % BLOCK as u64) as usize;
-        let padding = [0; BLOCK];
-        self.out.write_all(&padding[..(BLOCK - over) % BLOCK]).map_err(Unwritten::Out)?;
+        let over = (size % TAR_BLOCK_BYTES as u64) as usize;
+        let padding = [0; TAR_BLOCK_BYTES];
+        self.out.write_all(&padding[..(TAR_BLOCK_BYTES - over) % TAR_BLOCK_BYTES]).map_err(ArchiveWriteError::Out)?;
         let hash = hash.finish();
-        self.sum.add(name, size, hash.as_bytes());
+        self.sum.add_file(name, size, hash.as_bytes());
         Ok(hash)
     }
 
@@ -160,16 +160,16 @@ impl<'a> Writer<'a> {
     ///
     /// # Errors
     /// The system's.
-    pub(crate) fn finish(mut self) -> Result<(), Unwritten> {
-        let sum = self.sum.text();
-        self.add(CHECKSUM, sum.len() as u64, &mut sum.as_bytes(), &mut |_| {})?;
-        self.out.write_all(&[0; 2 * BLOCK]).map_err(Unwritten::Out)
+    pub(crate) fn finish(mut self) -> Result<(), ArchiveWriteError> {
+        let sum = self.sum.to_text();
+        self.add(CHECKSUM_FILE, sum.len() as u64, &mut sum.as_bytes(), &mut |_| {})?;
+        self.out.write_all(&[0; 2 * TAR_BLOCK_BYTES]).map_err(ArchiveWriteError::Out)
     }
 }
 
 /// Why a backup cannot be restored.
 #[derive(Debug, thiserror::Error)]
-pub enum Refusal {
+pub enum ArchiveReadError {
     #[error("{0} is not a backup of djdns")]
     Foreign(String),
     #[error(
@@ -182,14 +182,14 @@ pub enum Refusal {
     Unreadable(String, io::Error),
 }
 
-impl From<Refusal> for ClientError {
-    fn from(refusal: Refusal) -> ClientError {
+impl From<ArchiveReadError> for ClientError {
+    fn from(refusal: ArchiveReadError) -> ClientError {
         ClientError::refused(refusal)
     }
 }
 
 /// A file in a backup that is being read.
-pub(crate) struct Member<'a> {
+pub(crate) struct ArchiveEntry<'a> {
     pub name: &'a str,
     pub size: u64,
     left: u64,
@@ -198,16 +198,16 @@ pub(crate) struct Member<'a> {
     backup: &'a str,
 }
 
-impl Member<'_> {
+impl ArchiveEntry<'_> {
     /// Reads the next bytes, at most [`BACKUP_CHUNK_BYTES`]. None are left if there are none.
-    fn next<'c>(&mut self, chunk: &'c mut [u8]) -> Result<&'c [u8], Refusal> {
+    fn read_chunk<'c>(&mut self, chunk: &'c mut [u8]) -> Result<&'c [u8], ArchiveReadError> {
         let most = chunk.len().min(usize::try_from(self.left).unwrap_or(usize::MAX));
         loop {
             match self.from.read(&mut chunk[..most]) {
-                Ok(0) if most > 0 => return Err(Refusal::Damaged(self.backup.to_owned())),
+                Ok(0) if most > 0 => return Err(ArchiveReadError::Damaged(self.backup.to_owned())),
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 read => {
-                    let read = read.map_err(|error| unread(self.backup, error))?;
+                    let read = read.map_err(|error| to_read_error(self.backup, error))?;
                     self.hash.update(&chunk[..read]);
                     self.left -= read as u64;
                     return Ok(&chunk[..read]);
@@ -219,11 +219,11 @@ impl Member<'_> {
     /// Gives the rest of the file to `write`, part by part.
     ///
     /// # Errors
-    /// [`Refusal`], or what `write` says.
-    pub(crate) fn copy(&mut self, write: &mut dyn FnMut(&[u8]) -> Result<()>) -> Result<()> {
+    /// [`ArchiveReadError`], or what `write` says.
+    pub(crate) fn copy_to(&mut self, write: &mut dyn FnMut(&[u8]) -> Result<()>) -> Result<()> {
         let mut chunk = Zeroizing::new(vec![0; BACKUP_CHUNK_BYTES]);
         while self.left > 0 {
-            write(self.next(&mut chunk)?)?;
+            write(self.read_chunk(&mut chunk)?)?;
         }
         Ok(())
     }
@@ -231,9 +231,9 @@ impl Member<'_> {
     /// Reads a small file whole.
     ///
     /// # Errors
-    /// [`Refusal`], also if it has more than `bytes_max` bytes.
-    pub(crate) fn bytes(&mut self, bytes_max: usize) -> Result<Zeroizing<Vec<u8>>, Refusal> {
-        let damaged = || Refusal::Damaged(self.backup.to_owned());
+    /// [`ArchiveReadError`], also if it has more than `bytes_max` bytes.
+    pub(crate) fn read_bytes(&mut self, bytes_max: usize) -> Result<Zeroizing<Vec<u8>>, ArchiveReadError> {
+        let damaged = || ArchiveReadError::Damaged(self.backup.to_owned());
         if self.size > bytes_max as u64 {
             return Err(damaged());
         }
@@ -241,24 +241,24 @@ impl Member<'_> {
         let mut bytes = Zeroizing::new(vec![0; self.size as usize]);
         let mut at = 0;
         while self.left > 0 {
-            at += self.next(&mut bytes[at..])?.len();
+            at += self.read_chunk(&mut bytes[at..])?.len();
         }
         Ok(bytes)
     }
 
-    /// [`Member::bytes`] of a file that has to be text.
-    pub(crate) fn text(&mut self, bytes_max: usize) -> Result<Zeroizing<String>, Refusal> {
-        let bytes = self.bytes(bytes_max)?;
+    /// [`ArchiveEntry::read_bytes`] of a file that has to be text.
+    pub(crate) fn read_text(&mut self, bytes_max: usize) -> Result<Zeroizing<String>, ArchiveReadError> {
+        let bytes = self.read_bytes(bytes_max)?;
         let text = str::from_utf8(&bytes).map(|text| Zeroizing::new(text.to_owned()));
-        text.map_err(|_| Refusal::Damaged(self.backup.to_owned()))
+        text.map_err(|_| ArchiveReadError::Damaged(self.backup.to_owned()))
     }
 }
 
 /// An error of the file itself, or of what is in it.
-fn unread(backup: &str, error: io::Error) -> Refusal {
+fn to_read_error(backup: &str, error: io::Error) -> ArchiveReadError {
     match error.raw_os_error() {
-        Some(_) => Refusal::Unreadable(backup.to_owned(), error),
-        None => Refusal::Damaged(backup.to_owned()),
+        Some(_) => ArchiveReadError::Unreadable(backup.to_owned(), error),
+        None => ArchiveReadError::Damaged(backup.to_owned()),
     }
 }
 
@@ -267,35 +267,35 @@ fn unread(backup: &str, error: io::Error) -> Refusal {
 /// Returns only when everything was read and the checksum is right. Until then nothing may be used.
 ///
 /// # Errors
-/// [`Refusal`], or what `visit` says.
+/// [`ArchiveReadError`], or what `visit` says.
 pub(crate) fn read(
     backup: &Path,
     from: impl Read,
-    visit: &mut dyn FnMut(&About, &mut Member<'_>) -> Result<()>,
-) -> Result<About> {
+    visit: &mut dyn FnMut(&BackupHeader, &mut ArchiveEntry<'_>) -> Result<()>,
+) -> Result<BackupHeader> {
     let backup = match backup.as_os_str() == "-" {
         true => "standard input",
         false => &*backup.display().to_string(),
     };
-    let damaged = || Refusal::Damaged(backup.to_owned());
+    let damaged = || ArchiveReadError::Damaged(backup.to_owned());
     let mut archive = Archive::new(from);
-    let entries = archive.entries().map_err(|error| unread(backup, error))?;
-    let mut sum = Sum::default();
-    let mut about = None::<About>;
+    let entries = archive.entries().map_err(|error| to_read_error(backup, error))?;
+    let mut sum = ArchiveChecksum::default();
+    let mut about = None::<BackupHeader>;
     // Extensions of tar may be of any length, and would be kept in memory.
     for entry in entries.raw(true) {
         let mut entry = match (entry, &about) {
             (Ok(entry), _) => entry,
             (Err(error), None) if error.raw_os_error().is_none() => {
-                return Err(Refusal::Foreign(backup.to_owned()).into());
+                return Err(ArchiveReadError::Foreign(backup.to_owned()).into());
             }
-            (Err(error), _) => return Err(unread(backup, error).into()),
+            (Err(error), _) => return Err(to_read_error(backup, error).into()),
         };
         let name = String::from_utf8(entry.path_bytes().into_owned());
         let name = name.ok().filter(|_| entry.header().entry_type() == EntryType::Regular);
         let size = entry.size();
         let name = name.unwrap_or_default();
-        let mut member = Member {
+        let mut member = ArchiveEntry {
             name: &name,
             size,
             left: size,
@@ -304,42 +304,42 @@ pub(crate) fn read(
             backup,
         };
         match &about {
-            None if name == ABOUT => {
-                let text = member.text(BACKUP_HEAD_BYTES_MAX)?;
-                about = Some(read_about(backup, &text)?);
+            None if name == HEADER_FILE => {
+                let text = member.read_text(BACKUP_HEAD_BYTES_MAX)?;
+                about = Some(parse_header(backup, &text)?);
             }
-            None => return Err(Refusal::Foreign(backup.to_owned()).into()),
+            None => return Err(ArchiveReadError::Foreign(backup.to_owned()).into()),
             Some(_) if name.is_empty() => return Err(damaged().into()),
-            Some(about) if name == CHECKSUM => {
-                let is_right = *member.text(BACKUP_HEAD_BYTES_MAX)? == sum.text();
+            Some(about) if name == CHECKSUM_FILE => {
+                let is_right = *member.read_text(BACKUP_HEAD_BYTES_MAX)? == sum.to_text();
                 return if is_right { Ok(about.clone()) } else { Err(damaged().into()) };
             }
             Some(about) => {
                 visit(about, &mut member)?;
-                member.copy(&mut |_| Ok(()))?;
+                member.copy_to(&mut |_| Ok(()))?;
             }
         }
-        sum.add(&name, size, member.hash.finish().as_bytes());
+        sum.add_file(&name, size, member.hash.finish().as_bytes());
     }
     // An empty file has no entries.
     Err(match about {
         Some(_) => damaged().into(),
-        None => Refusal::Foreign(backup.to_owned()).into(),
+        None => ArchiveReadError::Foreign(backup.to_owned()).into(),
     })
 }
 
-fn read_about(backup: &str, text: &str) -> Result<About, Refusal> {
+fn parse_header(backup: &str, text: &str) -> Result<BackupHeader, ArchiveReadError> {
     /// The fields that every format has.
     #[derive(Deserialize)]
-    struct Any {
+    struct CommonHeaderFields {
         format: u32,
         djdns: String,
     }
-    let damaged = |_| Refusal::Damaged(backup.to_owned());
-    let Any { format, djdns: version } = serde_json::from_str(text).map_err(damaged)?;
+    let damaged = |_| ArchiveReadError::Damaged(backup.to_owned());
+    let CommonHeaderFields { format, djdns: version } = serde_json::from_str(text).map_err(damaged)?;
     match format {
-        FORMAT => serde_json::from_str(text).map_err(damaged),
-        _ => Err(Refusal::Newer { file: backup.to_owned(), version }),
+        FORMAT_VERSION => serde_json::from_str(text).map_err(damaged),
+        _ => Err(ArchiveReadError::Newer { file: backup.to_owned(), version }),
     }
 }
 
@@ -349,13 +349,13 @@ mod tests {
 
     use super::*;
 
-    fn about() -> About {
-        About::new(7, None, false)
+    fn about() -> BackupHeader {
+        BackupHeader::new(7, None, false)
     }
 
-    fn written(about: &About, files: &[(&str, &[u8])]) -> Vec<u8> {
+    fn written(about: &BackupHeader, files: &[(&str, &[u8])]) -> Vec<u8> {
         let mut out = Vec::new();
-        let mut writer = Writer::new(&mut out, about).unwrap();
+        let mut writer = ArchiveWriter::new(&mut out, about).unwrap();
         for (name, bytes) in files {
             let hash = writer.add(name, bytes.len() as u64, &mut &**bytes, &mut |_| {}).unwrap();
             assert_eq!(hash, Id::from_bytes(Sha256::digest(bytes).into()));
@@ -369,7 +369,7 @@ mod tests {
         let mut files = Vec::new();
         let read = read(Path::new("b"), bytes, &mut |_, member| {
             let mut all = Vec::new();
-            member.copy(&mut |bytes| {
+            member.copy_to(&mut |bytes| {
                 all.extend_from_slice(bytes);
                 Ok(())
             })?;
@@ -384,7 +384,7 @@ mod tests {
         let long = vec![7; BACKUP_CHUNK_BYTES + 1];
         let id = Id::hash(&[b"x"]);
         let deep = format!("data/pages/{id}/outbox/{id}");
-        let files = [("people", &b""[..]), (&deep, b"abc"), ("music/x", &long), ("y", &[1; BLOCK])];
+        let files = [("people", &b""[..]), (&deep, b"abc"), ("music/x", &long), ("y", &[1; TAR_BLOCK_BYTES])];
         let expect: Vec<_> =
             files.iter().map(|(name, bytes)| ((*name).to_owned(), bytes.to_vec())).collect();
         assert_eq!(found(&written(&about(), &files)), Ok(expect));
@@ -394,11 +394,11 @@ mod tests {
     fn a_cut_or_changed_backup_is_refused() {
         let bytes = written(&about(), &[("people", b"abc"), ("keys/a.key", b"def")]);
         // The end of a tar archive is two empty blocks, which prove nothing.
-        for length in (BLOCK..bytes.len() - 3 * BLOCK).step_by(100) {
+        for length in (TAR_BLOCK_BYTES..bytes.len() - 3 * TAR_BLOCK_BYTES).step_by(100) {
             let said = found(&bytes[..length]).unwrap_err();
             assert_eq!(said, "b is damaged or not complete. Use another copy of it", "{length}");
         }
-        for at in (2 * BLOCK..bytes.len() - 3 * BLOCK).step_by(37) {
+        for at in (2 * TAR_BLOCK_BYTES..bytes.len() - 3 * TAR_BLOCK_BYTES).step_by(37) {
             let mut changed = bytes.clone();
             changed[at] ^= 1;
             // Padding between files means nothing.
@@ -413,7 +413,7 @@ mod tests {
         assert_eq!(found(b""), foreign);
         assert_eq!(found(&[b'x'; 2000]), foreign);
         assert_eq!(found(&[0; 2000]), foreign);
-        let newer = About { format: 2, djdns: "9.1".to_owned(), ..about() };
+        let newer = BackupHeader { format: 2, djdns: "9.1".to_owned(), ..about() };
         let said = found(&written(&newer, &[])).unwrap_err();
         assert!(said.contains("a newer djdns (9.1)"), "{said}");
     }
@@ -421,8 +421,8 @@ mod tests {
     #[test]
     fn a_file_that_shrinks_is_an_error() {
         let mut out = Vec::new();
-        let mut writer = Writer::new(&mut out, &about()).unwrap();
+        let mut writer = ArchiveWriter::new(&mut out, &about()).unwrap();
         let added = writer.add("people", 4, &mut &b"abc"[..], &mut |_| {});
-        assert!(matches!(added, Err(Unwritten::From(_))));
+        assert!(matches!(added, Err(ArchiveWriteError::From(_))));
     }
 }

@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use super::archive::{self, Member};
+use super::archive::{self, ArchiveEntry};
 use crate::{
     api::missing_key::MissingKey,
     client::{
@@ -21,21 +21,21 @@ use crate::{
 };
 
 /// The name and the file of an identity key in a backup. `None` for other files, and for a damaged key.
-pub(crate) fn key_in(member: &mut Member<'_>) -> Result<Option<(String, KeyFile)>> {
-    let name = member.name.strip_prefix(archive::KEYS);
-    let name = name.and_then(|name| name.strip_suffix(archive::KEY_ENDING));
+pub(crate) fn read_identity_key(member: &mut ArchiveEntry<'_>) -> Result<Option<(String, KeyFile)>> {
+    let name = member.name.strip_prefix(archive::KEYS_DIR);
+    let name = name.and_then(|name| name.strip_suffix(archive::KEY_EXTENSION));
     let Some(name) = name.filter(|name| ring::check_name(name).is_ok()) else { return Ok(None) };
 
-    let text = member.text(TEXT_BYTES_MAX as usize)?;
+    let text = member.read_text(TEXT_BYTES_MAX as usize)?;
     Ok(KeyFile::parse(&text).ok().map(|file| (name.to_owned(), file)))
 }
 
 /// Whether nothing is at this path, or a backup. A link or another file belongs to the user.
-pub(super) fn is_free_or_backup(path: &Path) -> bool {
+pub(super) fn is_absent_or_backup(path: &Path) -> bool {
     let Ok(found) = path.symlink_metadata() else { return true };
 
     // A tar archive begins with the name of its first file.
-    let expected = format!("{}\0", archive::ABOUT);
+    let expected = format!("{}\0", archive::HEADER_FILE);
     let mut start = vec![0_u8; expected.len()];
     found.is_file()
         && File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok()
@@ -43,7 +43,7 @@ pub(super) fn is_free_or_backup(path: &Path) -> bool {
 }
 
 /// A key of the backup at this path that is not among `saved`, and was neither replaced nor given up.
-pub(super) fn unsaved_key(
+pub(super) fn find_unsaved_key(
     path: &Path,
     saved: &[PublicKey],
     known: &KnownKeys,
@@ -54,13 +54,13 @@ pub(super) fn unsaved_key(
     let mut unsaved = None;
     // The keys of a damaged backup count too, and nothing after the keys has to be read.
     let _ = archive::read(path, BufReader::new(file), &mut |_, member| {
-        if let Some((name, file)) = key_in(member)?
+        if let Some((name, file)) = read_identity_key(member)?
             && !saved.contains(&file.public())
-            && !known.is_gone(&file.public())
+            && !known.is_replaced_or_abandoned(&file.public())
         {
             unsaved = Some(MissingKey { name, key: file.public() });
         }
-        match unsaved.is_some() || member.name.starts_with(archive::DATA) {
+        match unsaved.is_some() || member.name.starts_with(archive::DATA_DIR) {
             true => Err(ClientError::refused("the rest of the backup is not needed")),
             false => Ok(()),
         }

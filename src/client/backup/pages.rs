@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// Returns how many of the first bytes of the open log to save, and what is wrong with the page. `node` is this node's key.
-pub(super) fn check(
+pub(super) fn verify_page_log(
     store: &Store,
     page: &Id,
     node: Option<PublicKey>,
@@ -52,14 +52,14 @@ pub(super) fn check(
                 _ => None,
             };
             // A change that is being written comes with the next backup. A log that was replaced meanwhile is complete.
-            let size = if is_replaced(store, page, log) { size } else { size.min(verified.bytes) };
+            let size = if is_log_replaced(store, page, log) { size } else { size.min(verified.bytes) };
             (size, damage.map(|damage| format!("the page {page} {damage}")))
         }
     }
 }
 
 /// A message for each page that is gone although this node has a name key for it, or trusts and seals it.
-pub(super) fn missing(store: &Store, node: Option<PublicKey>) -> Vec<String> {
+pub(super) fn describe_missing_pages(store: &Store, node: Option<PublicKey>) -> Vec<String> {
     let has_sealed =
         |page: &Id| node.is_some_and(|node| matches!(store.vote(page, &node.raw()), Ok(Some(_))));
     let trusted = anchors::parse_anchors(&store.load(ANCHORS)).unwrap_or_default().into_values();
@@ -72,7 +72,7 @@ pub(super) fn missing(store: &Store, node: Option<PublicKey>) -> Vec<String> {
 }
 
 /// Whether the page has another log than the open file by now. Each log begins with other random bytes.
-fn is_replaced(store: &Store, page: &Id, log: &mut File) -> bool {
+fn is_log_replaced(store: &Store, page: &Id, log: &mut File) -> bool {
     let head = |file: &mut File| {
         let mut head = [0; 64];
         let read = file.read_exact(&mut head);

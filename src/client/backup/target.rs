@@ -17,31 +17,31 @@ use crate::{
 };
 
 /// The most incomplete backups beside one backup (choice: each has a key that the later ones lack).
-const INCOMPLETE_MAX: usize = 9;
+const INCOMPLETE_BACKUPS_MAX: usize = 9;
 
 /// An open destination.
-pub(crate) struct Target {
-    out: BufWriter<Sink>,
+pub(crate) struct BackupDestination {
+    out: BufWriter<BackupSink>,
     path: PathBuf,
     /// Whether it may replace an earlier file.
     replaces: bool,
 }
 
-enum Sink {
+enum BackupSink {
     /// A file that gets its name when it is complete.
     File(PendingFile),
     /// A pipe or device.
     Through(File),
 }
 
-impl Target {
+impl BackupDestination {
     /// Opens this path.
     ///
     /// # Errors
     /// When the file exists and may not be replaced, another backup writes it, or the system refuses.
-    pub(crate) fn open(path: &Path, replaces: bool) -> Result<Target> {
-        let failed = |error: io::Error| ClientError::file("written", path, &error);
-        let target = |sink: Sink, path: PathBuf| Target {
+    pub(crate) fn open(path: &Path, replaces: bool) -> Result<BackupDestination> {
+        let failed = |error: io::Error| ClientError::from_file_error("written", path, &error);
+        let target = |sink: BackupSink, path: PathBuf| BackupDestination {
             out: BufWriter::with_capacity(BACKUP_CHUNK_BYTES, sink),
             path,
             replaces,
@@ -55,7 +55,7 @@ impl Target {
             }
             Ok(found) if !found.is_file() => {
                 let out = OpenOptions::new().write(true).open(path).map_err(failed)?;
-                return Ok(target(Sink::Through(out), path.to_owned()));
+                return Ok(target(BackupSink::Through(out), path.to_owned()));
             }
             Ok(_) if pending_file::leads_to_stdout(path) => {
                 return Err(ClientError::invalid(format!(
@@ -63,7 +63,7 @@ impl Target {
                     path.display()
                 )));
             }
-            Ok(_) if !replaces => return Err(exists(path)),
+            Ok(_) if !replaces => return Err(already_exists_error(path)),
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(failed(error)),
             _ => {}
         }
@@ -78,7 +78,7 @@ impl Target {
                 path.display()
             )));
         }
-        Ok(target(Sink::File(file), real))
+        Ok(target(BackupSink::File(file), real))
     }
 
     /// Puts the complete file in its place, durably.
@@ -86,29 +86,29 @@ impl Target {
     /// # Errors
     /// The system's, or that a file of this name has appeared meanwhile.
     pub(crate) fn finish(mut self) -> Result<()> {
-        self.out.flush().map_err(|error| self.failed(&error))?;
-        let Sink::File(file) = self.out.get_ref() else { return Ok(()) };
+        self.out.flush().map_err(|error| self.to_write_error(&error))?;
+        let BackupSink::File(file) = self.out.get_ref() else { return Ok(()) };
         let moved = if self.replaces { file.finish_replacing() } else { file.finish_new() };
         match moved {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-                return Err(exists(&self.path));
+                return Err(already_exists_error(&self.path));
             }
-            moved => moved.map_err(|error| self.failed(&error))?,
+            moved => moved.map_err(|error| self.to_write_error(&error))?,
         }
-        sync_dir(folder_of(&self.path)).map_err(|error| self.failed(&error))
+        sync_dir(folder_of(&self.path)).map_err(|error| self.to_write_error(&error))
     }
 
-    /// [`Target::finish`] that replaces no earlier backup. Returns the other path, if the file has got it.
+    /// [`BackupDestination::finish`] that replaces no earlier backup. Returns the other path, if the file has got it.
     /// A file at the other path is replaced only if `may_replace` allows it.
     ///
     /// # Errors
     /// The system's, or that all other paths are taken.
-    pub(crate) fn finish_beside(mut self, may_replace: &dyn Fn(&Path) -> bool) -> Result<Option<PathBuf>> {
+    pub(crate) fn finish_keeping_earlier(mut self, may_replace: &dyn Fn(&Path) -> bool) -> Result<Option<PathBuf>> {
         if !self.replaces || !self.path.is_file() {
             return self.finish().map(|()| None);
         }
 
-        let mut paths = (1..=INCOMPLETE_MAX).map(|number| match number {
+        let mut paths = (1..=INCOMPLETE_BACKUPS_MAX).map(|number| match number {
             1 => self.path.with_added_extension("incomplete"),
             _ => self.path.with_added_extension(format!("incomplete-{number}")),
         });
@@ -119,7 +119,7 @@ impl Target {
                 self.path.display()
             ))
         })?;
-        if let Sink::File(file) = self.out.get_mut() {
+        if let BackupSink::File(file) = self.out.get_mut() {
             file.redirect(&beside);
         }
         self.path.clone_from(&beside);
@@ -127,12 +127,12 @@ impl Target {
     }
 
     /// Why the backup was not written.
-    fn failed(&self, error: &io::Error) -> ClientError {
-        unwritten(&self.path, error)
+    fn to_write_error(&self, error: &io::Error) -> ClientError {
+        write_error(&self.path, error)
     }
 }
 
-impl Write for Target {
+impl Write for BackupDestination {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.out.write(bytes)
     }
@@ -142,11 +142,11 @@ impl Write for Target {
     }
 }
 
-impl Write for Sink {
+impl Write for BackupSink {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match self {
-            Sink::File(file) => file.write(bytes),
-            Sink::Through(file) => file.write(bytes),
+            BackupSink::File(file) => file.write(bytes),
+            BackupSink::Through(file) => file.write(bytes),
         }
     }
 
@@ -157,7 +157,7 @@ impl Write for Sink {
 }
 
 /// Why the backup was not written to this destination.
-pub(crate) fn unwritten(destination: &Path, error: &io::Error) -> ClientError {
+pub(crate) fn write_error(destination: &Path, error: &io::Error) -> ClientError {
     let path = destination.display();
     ClientError::refused(match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
@@ -172,11 +172,11 @@ pub(crate) fn unwritten(destination: &Path, error: &io::Error) -> ClientError {
         ErrorKind::BrokenPipe => {
             "the backup is not complete: the program that it was sent to has ended".to_owned()
         }
-        _ => return ClientError::file("written", destination, error),
+        _ => return ClientError::from_file_error("written", destination, error),
     })
 }
 
-fn exists(path: &Path) -> ClientError {
+fn already_exists_error(path: &Path) -> ClientError {
     ClientError::refused(format!(
         "{} exists already. Choose another name, or replace it with --force",
         path.display()
@@ -187,7 +187,7 @@ fn exists(path: &Path) -> ClientError {
 mod tests {
     use super::*;
 
-    fn said(outcome: Result<Target>) -> String {
+    fn said(outcome: Result<BackupDestination>) -> String {
         outcome.err().map(|error| error.to_string()).unwrap_or_default()
     }
 
@@ -196,13 +196,13 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("b");
         let write = |replaces, text: &[u8]| {
-            let mut target = Target::open(&path, replaces).unwrap();
+            let mut target = BackupDestination::open(&path, replaces).unwrap();
             target.write_all(text).unwrap();
             target
         };
         write(false, b"one").finish().unwrap();
         assert!(permissions::is_private(&path));
-        assert!(said(Target::open(&path, false)).contains("--force"));
+        assert!(said(BackupDestination::open(&path, false)).contains("--force"));
         drop(write(true, b"half"));
         assert_eq!(fs::read(&path).unwrap(), b"one");
         permissions::make_public(&path).unwrap();
@@ -218,8 +218,8 @@ mod tests {
         let path = dir.path().join("b");
         // Left by a backup that was killed.
         fs::write(dir.path().join("b.1-0.djdns-partial"), "old").unwrap();
-        let first = Target::open(&path, false).unwrap();
-        assert!(said(Target::open(&path, false)).contains("another backup"));
+        let first = BackupDestination::open(&path, false).unwrap();
+        assert!(said(BackupDestination::open(&path, false)).contains("another backup"));
         fs::write(&path, "new").unwrap();
         assert!(first.finish().unwrap_err().to_string().contains("exists already"));
         assert_eq!(fs::read(&path).unwrap(), b"new");
@@ -228,8 +228,8 @@ mod tests {
     #[test]
     fn a_directory_is_no_backup() {
         let dir = tempfile::tempdir().unwrap();
-        assert!(said(Target::open(dir.path(), true)).contains("djdns.backup"));
+        assert!(said(BackupDestination::open(dir.path(), true)).contains("djdns.backup"));
         #[cfg(unix)]
-        assert!(Target::open(Path::new("/dev/null"), false).is_ok());
+        assert!(BackupDestination::open(Path::new("/dev/null"), false).is_ok());
     }
 }

@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     api::{
-        admissions::{self, Admissions},
+        admissions::{self, OpenAdmissions},
         error::action::ActionError,
-        petition::Origin,
+        petition::PetitionOrigin,
         report::PageReport,
     },
     client::{
         Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         keys::{
             copies,
-            people::People,
+            people::AddressBook,
             ring::{Keyring, StoredKey},
         },
         participant,
@@ -41,7 +41,7 @@ pub struct Applicant {
     pub name: String,
     /// The person's key.
     pub key: PublicKey,
-    request: JoinStep,
+    request: JoinStage,
     lost_key: Option<PublicKey>,
     /// Whether the person asks to become a new member under the name of a member.
     pub(crate) has_taken_name: bool,
@@ -56,14 +56,14 @@ impl Applicant {
 
 /// How far a request to join has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum JoinStep {
+enum JoinStage {
     Petition(Id),
     Operation(Id),
 }
 
 /// The additions of several applicants.
 #[derive(Default)]
-struct Together {
+struct BatchedAdmissions {
     proposals: BTreeMap<PublicKey, Id>,
     batch: Option<Id>,
 }
@@ -125,14 +125,14 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn applicants_and_returning(&mut self, page: &str) -> Result<Vec<Applicant>> {
-        let additions = self.admissions(page)?.additions;
+        let additions = self.open_admissions(page)?.additions;
         let mut petitions = self.petitions(page, true)?.petitions;
-        petitions.retain(|petition| petition.joins_as.is_some() && petition.origin != Origin::Sent);
+        petitions.retain(|petition| petition.joins_as.is_some() && petition.origin != PetitionOrigin::Sent);
         if petitions.is_empty() {
             return Ok(Vec::new());
         }
         let roster = self.page_report(page)?.roster;
-        let own = participant::members(self, page)?;
+        let own = participant::own_participant_keys(self, page)?;
         let members: BTreeSet<&str> = roster.iter().map(|seat| seat.key.as_str()).collect_tree();
         let names = roster.iter().filter_map(|seat| seat.name.as_deref());
         let taken_names: BTreeSet<String> = names.map(lookalike).collect_tree();
@@ -143,7 +143,7 @@ impl Client {
             let key = petition.author;
             let mut lost_key = None;
             if petition.replaces_key() {
-                lost_key = self.signed_petition(&petition.id.to_string())?.1.lost_key();
+                lost_key = self.fetch_verified_petition(&petition.id.to_string())?.1.lost_key();
             }
             let is_member = |key: PublicKey| members.contains(key.to_string().as_str());
             let is_done = is_member(key)
@@ -161,14 +161,14 @@ impl Client {
                     {
                         continue;
                     }
-                    (Some(open), _) => JoinStep::Operation(open.operation),
-                    (None, PetitionState::Waiting) => JoinStep::Petition(petition.id),
+                    (Some(open), _) => JoinStage::Operation(open.operation),
+                    (None, PetitionState::Waiting) => JoinStage::Petition(petition.id),
                     (None, _) if petition.has_lapsed() && !petition.expires_in.is_zero() => {
-                        JoinStep::Petition(petition.id)
+                        JoinStage::Petition(petition.id)
                     }
                     (None, _) if lost_key.is_some() => {
-                        match self.unapproved(page, &petition, &own)? {
-                            Some(operation) => JoinStep::Operation(operation),
+                        match self.find_unapproved_proposal(page, &petition, &own)? {
+                            Some(operation) => JoinStage::Operation(operation),
                             None => continue,
                         }
                     }
@@ -182,7 +182,7 @@ impl Client {
     }
 
     /// The open proposal that has taken up a petition, unless all of the user's keys have approved it.
-    fn unapproved(
+    fn find_unapproved_proposal(
         &mut self,
         page: &str,
         petition: &Petition,
@@ -193,7 +193,7 @@ impl Client {
         else {
             return Ok(None);
         };
-        let proposal = self.proposal(page, id)?;
+        let proposal = self.fetch_proposal(page, id)?;
         let has_approved = |key: &StoredKey| proposal.is_approved_by(key.file.public());
         Ok((!own.iter().all(has_approved)).then_some(id))
     }
@@ -204,7 +204,7 @@ impl Client {
     /// If the page is not on this machine.
     pub fn founding_state(&mut self, page: &str) -> Result<FoundingState> {
         // In this order, an addition that is sealed in between is seen twice rather than not at all.
-        let admissions = self.admissions(page)?;
+        let admissions = self.open_admissions(page)?;
         Ok(founding_state(&self.page_report(page)?, &admissions))
     }
 
@@ -219,7 +219,7 @@ impl Client {
             return Ok(None);
         }
 
-        let is_open = |applicant: &Applicant| matches!(applicant.request, JoinStep::Operation(_));
+        let is_open = |applicant: &Applicant| matches!(applicant.request, JoinStage::Operation(_));
         let open = applicants.iter().filter(|applicant| is_open(applicant)).count();
         let author = participant::identity(self, page, options.key.as_deref())?;
         let mut size = self.size_batch(page, &author, open, applicants.len() - open)?;
@@ -247,26 +247,26 @@ impl Client {
         applicants: &[Applicant],
         options: &AdmitOptions,
     ) -> Result<Admitted> {
-        let key = participant::signer(self, page, options.key.as_deref())?;
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let before = self.founding_state(page)?;
         let report = self.page_report(page)?;
-        let is_founder = admissions::founder(&report)
-            .is_some_and(|(founder, _)| field::key(founder).ok() == Some(key.public()));
+        let is_founder = admissions::find_founder(&report)
+            .is_some_and(|(founder, _)| field::parse_key(founder).ok() == Some(key.public()));
         let new = applicants.iter().filter(|applicant| applicant.lost_key.is_none()).count();
-        check(report.summary.name.clone(), before, is_founder, new, options.done)?;
+        check_admission_allowed(report.summary.name.clone(), before, is_founder, new, options.done)?;
         if options.done
             && applicants.is_empty()
             && before
                 == (FoundingState::Open {
-                    places: admissions::founder(&report).map_or(0, |(_, friends)| friends),
+                    places: admissions::find_founder(&report).map_or(0, |(_, friends)| friends),
                 })
         {
             return Err(ActionError::NoFriendAdmitted { page: report.summary.name }.into());
         }
         let id = &report.summary.page_id;
-        let mut together = Together::default();
+        let mut together = BatchedAdmissions::default();
         if before == FoundingState::Ended && new > 1 {
-            together = self.admit_together(id, applicants, &key)?;
+            together = self.admit_as_batch(id, applicants, &key)?;
             self.remember_names(applicants, &report);
         }
 
@@ -276,12 +276,12 @@ impl Client {
                 _ if together.proposals.contains_key(&applicant.key) => {
                     together.proposals[&applicant.key]
                 }
-                JoinStep::Petition(petition) => {
+                JoinStage::Petition(petition) => {
                     let options = ProposeOptions::default();
-                    self.propose_petition_with(id, &petition.to_string(), &options, &key)?.id
+                    self.propose_petition_with_key(id, &petition.to_string(), &options, &key)?.id
                 }
-                JoinStep::Operation(operation) => {
-                    self.vote_with(id, &[operation.to_string()], Choice::Approve, "", &key)?;
+                JoinStage::Operation(operation) => {
+                    self.vote_with_key(id, &[operation.to_string()], Choice::Approve, "", &key)?;
                     operation
                 }
             });
@@ -296,28 +296,28 @@ impl Client {
             }
             state => state,
         };
-        let page = field::name(&report.summary.name)?;
+        let page = field::parse_name(&report.summary.name)?;
         Ok(Admitted { page, proposals, batch: together.batch, founding })
     }
 
     /// Approves the open additions of the applicants with one ballot, and proposes the other additions as one batch.
-    fn admit_together(
+    fn admit_as_batch(
         &mut self,
         page: &str,
         applicants: &[Applicant],
         key: &SecretKey,
-    ) -> Result<Together> {
-        let mut together = Together::default();
+    ) -> Result<BatchedAdmissions> {
+        let mut together = BatchedAdmissions::default();
         let mut keys = Vec::new();
         let mut changes = Vec::new();
         for applicant in applicants.iter().filter(|applicant| applicant.lost_key.is_none()) {
             match applicant.request {
-                JoinStep::Operation(operation) => {
+                JoinStage::Operation(operation) => {
                     together.proposals.insert(applicant.key, operation);
                 }
-                JoinStep::Petition(_) if keys.contains(&applicant.key) => {}
-                JoinStep::Petition(id) => {
-                    let (_, petition) = self.signed_petition(&id.to_string())?;
+                JoinStage::Petition(_) if keys.contains(&applicant.key) => {}
+                JoinStage::Petition(id) => {
+                    let (_, petition) = self.fetch_verified_petition(&id.to_string())?;
                     let Joining { acceptance, name } =
                         petition.joining().ok_or(ClientError::UnexpectedResponse)?;
                     let new = NewParticipant { key: applicant.key.raw(), power: 1, acceptance };
@@ -333,7 +333,7 @@ impl Client {
 
         let open: Vec<Id> = together.proposals.values().copied().collect();
         if !open.is_empty() {
-            self.approve(page, &open, "", key)?;
+            self.approve_by_ids(page, &open, "", key)?;
         }
 
         if !changes.is_empty() {
@@ -347,7 +347,7 @@ impl Client {
     /// Ends the founding if this key is the founder's, and has just approved the last expected friend.
     pub(crate) fn close_founding_if_full(&mut self, page: &str, key: &SecretKey) -> Result<()> {
         let report = self.page_report(page)?;
-        let is_founder = admissions::founder(&report)
+        let is_founder = admissions::find_founder(&report)
             .is_some_and(|(founder, _)| founder == key.public().to_string());
         match is_founder && self.founding_state(page)? == (FoundingState::Open { places: 0 }) {
             true => self.close_founding(page, key),
@@ -358,7 +358,7 @@ impl Client {
     /// Refuses to take up a request to join for a friend while the page is being founded. Only the founder's vote counts then.
     pub(crate) fn check_may_admit(&mut self, page: &str, key: &PublicKey) -> Result<()> {
         let report = self.page_report(page)?;
-        if admissions::founder(&report).is_some_and(|(founder, _)| founder != key.to_string()) {
+        if admissions::find_founder(&report).is_some_and(|(founder, _)| founder != key.to_string()) {
             return Err(ActionError::NotFounder { page: report.summary.name }.into());
         }
         Ok(())
@@ -387,10 +387,10 @@ impl Client {
             return;
         }
 
-        let Ok(mut people) = People::open(self) else { return };
+        let Ok(mut people) = AddressBook::open(self) else { return };
         match people.add_rows(rows) {
             Ok(added) if added.is_empty() => {}
-            Ok(added) => copies::change(self, |state| {
+            Ok(added) => copies::update_recovery_state(self, |state| {
                 state.admitted.retain(|row| people.rows.contains(row));
                 state.admitted.extend(added);
             }),
@@ -401,17 +401,17 @@ impl Client {
     /// Proposes the default parameters, and then the founder's power 1. Both build on the open additions.
     fn close_founding(&mut self, page: &str, key: &SecretKey) -> Result<()> {
         if let FoundingState::Open { places } = self.founding_state(page)?
-            && let Some((_, friends)) = admissions::founder(&self.page_report(page)?)
+            && let Some((_, friends)) = admissions::find_founder(&self.page_report(page)?)
             && places > 0
         {
             self.warn_of_few_friends(friends - places);
         }
-        signing::submit_made(self, &mut |client| {
-            let draft = signing::draft(client, page, &key.public(), Vec::new(), 2)?;
+        signing::build_and_submit(self, &mut |client| {
+            let draft = signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 2)?;
             let handover = RosterChange::SetPower(Power { key: key.public().raw(), power: 1 });
-            let open_operations_max = signing::parameter(&draft, "open_operations_max");
+            let open_operations_max = signing::page_parameter(&draft, "open_operations_max");
             // After an expired or superseded handover, the parameters are already in place.
-            let parameters = (signing::parameter(&draft, "min_voters") == 1).then(|| {
+            let parameters = (signing::page_parameter(&draft, "min_voters") == 1).then(|| {
                 RosterChange::SetParameters(Parameters {
                     open_operations_max,
                     ..Parameters::default()
@@ -426,7 +426,7 @@ impl Client {
                         "you have too many open proposals. Try again when some of them are final",
                     )
                 })?;
-                let operation = signing::operation(
+                let operation = signing::sign_operation(
                     &draft,
                     key,
                     *slot,
@@ -436,7 +436,7 @@ impl Client {
                 statements.push(operation);
             }
             let ids = statements.iter().map(Statement::id).collect();
-            statements.extend(signing::ballots(
+            statements.extend(signing::sign_ballots(
                 &draft,
                 key,
                 ids,
@@ -449,8 +449,8 @@ impl Client {
     }
 }
 
-fn founding_state(page: &PageReport, admissions: &Admissions) -> FoundingState {
-    let Some((_, friends)) = admissions::founder(page) else { return FoundingState::Ended };
+fn founding_state(page: &PageReport, admissions: &OpenAdmissions) -> FoundingState {
+    let Some((_, friends)) = admissions::find_founder(page) else { return FoundingState::Ended };
     if admissions.handover.is_some() {
         return FoundingState::Closing;
     }
@@ -464,7 +464,7 @@ fn founding_state(page: &PageReport, admissions: &Admissions) -> FoundingState {
 }
 
 /// Checks that this participant can admit so many applicants now.
-fn check(
+fn check_admission_allowed(
     page: String,
     state: FoundingState,
     is_founder: bool,
@@ -494,7 +494,7 @@ mod tests {
     fn a_founder_admits_no_more_than_the_places() {
         let open = FoundingState::Open { places: 2 };
         let refusal = |state, is_founder, count, done| {
-            let error = check("club".into(), state, is_founder, count, done).err();
+            let error = check_admission_allowed("club".into(), state, is_founder, count, done).err();
             error.map(|error| error.to_string()).unwrap_or_default()
         };
         assert_eq!(refusal(open, true, 2, false), "");

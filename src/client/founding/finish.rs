@@ -47,8 +47,8 @@ impl Client {
     pub(crate) fn finish_admissions(&mut self) -> FinishedAdmissions {
         let mut result = FinishedAdmissions::default();
 
-        for (admission, is_due) in self.checked_admissions() {
-            let stored = Keyring::open(self).and_then(|ring| ring.of(&admission.key));
+        for (admission, is_due) in self.list_finishable_admissions() {
+            let stored = Keyring::open(self).and_then(|ring| ring.find_by_public_key(&admission.key));
             let Ok(Some(stored)) = stored else { continue };
 
             let secret = stored.file.secret().filter(|_| is_due);
@@ -71,7 +71,7 @@ impl Client {
     }
 
     /// The unfinished admissions, each with whether this machine may finish it unasked.
-    fn checked_admissions(&mut self) -> Vec<(UnfinishedAdmission, bool)> {
+    fn list_finishable_admissions(&mut self) -> Vec<(UnfinishedAdmission, bool)> {
         let found = self.unfinished_admissions().unwrap_or_default();
         if found.is_empty() {
             return Vec::new();
@@ -107,14 +107,14 @@ impl Client {
     }
 
     /// Finishes what has waited for the passphrase of a key, which the user has just entered for another purpose.
-    pub(crate) fn finish_with_unlocked(&mut self, key: &SecretKey) {
-        let stored = Keyring::open(self).and_then(|ring| ring.of(&key.public()));
+    pub(crate) fn finish_admissions_with_key(&mut self, key: &SecretKey) {
+        let stored = Keyring::open(self).and_then(|ring| ring.find_by_public_key(&key.public()));
         if !matches!(stored, Ok(Some(stored)) if stored.file.is_encrypted()) {
             return;
         }
 
         let mut finished = self.finish_replacements_with(Some(key)).unwrap_or_default();
-        for (admission, is_due) in self.checked_admissions() {
+        for (admission, is_due) in self.list_finishable_admissions() {
             if is_due
                 && admission.key == key.public()
                 && let Ok(update) = self.finish_admission(admission.page, key, None)
@@ -125,7 +125,7 @@ impl Client {
         }
 
         for name in finished {
-            self.note(format!("this machine now makes changes of {} final for you", bare(&name)));
+            self.show_note(format!("this machine now makes changes of {} final for you", bare(&name)));
         }
     }
 
@@ -140,19 +140,19 @@ impl Client {
     ) -> Result<PresenceUpdate> {
         let page = page.to_string();
         self.wait_for_handover(&page)?;
-        if let Some(update) = self.keep_first_loan(&page, key)? {
+        if let Some(update) = self.find_completed_first_loan(&page, key)? {
             return Ok(update);
         }
 
         let options = HostOptions { name, ..HostOptions::default() };
-        let (update, _) = self.choose_node(&page, &options, None, key)?;
+        let (update, _) = self.set_sealing_node(&page, &options, None, key)?;
         Ok(update)
     }
 
     /// Lets the founder propose the end of a full founding, so that the last friend can approve it (G14).
     fn wait_for_handover(&mut self, page: &str) -> Result<()> {
         for _ in 0..HANDOVER_POLLS {
-            let is_founding = admissions::founder(&self.page_report(page)?).is_some();
+            let is_founding = admissions::find_founder(&self.page_report(page)?).is_some();
             if !is_founding || self.founding_state(page)? != (FoundingState::Open { places: 0 }) {
                 break;
             }
@@ -167,8 +167,8 @@ impl Client {
             return Ok(());
         };
 
-        self.approve(page, &[batch], "", key)?;
-        self.note(format!(
+        self.approve_by_ids(page, &[batch], "", key)?;
+        self.show_note(format!(
             "you approved the other admissions of {}, which the members have accepted together with yours",
             batch.short()
         ));

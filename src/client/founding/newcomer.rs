@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{
     api::{
-        admissions::{self, Admissions},
+        admissions::{self, OpenAdmissions},
         error::action::ActionError,
         report::PageReport,
     },
@@ -54,10 +54,10 @@ impl Client {
         poll: u32,
     ) -> Result<bool> {
         self.require_daemon()?;
-        match signing::drafted(self, &page.to_string(), &request.key, Vec::new(), 0) {
+        match signing::fetch_draft_unchecked(self, &page.to_string(), &request.key, Vec::new(), 0) {
             Ok(draft) if draft.takes_part => return Ok(true),
             Ok(_) if poll.is_multiple_of(POLLS_PER_PETITION) => {
-                self.check_petition(request.petition)?;
+                self.check_join_still_possible(request.petition)?;
             }
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => {}
@@ -71,12 +71,12 @@ impl Client {
         page: Id,
         request: &JoinRequest,
     ) -> Result<PresenceUpdate> {
-        let key = participant::signer(self, &page.to_string(), Some(&request.key.to_string()))?;
+        let key = participant::unlock_participant_key(self, &page.to_string(), Some(&request.key.to_string()))?;
         self.finish_admission(page, &key, None)
     }
 
     /// Fails if a request to join can no longer succeed.
-    fn check_petition(&mut self, id: Id) -> Result<()> {
+    fn check_join_still_possible(&mut self, id: Id) -> Result<()> {
         let petition = match self.petition(&id.to_string()) {
             // The page has just arrived, and the daemon has not queued the petition yet.
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
@@ -100,9 +100,9 @@ impl Client {
 
     /// The name with which this key requested to join a page from this machine, or the name of the key that it replaces.
     pub(crate) fn requested_name(&mut self, page: &str, key: &PublicKey) -> Result<Option<String>> {
-        let replacements = copies::read(self).replacements;
+        let replacements = copies::read_recovery_state(self).replacements;
         if replacements.iter().any(|row| row.new == *key) {
-            let page = signing::drafted(self, page, key, Vec::new(), 0)?.page;
+            let page = signing::fetch_draft_unchecked(self, page, key, Vec::new(), 0)?.page;
             if let Some(row) =
                 replacements.into_iter().find(|row| (row.page, row.new) == (page, *key))
             {
@@ -116,7 +116,7 @@ impl Client {
         if own.is_empty() {
             return Ok(None);
         }
-        let page = signing::drafted(self, page, key, Vec::new(), 0)?.page;
+        let page = signing::fetch_draft_unchecked(self, page, key, Vec::new(), 0)?.page;
         Ok(own
             .into_iter()
             .find(|petition| petition.page_id == page)
@@ -125,24 +125,24 @@ impl Client {
 
     /// After a friend has named a node, approves that the founder's power falls to 1, if the founder has proposed it. That
     /// change needs a second vote, and can only raise the friend's share.
-    pub(crate) fn continue_founding(&mut self, page: &PageReport, key: &SecretKey) -> Result<()> {
-        if admissions::founder(page).is_none_or(|(founder, _)| founder == key.public().to_string())
+    pub(crate) fn approve_founder_handover(&mut self, page: &PageReport, key: &SecretKey) -> Result<()> {
+        if admissions::find_founder(page).is_none_or(|(founder, _)| founder == key.public().to_string())
         {
             return Ok(());
         }
         let id = &page.summary.page_id;
-        let Admissions { handover, handover_voters, .. } = self.admissions(id)?;
+        let OpenAdmissions { handover, handover_voters, .. } = self.open_admissions(id)?;
         // An earlier vote stays, even a rejection.
         if let Some(handover) = handover.filter(|_| !handover_voters.contains(&key.public().raw()))
         {
-            self.vote_with(id, &[handover.to_string()], Choice::Approve, "", key)?;
-            self.note(format!(
+            self.vote_with_key(id, &[handover.to_string()], Choice::Approve, "", key)?;
+            self.show_note(format!(
                 "you approved the end of the founding of {}: every member gets one vote",
                 bare(&page.summary.name)
             ));
         }
         if page.roster.iter().any(|seat| seat.node.is_none()) {
-            self.note_founding(id)?;
+            self.show_founding_notice(id)?;
         }
         Ok(())
     }

@@ -16,17 +16,17 @@ use crate::{
 };
 
 /// The most requests that are remembered (choice).
-const ROWS_MAX: usize = 64;
+const REMINDERS_MAX: usize = 64;
 
 /// Seconds after which a request is forgotten (choice: a newcomer may open her laptop months after the admission).
-const ROW_LIFETIME: u64 = 365 * 86_400;
+const REMINDER_LIFETIME_SECS: u64 = 365 * 86_400;
 
 /// Precedes the node's key. The word is longer than a label, so version 0.4 does not take it for a name.
-const NODE_MARK: &str = " node:";
+const NODE_KEY_PREFIX: &str = " node:";
 
 /// A request to join, until the page is hosted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Reminder {
+pub(crate) struct JoinReminder {
     pub page: Id,
     pub key: PublicKey,
     requested: u64,
@@ -46,14 +46,14 @@ pub(super) struct UnfinishedAdmission {
     pub is_from_here: bool,
 }
 
-impl Reminder {
-    pub(crate) fn parse(line: &str) -> Option<Reminder> {
+impl JoinReminder {
+    pub(crate) fn parse(line: &str) -> Option<JoinReminder> {
         let marked = line
-            .rsplit_once(NODE_MARK)
+            .rsplit_once(NODE_KEY_PREFIX)
             .and_then(|(rest, node)| Some((rest, RawKey(*Id::from_hex(node)?.as_bytes()))));
 
         let mut words = marked.map_or(line, |(rest, _)| rest).split(' ');
-        Some(Reminder {
+        Some(JoinReminder {
             page: Id::from_hex(words.next()?)?,
             key: PublicKey::parse(words.next()?).ok()?,
             requested: words.next()?.parse().ok()?,
@@ -63,7 +63,7 @@ impl Reminder {
         })
     }
 
-    fn line(&self) -> String {
+    fn to_line(&self) -> String {
         let mut words =
             vec![self.page.to_string(), self.key.to_string(), self.requested.to_string()];
         if let Some(name) = &self.name {
@@ -71,13 +71,13 @@ impl Reminder {
             words.extend(self.console_petition.map(|id| id.to_string()));
         }
 
-        let node = self.node.map(|node| format!("{NODE_MARK}{}", Id::from_bytes(node.0)));
+        let node = self.node.map(|node| format!("{NODE_KEY_PREFIX}{}", Id::from_bytes(node.0)));
         format!("{}{}\n", words.join(" "), node.unwrap_or_default())
     }
 }
 
 /// Whether a member has chosen a node, or has chosen to have none. The loan of a vote alone is no such choice.
-fn has_chosen(presence: &Presence) -> bool {
+fn has_chosen_node(presence: &Presence) -> bool {
     !presence.node.is_empty() || (presence.sequence > 0 && presence.away.is_empty())
 }
 
@@ -100,7 +100,7 @@ impl Client {
 
     /// The remembered keys that are admitted and have no node. Forgets the finished and the expired requests.
     pub(super) fn unfinished_admissions(&mut self) -> Result<Vec<UnfinishedAdmission>> {
-        let rows = self.reminders();
+        let rows = self.read_join_reminders();
         if rows.is_empty() || !self.daemon_runs()? {
             return Ok(Vec::new());
         }
@@ -108,9 +108,9 @@ impl Client {
         let mut unfinished = Vec::new();
         let mut ended = Vec::new();
         for row in rows {
-            match signing::drafted(self, &row.page.to_string(), &row.key, Vec::new(), 0) {
+            match signing::fetch_draft_unchecked(self, &row.page.to_string(), &row.key, Vec::new(), 0) {
                 Ok(draft)
-                    if draft.takes_part && draft.presence.as_ref().is_some_and(has_chosen) =>
+                    if draft.takes_part && draft.presence.as_ref().is_some_and(has_chosen_node) =>
                 {
                     ended.push(row);
                 }
@@ -122,17 +122,17 @@ impl Client {
                         is_from_here: row.node.is_some() && row.node == draft.node,
                     });
                 }
-                _ if clock::now() > row.requested.saturating_add(ROW_LIFETIME) => ended.push(row),
+                _ if clock::now() > row.requested.saturating_add(REMINDER_LIFETIME_SECS) => ended.push(row),
                 _ => {}
             }
         }
 
-        self.change_reminders(&|rows| rows.retain(|row| !ended.contains(row)));
+        self.update_join_reminders(&|rows| rows.retain(|row| !ended.contains(row)));
         Ok(unfinished)
     }
 
     /// The key of this machine's node, if it has one. This opens no data directory.
-    pub(crate) fn existing_node(&mut self) -> Option<RawKey> {
+    pub(crate) fn existing_node_key(&mut self) -> Option<RawKey> {
         let key = if self.daemon_runs().ok()? {
             PublicKey::parse(&self.node_key()?).ok()?
         } else {
@@ -143,25 +143,25 @@ impl Client {
 
     /// Remembers that a key has agreed to join a page. An earlier request to join stays as it is.
     pub(crate) fn remember_acceptance(&mut self, page: Id, key: PublicKey) {
-        let node = self.existing_node();
+        let node = self.existing_node_key();
         let requested = clock::now();
-        let new = Reminder { page, key, requested, name: None, console_petition: None, node };
+        let new = JoinReminder { page, key, requested, name: None, console_petition: None, node };
 
-        self.change_reminders(&|rows| {
+        self.update_join_reminders(&|rows| {
             if rows.iter().all(|row| (row.page, row.key) != (page, key)) {
                 rows.insert(0, new.clone());
-                rows.truncate(ROWS_MAX);
+                rows.truncate(REMINDERS_MAX);
             }
         });
     }
 
     /// Forgets one key's request to join a page.
     pub(crate) fn forget_reminder(&self, page: Id, key: PublicKey) {
-        self.change_reminders(&|rows| rows.retain(|row| (row.page, row.key) != (page, key)));
+        self.update_join_reminders(&|rows| rows.retain(|row| (row.page, row.key) != (page, key)));
     }
 
     /// Remembers a request to join.
-    pub(crate) fn remind_to_host(
+    pub(crate) fn save_join_reminder(
         &mut self,
         name: &Name,
         page: Id,
@@ -170,30 +170,30 @@ impl Client {
     ) {
         let requested = clock::now();
         let name = Some(name.clone());
-        let node = self.existing_node();
-        let new = Reminder { page, key, requested, name, console_petition, node };
-        self.change_reminders(&|rows| {
+        let node = self.existing_node_key();
+        let new = JoinReminder { page, key, requested, name, console_petition, node };
+        self.update_join_reminders(&|rows| {
             rows.retain(|row| (row.page, row.key) != (page, key));
             rows.insert(0, new.clone());
-            rows.truncate(ROWS_MAX);
+            rows.truncate(REMINDERS_MAX);
         });
     }
 
     /// Forgets the requests to join a page.
     pub(crate) fn forget_reminders(&self, page: Id) {
-        self.change_reminders(&|rows| rows.retain(|row| row.page != page));
+        self.update_join_reminders(&|rows| rows.retain(|row| row.page != page));
     }
 
     /// The remembered requests, newest first.
-    pub(crate) fn reminders(&self) -> Vec<Reminder> {
+    pub(crate) fn read_join_reminders(&self) -> Vec<JoinReminder> {
         let bytes = self.read_user_file(UserFile::Joining);
         let text = String::from_utf8_lossy(&bytes);
-        text.lines().filter_map(Reminder::parse).take(ROWS_MAX).collect()
+        text.lines().filter_map(JoinReminder::parse).take(REMINDERS_MAX).collect()
     }
 
-    fn change_reminders(&self, change: &dyn Fn(&mut Vec<Reminder>)) {
+    fn update_join_reminders(&self, change: &dyn Fn(&mut Vec<JoinReminder>)) {
         let changed = || {
-            let before = self.reminders();
+            let before = self.read_join_reminders();
             let mut rows = before.clone();
             change(&mut rows);
             (rows != before).then_some(rows)
@@ -204,7 +204,7 @@ impl Client {
             && let Some(_lock) = self.try_to_lock_user_files()
             && let Some(rows) = changed()
         {
-            let text: String = rows.iter().map(Reminder::line).collect();
+            let text: String = rows.iter().map(JoinReminder::to_line).collect();
             self.try_to_write_user_file(UserFile::Joining, text.as_bytes());
         }
     }
@@ -219,24 +219,24 @@ mod tests {
     fn short_and_long_lines_are_read_back() {
         let page = Id::hash(&[b"page"]);
         let key = SecretKey::from_seed(&[1; 32]).public();
-        let short = Reminder::parse(&format!("{page} {key} 7")).unwrap();
+        let short = JoinReminder::parse(&format!("{page} {key} 7")).unwrap();
         assert_eq!((&short.name, short.console_petition), (&None, None));
         let name = Name::parse(r"our\032club").ok();
-        let long = Reminder { name, console_petition: Some(page), ..short.clone() };
+        let long = JoinReminder { name, console_petition: Some(page), ..short.clone() };
         assert_eq!(short.node, None);
 
         for row in [short, long] {
-            let with_node = Reminder { node: Some(key.raw()), ..row.clone() };
-            assert_eq!(Reminder::parse(row.line().trim_end()), Some(row));
-            assert_eq!(Reminder::parse(with_node.line().trim_end()), Some(with_node));
+            let with_node = JoinReminder { node: Some(key.raw()), ..row.clone() };
+            assert_eq!(JoinReminder::parse(row.to_line().trim_end()), Some(row));
+            assert_eq!(JoinReminder::parse(with_node.to_line().trim_end()), Some(with_node));
         }
     }
 
     #[test]
     fn a_withdrawn_node_is_a_choice() {
         let key = SecretKey::from_seed(&[1; 32]).public().raw();
-        assert!(!has_chosen(&Presence::new(key, 0)));
-        assert!(has_chosen(&Presence::new(key, 2)));
-        assert!(!has_chosen(&Presence { away: vec![(key, 1)], ..Presence::new(key, 2) }));
+        assert!(!has_chosen_node(&Presence::new(key, 0)));
+        assert!(has_chosen_node(&Presence::new(key, 2)));
+        assert!(!has_chosen_node(&Presence { away: vec![(key, 1)], ..Presence::new(key, 2) }));
     }
 }

@@ -10,7 +10,7 @@ use zeroize::Zeroizing;
 use super::{
     copies,
     file::{self, KeyFile},
-    people::People,
+    people::AddressBook,
     ring::{self, Keyring, StoredKey},
 };
 use crate::{
@@ -35,14 +35,14 @@ pub struct Identity {
 }
 
 impl Identity {
-    pub(crate) fn of(stored: StoredKey) -> Identity {
+    pub(crate) fn from_stored_key(stored: StoredKey) -> Identity {
         let StoredKey { name, path, file } = stored;
         Identity { name, key: file.public(), is_encrypted: file.is_encrypted(), file: path }
     }
 }
 
 /// Supplies the passphrase for a key that is about to be saved, once nothing else prevents saving it.
-pub(crate) type NewPassphrase<'a> = &'a mut dyn FnMut() -> Result<Option<Passphrase>>;
+pub(crate) type PassphraseProvider<'a> = &'a mut dyn FnMut() -> Result<Option<Passphrase>>;
 
 /// Text that is erased from memory when it is dropped.
 pub type SecretText = Zeroizing<String>;
@@ -53,12 +53,12 @@ impl Client {
     /// # Errors
     /// If the key directory cannot be read, or none of its key files is usable.
     pub fn keys(&self) -> Result<Vec<Identity>> {
-        let (keys, mut errors) = Keyring::open(self)?.all()?;
+        let (keys, mut errors) = Keyring::open(self)?.load_all()?;
         let failure = if keys.is_empty() { errors.pop() } else { None };
         for error in &errors {
-            self.advise(Advice::quoting(error));
+            self.warn_with_remedy(Advice::quoting(error));
         }
-        failure.map_or_else(|| Ok(keys.into_iter().map(Identity::of).collect()), Err)
+        failure.map_or_else(|| Ok(keys.into_iter().map(Identity::from_stored_key).collect()), Err)
     }
 
     /// Returns the identity key with this name, or the user's only key.
@@ -67,8 +67,8 @@ impl Client {
     /// If there is no such key, or there are several keys and no name is given.
     pub fn key(&self, name: Option<&str>) -> Result<Identity> {
         let ring = Keyring::open(self)?;
-        name.map_or_else(|| ring.only("Give the name of the key to show"), |name| ring.get(name))
-            .map(Identity::of)
+        name.map_or_else(|| ring.sole_key("Give the name of the key to show"), |name| ring.get(name))
+            .map(Identity::from_stored_key)
     }
 
     /// Creates an identity key. With a passphrase, its file is encrypted.
@@ -76,10 +76,10 @@ impl Client {
     /// # Errors
     /// If the name is invalid or taken, the passphrase is empty, or the file cannot be written.
     pub fn new_key(&self, name: &str, mut passphrase: Option<Passphrase>) -> Result<Identity> {
-        self.new_key_with(name, &mut || Ok(passphrase.take()))
+        self.new_key_with_passphrase(name, &mut || Ok(passphrase.take()))
     }
 
-    pub(crate) fn new_key_with(&self, name: &str, passphrase: NewPassphrase) -> Result<Identity> {
+    pub(crate) fn new_key_with_passphrase(&self, name: &str, passphrase: PassphraseProvider) -> Result<Identity> {
         let ring = Keyring::open(self)?;
         ring::check_name(name)?;
         let key = KeyFile::plain(&SecretKey::from_seed(&random::bytes()));
@@ -98,21 +98,21 @@ impl Client {
         input: &mut dyn Read,
         mut passphrase: Option<Passphrase>,
     ) -> Result<Identity> {
-        self.import_key_with(name, Path::new("the input"), input, &mut || Ok(passphrase.take()))
+        self.import_key_with_passphrase(name, Path::new("the input"), input, &mut || Ok(passphrase.take()))
     }
 
     /// As [`Client::import_key`]. `source` names the input in errors.
-    pub(crate) fn import_key_with(
+    pub(crate) fn import_key_with_passphrase(
         &self,
         name: &str,
         source: &Path,
         input: &mut dyn Read,
-        passphrase: NewPassphrase,
+        passphrase: PassphraseProvider,
     ) -> Result<Identity> {
         let ring = Keyring::open(self)?;
         ring::check_name(name)?;
-        let text = file::read_text(input).map_err(|e| ClientError::file("read", source, &e))?;
-        let key = KeyFile::find(&text)
+        let text = file::read_text(input).map_err(|e| ClientError::from_file_error("read", source, &e))?;
+        let key = KeyFile::parse_lenient(&text)
             .map_err(|refusal| ClientError::refused(format!("{}: {refusal}", source.display())))?;
         self.save_key(&ring, name, key, passphrase)
             .inspect(|key| copies::stop_reminding(self, key.key))
@@ -123,9 +123,9 @@ impl Client {
         ring: &Keyring,
         name: &str,
         mut key: KeyFile,
-        passphrase: NewPassphrase,
+        passphrase: PassphraseProvider,
     ) -> Result<Identity> {
-        People::open(self)?.check_free(name, &key.public())?;
+        AddressBook::open(self)?.check_name_available(name, &key.public())?;
         if !key.is_encrypted()
             && let Some(phrase) = passphrase()?
         {
@@ -137,9 +137,9 @@ impl Client {
         let stored = ring.add(name, key)?;
         let mut daemon = Client::new(self.options().clone());
         if daemon.daemon_runs().unwrap_or(false) {
-            daemon.report_own_keys();
+            daemon.send_own_keys_to_node();
         }
-        Ok(Identity::of(stored))
+        Ok(Identity::from_stored_key(stored))
     }
 
     /// Returns the text of a key file, including the secret. An encrypted key stays encrypted.
@@ -158,7 +158,7 @@ impl Client {
     /// As [`Client::export_key`], and if the file exists or cannot be written.
     pub fn export_key_to(&self, name: &str, path: &Path) -> Result<()> {
         let text = self.export_key(name)?;
-        ring::write_secret(path, &text).map_err(|e| ClientError::file("written", path, &e))
+        ring::write_secret(path, &text).map_err(|e| ClientError::from_file_error("written", path, &e))
     }
 
     /// Returns the names that the user has given to other people's keys.
@@ -166,7 +166,7 @@ impl Client {
     /// # Errors
     /// If the list cannot be read.
     pub fn key_names(&self) -> Result<Vec<(PublicKey, String)>> {
-        Ok(People::open(self)?.rows)
+        Ok(AddressBook::open(self)?.rows)
     }
 
     /// Names another person's key, and returns the key. The name then works wherever a key is expected.
@@ -177,15 +177,15 @@ impl Client {
     /// If the key is unknown, or the name is invalid or belongs to another key.
     pub fn name_key(&mut self, name: &str, key: &str) -> Result<PublicKey> {
         let ring = Keyring::open(self)?;
-        let mut people = People::open(self)?;
-        let key = signing::key_named(self, key)?;
+        let mut people = AddressBook::open(self)?;
+        let key = signing::resolve_public_key(self, key)?;
         if ring.find(name)?.is_some_and(|own| own.file.public() != key) {
             return Err(ClientError::refused(format!(
                 "`{name}` is the name of one of your own keys. Choose another name"
             )));
         }
-        people.name(key, name)?;
-        copies::change(self, |state| state.admitted.retain(|(friend, _)| *friend != key));
+        people.set_name(key, name)?;
+        copies::update_recovery_state(self, |state| state.admitted.retain(|(friend, _)| *friend != key));
         Ok(key)
     }
 
@@ -194,6 +194,6 @@ impl Client {
     /// # Errors
     /// If no key has the name, or the list cannot be written.
     pub fn forget_key_name(&self, name: &str) -> Result<PublicKey> {
-        People::open(self)?.forget(name)
+        AddressBook::open(self)?.forget(name)
     }
 }

@@ -20,9 +20,9 @@ const ALPHABET: &str = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 const CHECKSUM_BYTES: usize = 5;
 const CODE_CHARS: usize = 60;
 const GROUP_CHARS: usize = 5;
-const GROUPS: usize = CODE_CHARS / GROUP_CHARS;
+const GROUP_COUNT: usize = CODE_CHARS / GROUP_CHARS;
 /// The most readings of a text that are repaired (choice: a label may pass for the first group, and a remark for the last).
-const REPAIRED_MAX: usize = 3;
+const REPAIR_CANDIDATES_MAX: usize = 3;
 
 /// Characters of the alphabet that look alike in handwriting.
 const LOOK_ALIKES: [[u8; 2]; 4] = [*b"5S", *b"2Z", *b"8B", *b"6G"];
@@ -48,7 +48,7 @@ pub struct RecoveryCode {
 
 /// Why a text is not a recovery code. It never contains a part of the text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum CodeError {
+pub(crate) enum RecoveryCodeError {
     #[error(
         "a recovery code has {CODE_CHARS} letters and digits, but this text has {0}\nEnter all 12 groups of the code"
     )]
@@ -61,10 +61,10 @@ pub(crate) enum CodeError {
     Group { number: usize, length: usize },
 }
 
-impl CodeError {
+impl RecoveryCodeError {
     /// Whether the text may be the first lines of a code.
     pub(crate) fn is_incomplete(self) -> bool {
-        matches!(self, CodeError::Length(length) if (GROUP_CHARS..CODE_CHARS).contains(&length))
+        matches!(self, RecoveryCodeError::Length(length) if (GROUP_CHARS..CODE_CHARS).contains(&length))
     }
 }
 
@@ -77,33 +77,33 @@ impl Client {
     pub fn recovery_code(&self, name: Option<&str>) -> Result<RecoveryCode> {
         let ring = Keyring::open(self)?;
         let retired = self.retired_keys().keys.pop();
-        let in_use = retired.filter(|key| ring.of(&key.old).is_ok_and(|old| old.is_some()));
-        let new = copies::read(self).replacements.pop().map(|row| row.new);
+        let in_use = retired.filter(|key| ring.find_by_public_key(&key.old).is_ok_and(|old| old.is_some()));
+        let new = copies::read_recovery_state(self).replacements.pop().map(|row| row.new);
         let new = new.or(in_use.map(|key| key.new)).map(|key| key.to_string());
-        let chosen = name.map(str::to_owned).or(new).or_else(|| self.only_member_key());
-        let secret = signing::signer(self, chosen.as_deref())?;
+        let chosen = name.map(str::to_owned).or(new).or_else(|| self.sole_member_key_name());
+        let secret = signing::unlock_signer(self, chosen.as_deref())?;
         let key = secret.public();
-        let stored = ring.of(&key)?;
+        let stored = ring.find_by_public_key(&key)?;
         copies::stop_reminding(self, key);
-        if copies::read(self).replacements.iter().any(|row| row.new == key) {
-            self.advise(advice!(
+        if copies::read_recovery_state(self).replacements.iter().any(|row| row.new == key) {
+            self.warn_with_remedy(advice!(
                 "this is the code of your new key, which works only after the members have accepted it";
                 "Keep the code of your old key until then"
             ));
         }
         let name = stored.map(|stored| stored.name).unwrap_or_default();
-        Ok(RecoveryCode { name, key, code: write(&secret) })
+        Ok(RecoveryCode { name, key, code: format_recovery_code(&secret) })
     }
 
     /// The name of the one key that is a member of a club, if the user has several keys.
-    pub(super) fn only_member_key(&self) -> Option<String> {
-        let (mut keys, _) = Keyring::open(self).and_then(|ring| ring.all()).ok()?;
+    pub(super) fn sole_member_key_name(&self) -> Option<String> {
+        let (mut keys, _) = Keyring::open(self).and_then(|ring| ring.load_all()).ok()?;
         if keys.len() < 2 {
             return None;
         }
 
-        let mut client = self.sharing_link();
-        keys.retain(|key| client.clubs_of(&key.file.public()).is_ok_and(|clubs| !clubs.is_empty()));
+        let mut client = self.new_sharing_connection();
+        keys.retain(|key| client.list_clubs_of_key(&key.file.public()).is_ok_and(|clubs| !clubs.is_empty()));
         keys.pop().filter(|_| keys.is_empty()).map(|key| key.name)
     }
 }
@@ -112,7 +112,7 @@ fn checksum(seed: &[u8]) -> Vec<u8> {
     Id::hash(&[b"djdns/1/recovery-code/", seed]).as_bytes()[..CHECKSUM_BYTES].to_vec()
 }
 
-pub(crate) fn write(key: &SecretKey) -> SecretText {
+pub(crate) fn format_recovery_code(key: &SecretKey) -> SecretText {
     let seed = Zeroizing::new(key.seed());
     let bytes = Zeroizing::new([&seed[..], &checksum(&seed[..])[..]].concat());
     let letters = Zeroizing::new(BASE32.encode(&bytes));
@@ -124,33 +124,33 @@ pub(crate) fn write(key: &SecretKey) -> SecretText {
 ///
 /// Case and separators do not matter. The checksum repairs look-alikes, or one wrong, missing, extra or swapped character, or two
 /// wrong characters of one group.
-pub(crate) fn read(text: &str) -> Result<SecretKey, CodeError> {
+pub(crate) fn parse_recovery_code(text: &str) -> Result<SecretKey, RecoveryCodeError> {
     let words: Vec<&str> = text
         .split(|letter: char| !letter.is_ascii_alphanumeric())
         .filter(|word| !word.is_empty())
         .collect();
 
-    let mut runs = runs(&words);
-    if let Some(key) = runs.iter().find_map(|run| decode(&letters(run))) {
+    let mut runs = find_candidate_word_runs(&words);
+    if let Some(key) = runs.iter().find_map(|run| decode(&normalize_letters(run))) {
         return Ok(key);
     }
 
     let is_odd = |word: &&&str| word.len().abs_diff(CODE_CHARS) > 1 && word.len() != GROUP_CHARS;
     runs.order_by_key(|run| run.iter().filter(is_odd).count());
-    runs.truncate(REPAIRED_MAX);
-    for repair in [with_one_edit, with_look_alikes, with_two_edits_in_a_group] {
-        if let Some(key) = runs.iter().find_map(|run| repair(&letters(run))) {
+    runs.truncate(REPAIR_CANDIDATES_MAX);
+    for repair in [repair_one_typo, repair_look_alikes, repair_two_typos_in_group] {
+        if let Some(key) = runs.iter().find_map(|run| repair(&normalize_letters(run))) {
             return Ok(key);
         }
     }
 
     let length = words.iter().map(|word| word.len()).sum();
-    let error = if runs.is_empty() { CodeError::Length(length) } else { CodeError::Checksum };
-    Err(wrong_group(&words).unwrap_or(error))
+    let error = if runs.is_empty() { RecoveryCodeError::Length(length) } else { RecoveryCodeError::Checksum };
+    Err(find_wrong_length_group(&words).unwrap_or(error))
 }
 
 /// The runs of words that have about the length of a code.
-fn runs<'a>(words: &'a [&'a str]) -> Vec<&'a [&'a str]> {
+fn find_candidate_word_runs<'a>(words: &'a [&'a str]) -> Vec<&'a [&'a str]> {
     let mut runs = Vec::new();
     for start in 0..words.len() {
         let mut length = 0;
@@ -168,19 +168,19 @@ fn runs<'a>(words: &'a [&'a str]) -> Vec<&'a [&'a str]> {
 }
 
 /// The first group with a wrong length, if the text ends with twelve groups of which most have the right length.
-fn wrong_group(words: &[&str]) -> Option<CodeError> {
-    let groups = words.last_chunk::<GROUPS>()?;
+fn find_wrong_length_group(words: &[&str]) -> Option<RecoveryCodeError> {
+    let groups = words.last_chunk::<GROUP_COUNT>()?;
     let is_wrong = |group: &&str| group.len() != GROUP_CHARS;
     let at = groups.iter().position(is_wrong)?;
 
     // A label before eleven groups is not a wrong group.
     let is_plausible = groups[at].len().abs_diff(GROUP_CHARS) <= 2
-        && (at > 0 || words.len() == GROUPS)
-        && groups.iter().copied().filter(is_wrong).count() < GROUPS / 2;
-    is_plausible.then_some(CodeError::Group { number: at + 1, length: groups[at].len() })
+        && (at > 0 || words.len() == GROUP_COUNT)
+        && groups.iter().copied().filter(is_wrong).count() < GROUP_COUNT / 2;
+    is_plausible.then_some(RecoveryCodeError::Group { number: at + 1, length: groups[at].len() })
 }
 
-fn letters(words: &[&str]) -> Zeroizing<Vec<u8>> {
+fn normalize_letters(words: &[&str]) -> Zeroizing<Vec<u8>> {
     let mut letters = Zeroizing::new(Vec::with_capacity(CODE_CHARS + 1));
     letters.extend(words.iter().flat_map(|word| word.bytes()).map(|letter| {
         match letter.to_ascii_uppercase() {
@@ -199,7 +199,7 @@ fn decode(letters: &[u8]) -> Option<SecretKey> {
     (checksum(seed) == sum).then(|| SecretKey::from_seed(seed))
 }
 
-fn with_one_edit(letters: &[u8]) -> Option<SecretKey> {
+fn repair_one_typo(letters: &[u8]) -> Option<SecretKey> {
     let replacing = |at: usize, count: usize, new: &[u8]| {
         let edited = Zeroizing::new([&letters[..at], new, letters.get(at + count..)?].concat());
         decode(&edited)
@@ -211,7 +211,7 @@ fn with_one_edit(letters: &[u8]) -> Option<SecretKey> {
     })
 }
 
-fn with_two_edits_in_a_group(letters: &[u8]) -> Option<SecretKey> {
+fn repair_two_typos_in_group(letters: &[u8]) -> Option<SecretKey> {
     if letters.len() != CODE_CHARS {
         return None;
     }
@@ -235,15 +235,15 @@ fn with_two_edits_in_a_group(letters: &[u8]) -> Option<SecretKey> {
 }
 
 /// Tries each selection of the pairs, because all pairs together often have too many places.
-fn with_look_alikes(letters: &[u8]) -> Option<SecretKey> {
+fn repair_look_alikes(letters: &[u8]) -> Option<SecretKey> {
     (1..1_usize << LOOK_ALIKES.len()).find_map(|selection| {
         let selected = LOOK_ALIKES.iter().enumerate().filter(|(n, _)| (selection >> n) & 1 == 1);
         let pairs: Vec<[u8; 2]> = selected.map(|(_, pair)| *pair).collect();
-        with_pairs(letters, &pairs)
+        try_look_alike_pairs(letters, &pairs)
     })
 }
 
-fn with_pairs(letters: &[u8], pairs: &[[u8; 2]]) -> Option<SecretKey> {
+fn try_look_alike_pairs(letters: &[u8], pairs: &[[u8; 2]]) -> Option<SecretKey> {
     let places = letters
         .iter()
         .enumerate()
@@ -269,13 +269,13 @@ mod tests {
     }
 
     fn check(text: &str) {
-        assert_eq!(read(text).map(|key| key.public()), Ok(key().public()), "{text}");
+        assert_eq!(parse_recovery_code(text).map(|key| key.public()), Ok(key().public()), "{text}");
     }
 
     /// Codes on paper depend on this form.
     #[test]
     fn the_form_of_a_code_is_frozen() {
-        assert_eq!(*write(&key()), CODE);
+        assert_eq!(*format_recovery_code(&key()), CODE);
         check(CODE);
     }
 
@@ -305,11 +305,11 @@ mod tests {
 
     #[test]
     fn more_mistakes_are_refused() {
-        let error = |text: &str| read(text).err();
-        assert_eq!(error(""), Some(CodeError::Length(0)));
-        assert_eq!(error(&CODE[6..]), Some(CodeError::Length(55)));
-        assert_eq!(error(&format!("XXXXX{}", &CODE[5..])), Some(CodeError::Checksum));
+        let error = |text: &str| parse_recovery_code(text).err();
+        assert_eq!(error(""), Some(RecoveryCodeError::Length(0)));
+        assert_eq!(error(&CODE[6..]), Some(RecoveryCodeError::Length(55)));
+        assert_eq!(error(&format!("XXXXX{}", &CODE[5..])), Some(RecoveryCodeError::Checksum));
         let short_group = error(&CODE.replace("F06A2", "F06"));
-        assert_eq!(short_group, Some(CodeError::Group { number: 3, length: 3 }));
+        assert_eq!(short_group, Some(RecoveryCodeError::Group { number: 3, length: 3 }));
     }
 }

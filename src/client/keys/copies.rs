@@ -33,41 +33,41 @@ pub(crate) struct PendingReplacement {
 
 impl RecoveryState {
     /// Adds the rows that are new.
-    pub(crate) fn add(&mut self, other: RecoveryState) {
-        fn add<T: PartialEq>(rows: &mut Vec<T>, mut more: Vec<T>) {
+    pub(crate) fn merge(&mut self, other: RecoveryState) {
+        fn append_missing<T: PartialEq>(rows: &mut Vec<T>, mut more: Vec<T>) {
             more.retain(|row| !rows.contains(row));
             rows.extend(more);
         }
-        add(&mut self.reminded, other.reminded);
-        add(&mut self.replacements, other.replacements);
-        add(&mut self.early_requests, other.early_requests);
-        add(&mut self.admitted, other.admitted);
+        append_missing(&mut self.reminded, other.reminded);
+        append_missing(&mut self.replacements, other.replacements);
+        append_missing(&mut self.early_requests, other.early_requests);
+        append_missing(&mut self.admitted, other.admitted);
     }
 }
 
 /// `None` if the bytes are damaged.
-pub(crate) fn parse(bytes: &[u8]) -> Option<RecoveryState> {
+pub(crate) fn parse_recovery_state(bytes: &[u8]) -> Option<RecoveryState> {
     // The strict codec refuses nil, which a replacement without a name has.
     rmp_serde::from_slice(bytes).ok()
 }
 
 /// Reads the file. A missing or damaged file is empty.
-pub(crate) fn read(client: &Client) -> RecoveryState {
-    parse(&client.read_user_file(UserFile::Recovery)).unwrap_or_default()
+pub(crate) fn read_recovery_state(client: &Client) -> RecoveryState {
+    parse_recovery_state(&client.read_user_file(UserFile::Recovery)).unwrap_or_default()
 }
 
 /// Changes the file. A failure is only logged.
-pub(crate) fn change(client: &Client, edit: impl FnOnce(&mut RecoveryState)) {
+pub(crate) fn update_recovery_state(client: &Client, edit: impl FnOnce(&mut RecoveryState)) {
     // Without the directory there is no key that a row could name.
     if !client.key_dir().is_ok_and(|dir| dir.is_dir()) {
         return;
     }
     let Some(_lock) = client.try_to_lock_user_files() else { return };
 
-    let before = read(client);
+    let before = read_recovery_state(client);
     let mut state = before.clone();
     edit(&mut state);
-    if let Ok((keys, errors)) = Keyring::open(client).and_then(|ring| ring.all())
+    if let Ok((keys, errors)) = Keyring::open(client).and_then(|ring| ring.load_all())
         && errors.is_empty()
     {
         let is_own = |key: &PublicKey| keys.iter().any(|own| own.file.public() == *key);
@@ -84,7 +84,7 @@ pub(crate) fn change(client: &Client, edit: impl FnOnce(&mut RecoveryState)) {
 
 /// Records that a key has a copy, or that its owner was reminded.
 pub(crate) fn stop_reminding(client: &Client, key: PublicKey) {
-    change(client, |state| {
+    update_recovery_state(client, |state| {
         if !state.reminded.contains(&key) {
             state.reminded.push(key);
         }

@@ -44,9 +44,9 @@ pub(crate) fn read_text(from: &mut dyn Read) -> io::Result<Zeroizing<String>> {
 const VERSION: &str = "djdns-key 1";
 /// Argon2id memory, KiB (RFC 9106 section 4, the second recommended choice: 64 MiB, 3 passes).
 const MEMORY_KIB: u32 = 65_536;
-const PASSES: u32 = 3;
+const ARGON2_PASSES: u32 = 3;
 /// Parallel lanes. RFC 9106 has four; with one thread they would save no time.
-const LANES: u32 = 1;
+const ARGON2_LANES: u32 = 1;
 /// Limits on the parameters of a file, so that a forged one cannot exhaust the machine (choice).
 const MEMORY_KIB_MAX: u32 = 1 << 20;
 const PASSES_MAX: u32 = 16;
@@ -56,7 +56,7 @@ const SALT_BYTES: std::ops::RangeInclusive<usize> = 16..=64;
 
 /// Why a key file is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum KeyFileRefusal {
+pub(crate) enum KeyFileError {
     #[error("this is not a key file: its first line is not `{VERSION}`")]
     NotAKeyFile,
     #[error("line {0} of the key file is invalid. The file may be incomplete")]
@@ -75,17 +75,17 @@ pub(crate) enum KeyFileRefusal {
 #[derive(Clone)]
 pub(crate) struct KeyFile {
     public: PublicKey,
-    secret: Secret,
+    secret: StoredSecret,
 }
 
 #[derive(Clone)]
-enum Secret {
+enum StoredSecret {
     Plain(SecretKey),
-    Encrypted(Encrypted),
+    Encrypted(EncryptedSecret),
 }
 
 #[derive(Clone)]
-struct Encrypted {
+struct EncryptedSecret {
     memory_kib: u32,
     passes: u32,
     lanes: u32,
@@ -97,57 +97,57 @@ struct Encrypted {
 impl KeyFile {
     /// A key file whose secret is not encrypted.
     pub(crate) fn plain(key: &SecretKey) -> KeyFile {
-        KeyFile { public: key.public(), secret: Secret::Plain(key.clone()) }
+        KeyFile { public: key.public(), secret: StoredSecret::Plain(key.clone()) }
     }
 
     /// The same key, its secret encrypted; an encrypted one stays as it is.
     pub(crate) fn encrypt(self, passphrase: &str, salt: &[u8; 16], nonce: &[u8; 24]) -> KeyFile {
-        let Secret::Plain(key) = &self.secret else { return self };
-        let mut encrypted = Encrypted {
+        let StoredSecret::Plain(key) = &self.secret else { return self };
+        let mut encrypted = EncryptedSecret {
             memory_kib: MEMORY_KIB,
-            passes: PASSES,
-            lanes: LANES,
+            passes: ARGON2_PASSES,
+            lanes: ARGON2_LANES,
             salt: salt.to_vec(),
             nonce: *nonce,
             sealed: Vec::new(),
         };
-        let head = self.head(&encrypted);
+        let head = self.header_text(&encrypted);
         let seed = Zeroizing::new(key.seed());
         let payload = Payload { msg: &*seed, aad: head.as_bytes() };
         // The constants above are valid, and 32 bytes can always be encrypted.
         encrypted.sealed = encrypted
-            .cipher(passphrase)
+            .derive_cipher(passphrase)
             .and_then(|cipher| cipher.encrypt(&(*nonce).into(), payload).ok())
             .expect("the constants are valid parameters");
-        KeyFile { public: self.public, secret: Secret::Encrypted(encrypted) }
+        KeyFile { public: self.public, secret: StoredSecret::Encrypted(encrypted) }
     }
 
     /// Reads a key file.
     ///
     /// # Errors
-    /// Any [`KeyFileRefusal`] but [`KeyFileRefusal::WrongPassphrase`].
-    pub(crate) fn parse(text: &str) -> Result<KeyFile, KeyFileRefusal> {
+    /// Any [`KeyFileError`] but [`KeyFileError::WrongPassphrase`].
+    pub(crate) fn parse(text: &str) -> Result<KeyFile, KeyFileError> {
         let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
         if lines.first() != Some(&VERSION) {
-            return Err(KeyFileRefusal::NotAKeyFile);
+            return Err(KeyFileError::NotAKeyFile);
         }
         let value = |line: usize, word: &str| {
             let rest = lines.get(line).and_then(|text| text.strip_prefix(word));
-            rest.and_then(|rest| rest.strip_prefix(' ')).ok_or(KeyFileRefusal::Line(line + 1))
+            rest.and_then(|rest| rest.strip_prefix(' ')).ok_or(KeyFileError::Line(line + 1))
         };
         let public = PublicKey::parse(value(1, "public")?)?;
         let secret = match value(2, "secret") {
-            Ok(secret) => Secret::Plain(read_seed(secret, &public)?),
+            Ok(secret) => StoredSecret::Plain(read_seed(secret, &public)?),
             Err(_) => {
                 let kdf = value(2, "argon2id")?;
                 let cipher = value(3, "xchacha20poly1305")?;
-                Secret::Encrypted(read_encrypted(kdf, cipher)?)
+                StoredSecret::Encrypted(read_encrypted(kdf, cipher)?)
             }
         };
-        let end = if matches!(secret, Secret::Plain(_)) { 3 } else { 4 };
+        let end = if matches!(secret, StoredSecret::Plain(_)) { 3 } else { 4 };
         match lines[end..].iter().position(|line| !line.is_empty()) {
             None => Ok(KeyFile { public, secret }),
-            Some(extra) => Err(KeyFileRefusal::Line(end + extra + 1)),
+            Some(extra) => Err(KeyFileError::Line(end + extra + 1)),
         }
     }
 
@@ -155,21 +155,21 @@ impl KeyFile {
     ///
     /// # Errors
     /// As [`KeyFile::parse`].
-    pub(crate) fn find(text: &str) -> Result<KeyFile, KeyFileRefusal> {
+    pub(crate) fn parse_lenient(text: &str) -> Result<KeyFile, KeyFileError> {
         KeyFile::parse(text)
-            .or_else(|refusal| unwrapped(text).map_or(Err(refusal), |text| KeyFile::parse(&text)))
+            .or_else(|refusal| restore_line_breaks(text).map_or(Err(refusal), |text| KeyFile::parse(&text)))
     }
 
     /// The file's text.
     pub(crate) fn to_text(&self) -> Zeroizing<String> {
         Zeroizing::new(match &self.secret {
-            Secret::Plain(key) => {
+            StoredSecret::Plain(key) => {
                 let secret = Zeroizing::new(BASE64URL_NOPAD.encode(&*Zeroizing::new(key.seed())));
                 format!("{VERSION}\npublic {}\nsecret {}\n", self.public, &*secret)
             }
-            Secret::Encrypted(encrypted) => {
+            StoredSecret::Encrypted(encrypted) => {
                 let sealed = BASE64URL_NOPAD.encode(&encrypted.sealed);
-                format!("{} {sealed}\n", self.head(encrypted))
+                format!("{} {sealed}\n", self.header_text(encrypted))
             }
         })
     }
@@ -181,38 +181,38 @@ impl KeyFile {
 
     /// Whether the secret is encrypted.
     pub(crate) fn is_encrypted(&self) -> bool {
-        matches!(self.secret, Secret::Encrypted(_))
+        matches!(self.secret, StoredSecret::Encrypted(_))
     }
 
     /// The secret of a file that is not encrypted.
     pub(crate) fn secret(&self) -> Option<SecretKey> {
         match &self.secret {
-            Secret::Plain(key) => Some(key.clone()),
-            Secret::Encrypted(_) => None,
+            StoredSecret::Plain(key) => Some(key.clone()),
+            StoredSecret::Encrypted(_) => None,
         }
     }
 
     /// Decrypts the secret.
     ///
     /// # Errors
-    /// [`KeyFileRefusal::WrongPassphrase`] or [`KeyFileRefusal::OtherKey`].
-    pub(crate) fn unlock(&self, passphrase: &str) -> Result<SecretKey, KeyFileRefusal> {
+    /// [`KeyFileError::WrongPassphrase`] or [`KeyFileError::OtherKey`].
+    pub(crate) fn unlock(&self, passphrase: &str) -> Result<SecretKey, KeyFileError> {
         let encrypted = match &self.secret {
-            Secret::Plain(key) => return Ok(key.clone()),
-            Secret::Encrypted(encrypted) => encrypted,
+            StoredSecret::Plain(key) => return Ok(key.clone()),
+            StoredSecret::Encrypted(encrypted) => encrypted,
         };
-        let head = self.head(encrypted);
+        let head = self.header_text(encrypted);
         let payload = Payload { msg: &encrypted.sealed, aad: head.as_bytes() };
-        let cipher = encrypted.cipher(passphrase).ok_or(KeyFileRefusal::TooCostly)?;
+        let cipher = encrypted.derive_cipher(passphrase).ok_or(KeyFileError::TooCostly)?;
         let seed = cipher
             .decrypt(&encrypted.nonce.into(), payload)
-            .map_err(|_| KeyFileRefusal::WrongPassphrase)?;
-        key_of(&Zeroizing::new(seed), &self.public).ok_or(KeyFileRefusal::OtherKey)
+            .map_err(|_| KeyFileError::WrongPassphrase)?;
+        key_from_seed(&Zeroizing::new(seed), &self.public).ok_or(KeyFileError::OtherKey)
     }
 
     /// The lines above the encrypted secret, which its encryption authenticates.
-    fn head(&self, encrypted: &Encrypted) -> String {
-        let Encrypted { memory_kib, passes, lanes, salt, nonce, .. } = encrypted;
+    fn header_text(&self, encrypted: &EncryptedSecret) -> String {
+        let EncryptedSecret { memory_kib, passes, lanes, salt, nonce, .. } = encrypted;
         let salt = BASE64URL_NOPAD.encode(salt);
         let nonce = BASE64URL_NOPAD.encode(nonce);
         format!(
@@ -223,8 +223,8 @@ impl KeyFile {
     }
 }
 
-impl Encrypted {
-    fn cipher(&self, passphrase: &str) -> Option<XChaCha20Poly1305> {
+impl EncryptedSecret {
+    fn derive_cipher(&self, passphrase: &str) -> Option<XChaCha20Poly1305> {
         let params = Params::new(self.memory_kib, self.passes, self.lanes, Some(32)).ok()?;
         let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
         let mut key = Zeroizing::new([0; 32]);
@@ -233,49 +233,49 @@ impl Encrypted {
     }
 }
 
-fn read_seed(text: &str, public: &PublicKey) -> Result<SecretKey, KeyFileRefusal> {
-    let seed = BASE64URL_NOPAD.decode(text.as_bytes()).map_err(|_| KeyFileRefusal::Line(3))?;
-    key_of(&Zeroizing::new(seed), public).ok_or(KeyFileRefusal::OtherKey)
+fn read_seed(text: &str, public: &PublicKey) -> Result<SecretKey, KeyFileError> {
+    let seed = BASE64URL_NOPAD.decode(text.as_bytes()).map_err(|_| KeyFileError::Line(3))?;
+    key_from_seed(&Zeroizing::new(seed), public).ok_or(KeyFileError::OtherKey)
 }
 
-fn key_of(seed: &[u8], public: &PublicKey) -> Option<SecretKey> {
+fn key_from_seed(seed: &[u8], public: &PublicKey) -> Option<SecretKey> {
     let seed: Zeroizing<[u8; 32]> = Zeroizing::new(seed.try_into().ok()?);
     Some(SecretKey::from_seed(&seed)).filter(|key| key.public() == *public)
 }
 
-fn read_encrypted(kdf: &str, cipher: &str) -> Result<Encrypted, KeyFileRefusal> {
-    let kdf_line = KeyFileRefusal::Line(3);
+fn read_encrypted(kdf: &str, cipher: &str) -> Result<EncryptedSecret, KeyFileError> {
+    let kdf_line = KeyFileError::Line(3);
     let [memory, passes, lanes, salt] = kdf.split(' ').collect::<Vec<_>>()[..] else {
         return Err(kdf_line);
     };
-    let number = |word: &str, name: &str| -> Result<u32, KeyFileRefusal> {
-        let digits = word.strip_prefix(name).ok_or(KeyFileRefusal::Line(3))?;
-        digits.parse().map_err(|_| KeyFileRefusal::Line(3))
+    let number = |word: &str, name: &str| -> Result<u32, KeyFileError> {
+        let digits = word.strip_prefix(name).ok_or(KeyFileError::Line(3))?;
+        digits.parse().map_err(|_| KeyFileError::Line(3))
     };
     let bytes = |text: Option<&str>, line: usize| {
-        let text = text.ok_or(KeyFileRefusal::Line(line))?;
-        BASE64URL_NOPAD.decode(text.as_bytes()).map_err(|_| KeyFileRefusal::Line(line))
+        let text = text.ok_or(KeyFileError::Line(line))?;
+        BASE64URL_NOPAD.decode(text.as_bytes()).map_err(|_| KeyFileError::Line(line))
     };
     let memory_kib = number(memory, "m=")?;
     let passes = number(passes, "t=")?;
     let lanes = number(lanes, "p=")?;
     if memory_kib > MEMORY_KIB_MAX || passes > PASSES_MAX || lanes > LANES_MAX {
-        return Err(KeyFileRefusal::TooCostly);
+        return Err(KeyFileError::TooCostly);
     }
     let salt = bytes(salt.strip_prefix("salt="), 3)?;
-    let (nonce, sealed) = cipher.split_once(' ').ok_or(KeyFileRefusal::Line(4))?;
+    let (nonce, sealed) = cipher.split_once(' ').ok_or(KeyFileError::Line(4))?;
     let nonce = bytes(nonce.strip_prefix("nonce="), 4)?;
-    let nonce = nonce.try_into().map_err(|_| KeyFileRefusal::Line(4))?;
+    let nonce = nonce.try_into().map_err(|_| KeyFileError::Line(4))?;
     let sealed = bytes(Some(sealed), 4)?;
     let possible = Params::new(memory_kib, passes, lanes, Some(32)).is_ok();
     if !possible || !SALT_BYTES.contains(&salt.len()) {
         return Err(kdf_line);
     }
-    Ok(Encrypted { memory_kib, passes, lanes, salt, nonce, sealed })
+    Ok(EncryptedSecret { memory_kib, passes, lanes, salt, nonce, sealed })
 }
 
 /// Restores the lines of a key file from its keywords, and from the fixed lengths of its codes.
-fn unwrapped(text: &str) -> Option<Zeroizing<String>> {
+fn restore_line_breaks(text: &str) -> Option<Zeroizing<String>> {
     const DID_KEY_CHARS: usize = 56;
     let chars = |bytes| BASE64URL_NOPAD.encode_len(bytes);
     let joined = Zeroizing::new(pasted::joined(text));
@@ -325,7 +325,7 @@ mod tests {
         assert!(file.is_encrypted() && file.secret().is_none());
         assert_eq!(file.unlock("correct horse").unwrap().seed(), alice().seed());
         let wrong = file.unlock("Correct horse").map(|_| ());
-        assert_eq!(wrong, Err(KeyFileRefusal::WrongPassphrase));
+        assert_eq!(wrong, Err(KeyFileError::WrongPassphrase));
     }
 
     #[test]
@@ -334,13 +334,13 @@ mod tests {
         let text = sealed().to_text();
         let text = text.replace(&alice().public().to_string(), &other.to_string());
         let opened = KeyFile::parse(&text).unwrap().unlock("correct horse").map(|_| ());
-        assert_eq!(opened, Err(KeyFileRefusal::WrongPassphrase));
+        assert_eq!(opened, Err(KeyFileError::WrongPassphrase));
     }
 
     #[test]
     fn a_damaged_key_file_is_refused_with_its_line() {
-        use KeyFileRefusal::*;
-        let check = |text: &str, expect: KeyFileRefusal| {
+        use KeyFileError::*;
+        let check = |text: &str, expect: KeyFileError| {
             assert_eq!(KeyFile::parse(text).map(|_| ()), Err(expect), "{text}");
         };
         let plain = KeyFile::plain(&alice()).to_text();
@@ -370,16 +370,16 @@ mod tests {
         let nonce = [3; 24];
         let sealed = vec![4; 48];
         let encrypted =
-            Encrypted { memory_kib: MEMORY_KIB, passes: PASSES, lanes: LANES, salt, nonce, sealed };
-        for key in [KeyFile { secret: Secret::Encrypted(encrypted), ..plain.clone() }, plain] {
+            EncryptedSecret { memory_kib: MEMORY_KIB, passes: ARGON2_PASSES, lanes: ARGON2_LANES, salt, nonce, sealed };
+        for key in [KeyFile { secret: StoredSecret::Encrypted(encrypted), ..plain.clone() }, plain] {
             let text = key.to_text();
             for form in pasted::tests::forms(&text) {
-                let found = KeyFile::find(&format!("My key:\n\n{form}\nAnn")).unwrap();
+                let found = KeyFile::parse_lenient(&format!("My key:\n\n{form}\nAnn")).unwrap();
                 assert_eq!(found.to_text(), text, "{form}");
             }
             for (cut, greeting) in [(4, ""), (5, "\n\nBest wishes"), (7, "\nBest wishes")] {
                 assert!(
-                    KeyFile::find(&format!("{}{greeting}", &text[..text.len() - cut])).is_err()
+                    KeyFile::parse_lenient(&format!("{}{greeting}", &text[..text.len() - cut])).is_err()
                 );
             }
         }

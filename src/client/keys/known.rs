@@ -11,11 +11,11 @@ use std::{
 
 use super::{
     file::{self, KeyFile},
-    name::is_name,
+    name::is_valid_key_name,
 };
 use crate::{
     api::{missing_key::MissingKey, user_files::UserFile},
-    client::{ClientError, Result, user_files::lock::FilesLock},
+    client::{ClientError, Result, user_files::lock::UserFilesLock},
     key::PublicKey,
     os::file_system,
 };
@@ -23,36 +23,36 @@ use crate::{
 /// The most rows (choice: they fit the file). The oldest rows of keys that are gone give way first.
 const ROWS_MAX: usize = 4096;
 /// The most damaged files that are kept of one key (choice: as in the data directory).
-const DAMAGED_KEPT: usize = 9;
+const DAMAGED_FILES_MAX: usize = 9;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Row {
+pub(crate) struct KnownKeyRow {
     is_gone: bool,
     key: PublicKey,
     name: String,
 }
 
-impl Row {
-    pub(crate) fn parse(line: &str) -> Option<Row> {
+impl KnownKeyRow {
+    pub(crate) fn parse(line: &str) -> Option<KnownKeyRow> {
         let [state, key, name] = line.split_whitespace().collect::<Vec<_>>()[..] else {
             return None;
         };
         let key = PublicKey::parse(key).ok()?;
-        (is_name(name) && ["here", "gone"].contains(&state)).then(|| Row {
+        (is_valid_key_name(name) && ["here", "gone"].contains(&state)).then(|| KnownKeyRow {
             is_gone: state == "gone",
             key,
             name: name.to_owned(),
         })
     }
 
-    fn line(&self) -> String {
+    fn to_line(&self) -> String {
         format!("{} {} {}\n", if self.is_gone { "gone" } else { "here" }, self.key, self.name)
     }
 }
 
 /// A file of a key in the key directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Found {
+enum KeyFileState {
     Key(PublicKey),
     /// The file of a key that was set aside.
     Replaced(PublicKey),
@@ -64,14 +64,14 @@ enum Found {
 /// The keys that this machine has or had, oldest first.
 #[derive(Debug, Default)]
 pub(crate) struct KnownKeys {
-    rows: Vec<Row>,
+    rows: Vec<KnownKeyRow>,
     /// The files by the name of their key, in order.
-    files: Vec<(String, Found)>,
+    files: Vec<(String, KeyFileState)>,
 }
 
 impl KnownKeys {
     /// Reads the list, and stores the keys that it lacks. A failure to store them is only logged.
-    pub(crate) fn update(dir: &Path) -> KnownKeys {
+    pub(crate) fn load_and_update(dir: &Path) -> KnownKeys {
         // Most calls change nothing, and need no lock. A key that seems to be missing may just be renamed.
         let (known, stored) = KnownKeys::read(dir);
         if known.rows == stored && known.missing().is_empty() {
@@ -83,15 +83,15 @@ impl KnownKeys {
             return known;
         }
 
-        KnownKeys::change(dir, &|_| {}).unwrap_or_else(|error| {
+        KnownKeys::edit_rows(dir, &|_| {}).unwrap_or_else(|error| {
             tracing::debug!("{error}");
             known
         })
     }
 
     /// Gives up these keys.
-    pub(crate) fn give_up(dir: &Path, keys: &[MissingKey]) -> Result<()> {
-        let known = KnownKeys::change(dir, &|rows| {
+    pub(crate) fn mark_abandoned(dir: &Path, keys: &[MissingKey]) -> Result<()> {
+        let known = KnownKeys::edit_rows(dir, &|rows| {
             for row in rows {
                 row.is_gone |= keys.iter().any(|missing| missing.key == row.key);
             }
@@ -101,76 +101,76 @@ impl KnownKeys {
 
     /// The keys that should be here, and that no file has.
     pub(crate) fn missing(&self) -> Vec<MissingKey> {
-        let may_be_unreadable = |row: &Row| self.found(&row.name, Found::Unreadable);
-        let is_lost = |row: &&Row| !row.is_gone && !self.has(&row.key) && !may_be_unreadable(row);
+        let may_be_unreadable = |row: &KnownKeyRow| self.has_file_in_state(&row.name, KeyFileState::Unreadable);
+        let is_lost = |row: &&KnownKeyRow| !row.is_gone && !self.has_file_for(&row.key) && !may_be_unreadable(row);
         let lost = self.rows.iter().filter(is_lost);
         lost.map(|row| MissingKey { name: row.name.clone(), key: row.key }).collect()
     }
 
     /// Whether a file has this key.
-    pub(crate) fn has(&self, key: &PublicKey) -> bool {
-        self.files.iter().any(|(_, found)| *found == Found::Key(*key))
+    pub(crate) fn has_file_for(&self, key: &PublicKey) -> bool {
+        self.files.iter().any(|(_, found)| *found == KeyFileState::Key(*key))
     }
 
     /// Whether this key was replaced or given up.
-    pub(crate) fn is_gone(&self, key: &PublicKey) -> bool {
+    pub(crate) fn is_replaced_or_abandoned(&self, key: &PublicKey) -> bool {
         self.rows.iter().any(|row| row.key == *key && row.is_gone)
     }
 
     /// Renames the file of this name to `NAME.key.damaged-N`, if it is damaged. The last number is reused when all are taken.
     pub(crate) fn set_damaged_aside(&self, dir: &Path, name: &str) -> Result<()> {
         let path = dir.join(format!("{name}.key"));
-        if !self.found(name, Found::Damaged) || !path.exists() {
+        if !self.has_file_in_state(name, KeyFileState::Damaged) || !path.exists() {
             return Ok(());
         }
 
         let aside = |number| -> PathBuf { path.with_added_extension(format!("damaged-{number}")) };
-        let number = (1..DAMAGED_KEPT).find(|number| !aside(*number).exists());
-        file_system::rename(&path, &aside(number.unwrap_or(DAMAGED_KEPT)))
-            .map_err(|error| ClientError::file("renamed", &path, &error))
+        let number = (1..DAMAGED_FILES_MAX).find(|number| !aside(*number).exists());
+        file_system::rename(&path, &aside(number.unwrap_or(DAMAGED_FILES_MAX)))
+            .map_err(|error| ClientError::from_file_error("renamed", &path, &error))
     }
 
-    fn found(&self, name: &str, expected: Found) -> bool {
+    fn has_file_in_state(&self, name: &str, expected: KeyFileState) -> bool {
         self.files.iter().any(|(own, found)| own == name && *found == expected)
     }
 
-    fn change(dir: &Path, edit: &dyn Fn(&mut [Row])) -> Result<KnownKeys> {
-        let _lock = FilesLock::require(dir)?;
+    fn edit_rows(dir: &Path, edit: &dyn Fn(&mut [KnownKeyRow])) -> Result<KnownKeys> {
+        let _lock = UserFilesLock::acquire_or_explain(dir)?;
         let (mut known, stored) = KnownKeys::read(dir);
         edit(&mut known.rows);
 
         if known.rows != stored {
-            let text: String = known.rows.iter().map(Row::line).collect();
+            let text: String = known.rows.iter().map(KnownKeyRow::to_line).collect();
             UserFile::KnownKeys.replace(dir, text.as_bytes()).map_err(|error| {
-                ClientError::file("written", &UserFile::KnownKeys.path(dir), &error)
+                ClientError::from_file_error("written", &UserFile::KnownKeys.path(dir), &error)
             })?;
         }
         Ok(known)
     }
 
     /// The list with what the directory has now, and the stored rows.
-    fn read(dir: &Path) -> (KnownKeys, Vec<Row>) {
+    fn read(dir: &Path) -> (KnownKeys, Vec<KnownKeyRow>) {
         let bytes = UserFile::KnownKeys.read(dir);
         let text = String::from_utf8_lossy(&bytes);
-        let stored: Vec<Row> = text.lines().filter_map(Row::parse).take(ROWS_MAX).collect();
+        let stored: Vec<KnownKeyRow> = text.lines().filter_map(KnownKeyRow::parse).take(ROWS_MAX).collect();
 
         let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-        let mut files: Vec<_> = entries.filter_map(|entry| examine(&entry.path())).collect();
+        let mut files: Vec<_> = entries.filter_map(|entry| examine_key_file(&entry.path())).collect();
         files.sort_by(|file, other| file.0.cmp(&other.0));
 
         (KnownKeys::with_files(stored.clone(), files), stored)
     }
 
-    fn with_files(rows: Vec<Row>, files: Vec<(String, Found)>) -> KnownKeys {
+    fn with_files(rows: Vec<KnownKeyRow>, files: Vec<(String, KeyFileState)>) -> KnownKeys {
         let mut known = KnownKeys { rows, files };
 
         for (name, found) in &known.files {
             let (key, is_gone) = match *found {
-                Found::Key(key) => (key, false),
-                Found::Replaced(key) if !known.has(&key) => (key, true),
+                KeyFileState::Key(key) => (key, false),
+                KeyFileState::Replaced(key) if !known.has_file_for(&key) => (key, true),
                 _ => continue,
             };
-            let new = Row { is_gone, key, name: name.clone() };
+            let new = KnownKeyRow { is_gone, key, name: name.clone() };
             match known.rows.iter_mut().find(|row| row.key == key) {
                 Some(row) => *row = new,
                 None => known.rows.push(new),
@@ -186,28 +186,28 @@ impl KnownKeys {
 }
 
 /// The name and the content of a key's file. `None` for other files.
-fn examine(path: &Path) -> Option<(String, Found)> {
+fn examine_key_file(path: &Path) -> Option<(String, KeyFileState)> {
     let (stem, ending) = path.file_name()?.to_str()?.rsplit_once('.')?;
     let (name, found) = match ending {
-        "key" => (stem, read_key(path)?),
+        "key" => (stem, read_key_file_state(path)?),
         "replaced" => {
             let (name, key) = stem.rsplit_once('.')?;
-            (name, Found::Replaced(PublicKey::parse(key).ok()?))
+            (name, KeyFileState::Replaced(PublicKey::parse(key).ok()?))
         }
         _ => return None,
     };
-    is_name(name).then(|| (name.to_owned(), found))
+    is_valid_key_name(name).then(|| (name.to_owned(), found))
 }
 
 /// Ignores the permissions, because a key that others can read is not lost. `None` if the file is gone.
-fn read_key(path: &Path) -> Option<Found> {
+fn read_key_file_state(path: &Path) -> Option<KeyFileState> {
     match File::open(path).and_then(|mut opened| file::read_text(&mut opened)) {
         Ok(text) => {
-            Some(KeyFile::parse(&text).map_or(Found::Damaged, |key| Found::Key(key.public())))
+            Some(KeyFile::parse(&text).map_or(KeyFileState::Damaged, |key| KeyFileState::Key(key.public())))
         }
         Err(error) if error.kind() == ErrorKind::NotFound => None,
-        Err(error) if error.kind() == ErrorKind::InvalidData => Some(Found::Damaged),
-        Err(_) => Some(Found::Unreadable),
+        Err(error) if error.kind() == ErrorKind::InvalidData => Some(KeyFileState::Damaged),
+        Err(_) => Some(KeyFileState::Unreadable),
     }
 }
 
@@ -221,8 +221,8 @@ mod tests {
     }
 
     /// The list of a machine that had the key `ann`, and now has these files.
-    fn after(files: &[(&str, Found)]) -> KnownKeys {
-        let before = KnownKeys::with_files(Vec::new(), vec![("ann".into(), Found::Key(key(1)))]);
+    fn after(files: &[(&str, KeyFileState)]) -> KnownKeys {
+        let before = KnownKeys::with_files(Vec::new(), vec![("ann".into(), KeyFileState::Key(key(1)))]);
         let files = files.iter().map(|(name, found)| ((*name).to_owned(), *found));
         KnownKeys::with_files(before.rows, files.collect())
     }
@@ -231,25 +231,25 @@ mod tests {
     fn a_deleted_damaged_or_overwritten_key_is_missing() {
         let ann = [MissingKey { name: "ann".to_owned(), key: key(1) }];
         assert_eq!(after(&[]).missing(), ann);
-        assert_eq!(after(&[("ann", Found::Damaged)]).missing(), ann);
-        assert_eq!(after(&[("ann", Found::Key(key(2)))]).missing(), ann);
+        assert_eq!(after(&[("ann", KeyFileState::Damaged)]).missing(), ann);
+        assert_eq!(after(&[("ann", KeyFileState::Key(key(2)))]).missing(), ann);
     }
 
     #[test]
     fn a_renamed_or_replaced_key_is_not_missing() {
-        assert_eq!(after(&[("anna", Found::Key(key(1)))]).missing(), []);
-        assert_eq!(after(&[("ann", Found::Unreadable)]).missing(), []);
+        assert_eq!(after(&[("anna", KeyFileState::Key(key(1)))]).missing(), []);
+        assert_eq!(after(&[("ann", KeyFileState::Unreadable)]).missing(), []);
 
-        let replaced = after(&[("ann", Found::Replaced(key(1)))]);
-        assert!(KnownKeys::with_files(replaced.rows, Vec::new()).is_gone(&key(1)));
-        let imported = after(&[("ann", Found::Key(key(1))), ("ann", Found::Replaced(key(1)))]);
-        assert!(!imported.is_gone(&key(1)));
+        let replaced = after(&[("ann", KeyFileState::Replaced(key(1)))]);
+        assert!(KnownKeys::with_files(replaced.rows, Vec::new()).is_replaced_or_abandoned(&key(1)));
+        let imported = after(&[("ann", KeyFileState::Key(key(1))), ("ann", KeyFileState::Replaced(key(1)))]);
+        assert!(!imported.is_replaced_or_abandoned(&key(1)));
     }
 
     #[test]
     fn a_row_is_read_as_it_was_written() {
-        let row = Row { is_gone: true, key: key(1), name: "ann".to_owned() };
-        assert_eq!(Row::parse(&row.line()), Some(row));
-        assert_eq!(Row::parse(&format!("here {} ../ann", key(1))), None);
+        let row = KnownKeyRow { is_gone: true, key: key(1), name: "ann".to_owned() };
+        assert_eq!(KnownKeyRow::parse(&row.to_line()), Some(row));
+        assert_eq!(KnownKeyRow::parse(&format!("here {} ../ann", key(1))), None);
     }
 }

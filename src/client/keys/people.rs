@@ -8,38 +8,38 @@ use std::{collections::BTreeMap, io, path::PathBuf};
 use super::{copies, ring::check_name};
 use crate::{
     api::{error::action::ActionError, user_files::UserFile},
-    client::{Client, ClientError, Result, user_files::lock::FilesLock},
+    client::{Client, ClientError, Result, user_files::lock::UserFilesLock},
     key::PublicKey,
     limits::PEOPLE_MAX,
     util::{pasted, text_file},
 };
 
 /// The names, in the order of their keys.
-pub(crate) struct People {
+pub(crate) struct AddressBook {
     dir: PathBuf,
     pub rows: Vec<(PublicKey, String)>,
 }
 
-impl People {
+impl AddressBook {
     /// Reads the names. There are none without the file.
     ///
     /// # Errors
     /// When the file cannot be read as text.
-    pub(crate) fn open(client: &Client) -> Result<People> {
-        People::read_from(client.key_dir()?)
+    pub(crate) fn open(client: &Client) -> Result<AddressBook> {
+        AddressBook::read_from(client.key_dir()?)
     }
 
-    fn read_from(dir: PathBuf) -> Result<People> {
-        let failed = |error| ClientError::file("read", &UserFile::People.path(&dir), &error);
+    fn read_from(dir: PathBuf) -> Result<AddressBook> {
+        let failed = |error| ClientError::from_file_error("read", &UserFile::People.path(&dir), &error);
         let bytes = UserFile::People.try_read(&dir).map_err(failed)?.unwrap_or_default();
         let text = text_file::read(&bytes).map_err(|error| failed(io::Error::other(error)))?;
-        Ok(People { dir, rows: read(&text) })
+        Ok(AddressBook { dir, rows: parse_rows(&text) })
     }
 
     /// The names to show. `chosen` are the names that members give themselves, by key.
     ///
     /// A name from an admission gives way when its person chooses another name. It still means the same key in commands.
-    pub(crate) fn shown(
+    pub(crate) fn display_names(
         self,
         client: &Client,
         chosen: &[(String, String)],
@@ -49,7 +49,7 @@ impl People {
             return rows;
         }
 
-        let admitted = copies::read(client).admitted;
+        let admitted = copies::read_recovery_state(client).admitted;
         let mut chosen_names: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for (key, name) in chosen {
             chosen_names.entry(key).or_default().push(name);
@@ -63,7 +63,7 @@ impl People {
     }
 
     /// The file's text.
-    pub(crate) fn text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         self.rows.iter().map(|(key, name)| format!("{key} {name}\n")).collect()
     }
 
@@ -71,8 +71,8 @@ impl People {
     ///
     /// # Errors
     /// When the file cannot be written.
-    pub(crate) fn add(&mut self, text: &str) -> Result<()> {
-        self.add_rows(read(text)).map(drop)
+    pub(crate) fn merge_from_backup(&mut self, text: &str) -> Result<()> {
+        self.add_rows(parse_rows(text)).map(drop)
     }
 
     /// Adds the valid names for which both the name and the key are new, and returns them.
@@ -101,7 +101,7 @@ impl People {
     }
 
     /// The key with this name.
-    pub(crate) fn key(&self, name: &str) -> Option<PublicKey> {
+    pub(crate) fn key_for_name(&self, name: &str) -> Option<PublicKey> {
         self.rows.iter().find(|(_, known)| known == name).map(|(key, _)| *key)
     }
 
@@ -109,8 +109,8 @@ impl People {
     ///
     /// # Errors
     /// Whose name it is.
-    pub(crate) fn check_free(&self, name: &str, key: &PublicKey) -> Result<()> {
-        match self.key(name).filter(|other| other != key) {
+    pub(crate) fn check_name_available(&self, name: &str, key: &PublicKey) -> Result<()> {
+        match self.key_for_name(name).filter(|other| other != key) {
             None => Ok(()),
             Some(other) => {
                 Err(ActionError::PersonNameTaken { person: name.to_owned(), key: other }.into())
@@ -122,10 +122,10 @@ impl People {
     ///
     /// # Errors
     /// When another key has the name, or the file cannot be written.
-    pub(crate) fn name(&mut self, key: PublicKey, name: &str) -> Result<()> {
+    pub(crate) fn set_name(&mut self, key: PublicKey, name: &str) -> Result<()> {
         check_name(name)?;
         let _lock = self.lock()?;
-        self.check_free(name, &key)?;
+        self.check_name_available(name, &key)?;
         if self.rows.len() >= PEOPLE_MAX {
             return Err(ClientError::refused(format!(
                 "you have names for {PEOPLE_MAX} people, which is the limit"
@@ -142,7 +142,7 @@ impl People {
     /// When no key has it, or the file cannot be written.
     pub(crate) fn forget(&mut self, name: &str) -> Result<PublicKey> {
         let _lock = self.lock()?;
-        let key = self.key(name).ok_or_else(|| {
+        let key = self.key_for_name(name).ok_or_else(|| {
             ClientError::not_found(format!("you have not named any key `{name}`"))
         })?;
         self.rows.retain(|(known, _)| *known != key);
@@ -150,23 +150,23 @@ impl People {
     }
 
     /// Begins a change. Other commands may have changed the file since it was opened.
-    fn lock(&mut self) -> Result<FilesLock> {
-        let lock = FilesLock::require(&self.dir)?;
-        *self = People::read_from(self.dir.clone())?;
+    fn lock(&mut self) -> Result<UserFilesLock> {
+        let lock = UserFilesLock::acquire_or_explain(&self.dir)?;
+        *self = AddressBook::read_from(self.dir.clone())?;
         Ok(lock)
     }
 
     fn save(&mut self) -> Result<()> {
         self.rows.sort();
-        let written = UserFile::People.replace(&self.dir, self.text().as_bytes());
+        let written = UserFile::People.replace(&self.dir, self.to_text().as_bytes());
         written.map_err(|error| {
-            ClientError::file("written", &UserFile::People.path(&self.dir), &error)
+            ClientError::from_file_error("written", &UserFile::People.path(&self.dir), &error)
         })
     }
 }
 
 /// Reads a key and its name.
-pub(crate) fn row(line: &str) -> Option<(PublicKey, String)> {
+pub(crate) fn parse_row(line: &str) -> Option<(PublicKey, String)> {
     let (key, name) = line.trim().split_once(char::is_whitespace)?;
     let key = PublicKey::parse(&pasted::key(key)).ok()?;
     let name = name.trim_start();
@@ -174,9 +174,9 @@ pub(crate) fn row(line: &str) -> Option<(PublicKey, String)> {
 }
 
 /// Reads lines of a key and its name. Unusable lines are skipped.
-fn read(text: &str) -> Vec<(PublicKey, String)> {
+fn parse_rows(text: &str) -> Vec<(PublicKey, String)> {
     let row = |(n, line): (usize, &str)| {
-        row(line).or_else(|| {
+        parse_row(line).or_else(|| {
             tracing::warn!(
                 line = n + 1,
                 "skipped a line in the `people` file: expected a key and a name"
@@ -196,6 +196,6 @@ mod tests {
     fn blanks_around_keys_and_names_do_not_count() {
         let key = crate::key::SecretKey::from_seed(&[1; 32]).public();
         let text = format!("\n  {key}\u{200b}\t ben  \r\nno key\n");
-        assert_eq!(read(&text), [(key, "ben".to_owned())]);
+        assert_eq!(parse_rows(&text), [(key, "ben".to_owned())]);
     }
 }

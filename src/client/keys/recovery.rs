@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// An empty file in a data directory whose pages came from a backup.
-const RESTORED: &str = "restored";
+const RESTORED_MARKER_FILE: &str = "restored";
 /// The most pages that are searched for hosted participants (choice: people are in a few pages).
 const PAGES_MAX: usize = 20;
 
@@ -20,16 +20,16 @@ const PAGES_MAX: usize = 20;
 /// # Errors
 /// If the node cannot be reached, or the file cannot be written.
 pub(crate) fn mark_restored(client: &mut Client, data_dir: &Path) -> Result<()> {
-    if real_pages(client)?.is_empty() {
+    if list_non_demo_pages(client)?.is_empty() {
         return Ok(());
     }
-    let path = data_dir.join(RESTORED);
-    File::create(&path).map(drop).map_err(|error| ClientError::file("written", &path, &error))
+    let path = data_dir.join(RESTORED_MARKER_FILE);
+    File::create(&path).map(drop).map_err(|error| ClientError::from_file_error("written", &path, &error))
 }
 
 /// Whether the pages of the client's data directory came from a backup.
 pub(super) fn is_restored(client: &Client) -> bool {
-    client.data_dir().is_ok_and(|dir| dir.join(RESTORED).exists())
+    client.data_dir().is_ok_and(|dir| dir.join(RESTORED_MARKER_FILE).exists())
 }
 
 /// Whether a key seems to be missing from `own`: the data directory was restored and there is no key at all, or the node
@@ -38,7 +38,7 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
     if is_restored(client) && own.is_empty() {
         return true;
     }
-    let pages = real_pages(client).unwrap_or_default();
+    let pages = list_non_demo_pages(client).unwrap_or_default();
     let Some(node) = pages.first().and_then(|_| client.node_key()) else { return false };
     let kept = pages.into_iter().filter(|page| page.kept.is_none_or(Kept::is_users_choice));
     kept.take(PAGES_MAX).any(|page| {
@@ -50,7 +50,7 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
 }
 
 /// The stored pages without the demonstration.
-fn real_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
+fn list_non_demo_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
     let pages = client.call(calls::pages())?;
     Ok(pages.into_iter().filter(|page| !page.demonstration).collect())
 }
@@ -87,11 +87,11 @@ mod tests {
         assert!(!data.exists(), "advice creates no data directory");
 
         // The client keeps the directory locked while the advice is chosen.
-        client.allow_creating();
+        client.allow_creating_data_dir();
         mark_restored(&mut client, &data).unwrap();
         assert_eq!(first_command(&client, None), "new", "the demonstration needs no key");
 
-        File::create(data.join(RESTORED)).unwrap();
+        File::create(data.join(RESTORED_MARKER_FILE)).unwrap();
         assert_eq!([None, Some("ann")].map(|name| first_command(&client, name)), ["import"; 2]);
         client.new_key("ann", None).unwrap();
         assert_eq!(first_command(&client, Some("anne")), "new");

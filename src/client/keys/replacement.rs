@@ -3,10 +3,10 @@
 use super::{
     actions::Identity,
     copies::{self, PendingReplacement},
-    people::People,
+    people::AddressBook,
     retired::{
         RetiredKey,
-        actions::{KeyPair, KeyProposal, Progress},
+        actions::{OldAndNewKey, KeyProposal, RetirementProgress},
         review::TheftAnswers,
     },
     ring::{Keyring, StoredKey},
@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Content, Effect},
+        change::{ChangeContent, OperationEffect},
         report::Kept,
     },
     client::{
@@ -56,27 +56,27 @@ impl Client {
     /// # Errors
     /// If the key cannot be chosen or unlocked, or has no vote and no name on this machine. Otherwise as [`Client::propose`].
     pub fn replace_key(&mut self, name: Option<&str>) -> Result<ReplacedKey> {
-        self.replace_key_with(name, &TheftAnswers::default())
+        self.replace_key_with_answers(name, &TheftAnswers::default())
     }
 
     /// [`Client::replace_key`] with what the user says about her machines.
-    pub(crate) fn replace_key_with(
+    pub(crate) fn replace_key_with_answers(
         &mut self,
         name: Option<&str>,
         answers: &TheftAnswers,
     ) -> Result<ReplacedKey> {
         self.finish_key_replacements()?;
         let ring = Keyring::open(self)?;
-        let pending = copies::read(self).replacements;
+        let pending = copies::read_recovery_state(self).replacements;
         let retired = self.retired_keys().keys;
         let last = pending.last().map(|row| row.old).or(retired.last().map(|key| key.old));
-        let unfinished = last.map(|old| ring.of(&old)).transpose()?.flatten();
+        let unfinished = last.map(|old| ring.find_by_public_key(&old)).transpose()?.flatten();
         let old = match (name, unfinished) {
             (Some(name), _) => ring.get(name)?,
             (None, Some(old)) => old,
-            (None, None) => match self.only_member_key() {
+            (None, None) => match self.sole_member_key_name() {
                 Some(name) => ring.get(&name)?,
-                None => ring.only("Give the name of the key to replace")?,
+                None => ring.sole_key("Give the name of the key to replace")?,
             },
         };
         let old_key = old.file.public();
@@ -84,8 +84,8 @@ impl Client {
         let known = retired.into_iter().find(|key| key.old == old_key);
         let successor = known.as_ref().map(|key| key.new);
         let mut retired = known.unwrap_or_else(|| RetiredKey::new(old_key));
-        let review = self.review_key(&mut retired)?;
-        if review.old_clubs.is_empty() && retired.remaining(&review).is_empty() {
+        let review = self.audit_retired_key(&mut retired)?;
+        if review.old_clubs.is_empty() && retired.remaining_grants(&review).is_empty() {
             return Err(ClientError::refused(format!(
                 "the key `{}` is not a member of any club on this machine, so nothing was replaced",
                 old.name
@@ -105,21 +105,21 @@ impl Client {
         let old_secret = unlock(&old)?;
         let earlier =
             pending.iter().find(|row| row.old == old_key).map(|row| row.new).or(successor);
-        let new = match earlier.map(|new| ring.of(&new)).transpose()?.flatten() {
+        let new = match earlier.map(|new| ring.find_by_public_key(&new)).transpose()?.flatten() {
             Some(new) => new,
             None => {
-                let name = ring.free_name(&format!("{}{NEW_KEY_SUFFIX}", old.name));
+                let name = ring.find_available_name(&format!("{}{NEW_KEY_SUFFIX}", old.name));
                 ring.get(&self.new_key(&name, passphrase.clone())?.name)?
             }
         };
-        let pair = KeyPair { old: Some(old_secret), new: unlock(&new)? };
+        let pair = OldAndNewKey { old: Some(old_secret), new: unlock(&new)? };
 
         retired.new = pair.new.public();
         self.store_retired_key(&retired)?;
-        let mut progress = Progress::default();
-        self.retire(&mut retired, &review, &pair, &mut progress)?;
+        let mut progress = RetirementProgress::default();
+        self.retire_key(&mut retired, &review, &pair, &mut progress)?;
 
-        let replaced = ReplacedKey { new: Identity::of(new), proposals: progress.proposals };
+        let replaced = ReplacedKey { new: Identity::from_stored_key(new), proposals: progress.proposals };
         progress.failure.map_or(Ok(replaced), Err)
     }
 
@@ -134,7 +134,7 @@ impl Client {
         let report = self.page_report(&page)?;
         let seat = report.roster.iter().find(|seat| seat.key == old_key.to_string());
         let name = seat.and_then(|seat| seat.name.clone());
-        copies::change(self, |state| {
+        copies::update_recovery_state(self, |state| {
             state.replacements.retain(|row| (row.page, row.old) != (id, old_key));
             let new = new.public();
             state.replacements.push(PendingReplacement { page: id, old: old_key, new, name });
@@ -145,11 +145,11 @@ impl Client {
             acceptance: operation::write_acceptance(&operation::accept(&id, new)),
         };
         let proposal = self.propose_without_vote(&page, &change, old)?.id;
-        self.vote_with(&page, &[proposal.to_string()], Choice::Approve, "", old)?;
+        self.vote_with_key(&page, &[proposal.to_string()], Choice::Approve, "", old)?;
         let sealing = seat.and_then(|seat| seat.voting_node.clone());
         let is_elsewhere = sealing.is_some() && sealing != self.node_key();
         Ok(KeyProposal {
-            page: field::name(&report.summary.name)?,
+            page: field::parse_name(&report.summary.name)?,
             id: proposal,
             needs_other_machine: is_elsewhere && is_indispensable(&report, &old_key),
         })
@@ -167,7 +167,7 @@ impl Client {
     pub fn finish_key_replacements(&mut self) -> Result<Vec<Name>> {
         let finished = self.finish_replacements_with(None)?;
 
-        if let Err(error) = self.continue_retiring() {
+        if let Err(error) = self.continue_key_retirement() {
             tracing::debug!("the old keys were not reviewed: {error}");
         }
         Ok(finished)
@@ -179,41 +179,41 @@ impl Client {
         unlocked: Option<&SecretKey>,
     ) -> Result<Vec<Name>> {
         let mut finished = Vec::new();
-        for row in copies::read(self).replacements {
+        for row in copies::read_recovery_state(self).replacements {
             let page = row.page.to_string();
-            let draft = signing::drafted(self, &page, &row.new, Vec::new(), 0).ok();
+            let draft = signing::fetch_draft_unchecked(self, &page, &row.new, Vec::new(), 0).ok();
             let Some(draft) = draft.filter(|draft| draft.takes_part) else { continue };
-            let Some(new) = Keyring::open(self)?.of(&row.new)? else { continue };
+            let Some(new) = Keyring::open(self)?.find_by_public_key(&row.new)? else { continue };
 
             let secret = unlocked.filter(|key| key.public() == row.new).cloned();
             let needs_node = draft.presence.as_ref().is_none_or(|own| own.node.is_empty());
             match secret.or_else(|| new.file.secret()) {
                 Some(secret) => {
-                    let sealing = self.list_kept_machines(row.page, &secret)?;
+                    let sealing = self.register_retained_machines(row.page, &secret)?;
                     let other = sealing.filter(|node| draft.node != Some(node.raw()));
                     let options = HostOptions { node: other.map(Into::into), ..Default::default() };
                     if needs_node {
-                        self.host_with(&page, &options, &secret)?;
+                        self.host_with_key(&page, &options, &secret)?;
                     }
                 }
                 None if needs_node => continue,
                 None => {}
             }
 
-            if self.clubs_of(&row.old)?.is_empty() {
-                self.take_old_keys_place(&row.old, &new)?;
+            if self.list_clubs_of_key(&row.old)?.is_empty() {
+                self.activate_new_key(&row.old, &new)?;
             }
-            copies::change(self, |state| state.replacements.retain(|other| *other != row));
+            copies::update_recovery_state(self, |state| state.replacements.retain(|other| *other != row));
             finished.push(draft.name);
         }
         Ok(finished)
     }
 
     /// Sets an old key aside, if it is in use, and gives its name to the new key.
-    pub(super) fn take_old_keys_place(&self, old: &PublicKey, new: &StoredKey) -> Result<()> {
+    pub(super) fn activate_new_key(&self, old: &PublicKey, new: &StoredKey) -> Result<()> {
         let ring = Keyring::open(self)?;
-        let Some(old) = ring.of(old)? else { return Ok(()) };
-        ring.set_aside(&old)?;
+        let Some(old) = ring.find_by_public_key(old)? else { return Ok(()) };
+        ring.archive_key(&old)?;
 
         // The new key has its name already if the old key was recovered again, for a further page.
         if new.name.contains(NEW_KEY_SUFFIX) {
@@ -224,8 +224,8 @@ impl Client {
 
     /// Moves a name that the user gave to a friend's key to the key that has replaced it. Otherwise the friend would have a
     /// namesake for ever. `chosen` are the keys of all members, with the names that they give themselves.
-    pub(crate) fn follow_replaced_keys(&mut self, chosen: &[(String, String)]) {
-        let Ok(mut people) = People::open(self) else { return };
+    pub(crate) fn move_names_to_new_keys(&mut self, chosen: &[(String, String)]) {
+        let Ok(mut people) = AddressBook::open(self) else { return };
         for (old, name) in people.rows.clone() {
             let mut namesakes = chosen.iter().filter(|(_, own)| is_namesake(own, &name));
             let old_text = old.to_string();
@@ -233,9 +233,9 @@ impl Client {
                 && let Some(new) = namesakes.find_map(|(key, _)| {
                     PublicKey::parse(key)
                         .ok()
-                        .filter(|new| self.has_replaced(&old, new).unwrap_or(false))
+                        .filter(|new| self.has_replaced_key(&old, new).unwrap_or(false))
                 })
-                && let Err(error) = people.forget(&name).and_then(|_| people.name(new, &name))
+                && let Err(error) = people.forget(&name).and_then(|_| people.set_name(new, &name))
             {
                 tracing::debug!("the name of {new} is not stored: {error}");
             }
@@ -243,17 +243,17 @@ impl Client {
     }
 
     /// Whether a key has become a member of one of the user's pages by replacing `old`.
-    fn has_replaced(&mut self, old: &PublicKey, new: &PublicKey) -> Result<bool> {
-        let replaces = |effect: &Effect| {
-            matches!(effect, Effect::Roster(roster)
+    fn has_replaced_key(&mut self, old: &PublicKey, new: &PublicKey) -> Result<bool> {
+        let replaces = |effect: &OperationEffect| {
+            matches!(effect, OperationEffect::Roster(roster)
                 if matches!(&roster.change, RosterChange::Replace(keys) if keys.old == old.raw()))
         };
-        for page in self.clubs_of(new)? {
+        for page in self.list_clubs_of_key(new)? {
             let page = page.to_string();
-            let presence = signing::drafted(self, &page, new, Vec::new(), 0)?.presence;
+            let presence = signing::fetch_draft_unchecked(self, &page, new, Vec::new(), 0)?.presence;
             let joined_by = presence.map(|own| own.joined_by).unwrap_or_default();
             for change in self.call(calls::changes(&page, joined_by))? {
-                if matches!(change.content, Content::Operations(all) if all.listed.iter().any(replaces))
+                if matches!(change.content, ChangeContent::Operations(all) if all.listed.iter().any(replaces))
                 {
                     return Ok(true);
                 }
@@ -263,14 +263,14 @@ impl Client {
     }
 
     /// The pages in which a key takes part, among the pages that the user chose to keep.
-    pub(crate) fn clubs_of(&mut self, key: &PublicKey) -> Result<Vec<Id>> {
+    pub(crate) fn list_clubs_of_key(&mut self, key: &PublicKey) -> Result<Vec<Id>> {
         let mut clubs = Vec::new();
-        for page in lookup::current(self)? {
+        for page in lookup::list_current_pages(self)? {
             if !page.demonstration
                 && page.kept.is_some_and(Kept::is_users_choice)
-                && signing::drafted(self, &page.page_id, key, Vec::new(), 0)?.takes_part
+                && signing::fetch_draft_unchecked(self, &page.page_id, key, Vec::new(), 0)?.takes_part
             {
-                clubs.push(field::id(&page.page_id)?);
+                clubs.push(field::parse_id(&page.page_id)?);
             }
         }
         Ok(clubs)

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::ring::Keyring;
 use crate::{
     api::user_files::UserFile,
-    client::{Client, Result, pages::lookup, signing, user_files::lock::FilesLock},
+    client::{Client, Result, pages::lookup, signing, user_files::lock::UserFilesLock},
     clock,
     id::Id,
     key::PublicKey,
@@ -50,7 +50,7 @@ pub(crate) struct RetiredKey {
     pub old: PublicKey,
     pub new: PublicKey,
     pub needs_backup: bool,
-    pub suspects: Vec<Suspect>,
+    pub suspects: Vec<PossiblyStolenItem>,
     /// What was tried without being repeated, each with whether it was submitted.
     pub attempts: Vec<(Id, bool)>,
     /// A digest of the pages at the last review, and whether that review left nothing to do.
@@ -59,8 +59,8 @@ pub(crate) struct RetiredKey {
 
 /// A machine or a name of the old key's person, which a thief may have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Suspect {
-    pub subject: Subject,
+pub(crate) struct PossiblyStolenItem {
+    pub subject: SuspectKind,
     /// The machine's name, or else a name that it holds.
     pub label: String,
     /// Whether the old key has listed it as a machine.
@@ -68,11 +68,11 @@ pub(crate) struct Suspect {
     /// `None` until the user has answered.
     pub is_stolen: Option<bool>,
     /// Where the old key has listed the machine, and the new key has not yet.
-    pub listings: Vec<Listing>,
+    pub listings: Vec<MachineListing>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Subject {
+pub(crate) enum SuspectKind {
     Machine(PublicKey),
     /// The page of a claimed name whose name key may be on any machine.
     Subpage(Id),
@@ -83,7 +83,7 @@ pub(crate) enum Subject {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Listing {
+pub(crate) struct MachineListing {
     pub page: Id,
     /// `None` for a machine that only seals for the user.
     pub name: Option<String>,
@@ -115,7 +115,7 @@ impl RetiredKeys {
 impl RetiredKey {
     /// Whether the last review has left nothing to do or to ask. A new review would search all pages.
     fn is_settled(&self) -> bool {
-        let is_open = |suspect: &Suspect| match suspect.is_stolen {
+        let is_open = |suspect: &PossiblyStolenItem| match suspect.is_stolen {
             Some(is_stolen) => !is_stolen && !suspect.listings.is_empty(),
             None => true,
         };
@@ -146,7 +146,7 @@ impl Client {
 
     /// Adds the keys of a backup that the file lacks.
     pub(crate) fn add_retired_keys(&self, saved: RetiredKeys) -> Result<()> {
-        self.change_retired_keys(|all| {
+        self.update_retired_keys(|all| {
             for key in saved.keys {
                 if all.keys.iter().all(|own| own.old != key.old) {
                     all.insert(key);
@@ -155,8 +155,8 @@ impl Client {
         })
     }
 
-    fn change_retired_keys(&self, edit: impl FnOnce(&mut RetiredKeys)) -> Result<()> {
-        let _lock = FilesLock::require(&self.key_dir()?)?;
+    fn update_retired_keys(&self, edit: impl FnOnce(&mut RetiredKeys)) -> Result<()> {
+        let _lock = UserFilesLock::acquire_or_explain(&self.key_dir()?)?;
         let before = self.retired_keys();
         let mut after = before.clone();
         edit(&mut after);
@@ -171,12 +171,12 @@ impl Client {
     }
 
     pub(super) fn store_retired_key(&self, key: &RetiredKey) -> Result<()> {
-        self.change_retired_keys(|all| all.insert(key.clone()))
+        self.update_retired_keys(|all| all.insert(key.clone()))
     }
 
     /// Stores the result of work without the user, unless she has changed the key's row meanwhile.
-    fn store_unless_changed(&self, read: &RetiredKey, key: &RetiredKey) -> Result<()> {
-        self.change_retired_keys(|all| {
+    fn store_retired_if_unchanged(&self, read: &RetiredKey, key: &RetiredKey) -> Result<()> {
+        self.update_retired_keys(|all| {
             if all.keys.contains(read) {
                 all.insert(key.clone());
             }
@@ -185,7 +185,7 @@ impl Client {
 
     /// Remembers a machine that the user has called lost. The page's own list of removals is no proof, since a thief can sign it.
     pub(crate) fn remember_lost_machine(&self, node: PublicKey) {
-        let stored = self.change_retired_keys(|all| {
+        let stored = self.update_retired_keys(|all| {
             all.lost.retain(|known| *known != node);
             all.lost.push(node);
             all.lost.drain(..all.lost.len().saturating_sub(REMEMBERED_MAX));
@@ -199,7 +199,7 @@ impl Client {
     /// Remembers that this machine takes the place of a lost machine.
     pub(crate) fn remember_gone_machine(&self, node: PublicKey) {
         let since = clock::timestamp();
-        self.change_gone_machines(|all| {
+        self.update_gone_machines(|all| {
             match all.iter_mut().find(|gone| gone.node == node) {
                 Some(gone) => gone.since = since,
                 None => all.push(GoneMachine { node, since, replaced_in: Vec::new() }),
@@ -208,44 +208,44 @@ impl Client {
         });
     }
 
-    pub(crate) fn change_gone_machines(&self, edit: impl FnOnce(&mut Vec<GoneMachine>)) {
-        if let Err(error) = self.change_retired_keys(|all| edit(&mut all.gone)) {
+    pub(crate) fn update_gone_machines(&self, edit: impl FnOnce(&mut Vec<GoneMachine>)) {
+        if let Err(error) = self.update_retired_keys(|all| edit(&mut all.gone)) {
             tracing::debug!("the list of lost machines is not stored: {error}");
         }
     }
 
     /// This machine's node key. Unlike its beacon, a draft has it also while the machine has no address.
-    fn this_node(&mut self, author: &PublicKey) -> Option<PublicKey> {
-        let pages = lookup::all(self).ok()?;
+    fn own_node_key(&mut self, author: &PublicKey) -> Option<PublicKey> {
+        let pages = lookup::list_all_pages(self).ok()?;
         let mut drafts = pages
             .iter()
-            .filter_map(|page| signing::drafted(self, &page.page_id, author, Vec::new(), 0).ok());
+            .filter_map(|page| signing::fetch_draft_unchecked(self, &page.page_id, author, Vec::new(), 0).ok());
         PublicKey::admit(drafts.next()?.node?).ok()
     }
 
     /// The names of the other machines that the newest key keeps.
-    pub(crate) fn kept_machines(&mut self) -> Vec<String> {
+    pub(crate) fn retained_machine_names(&mut self) -> Vec<String> {
         let Some(key) = self.retired_keys().keys.pop() else { return Vec::new() };
-        let this = self.this_node(&key.old);
+        let this = self.own_node_key(&key.old);
 
         let kept = key.suspects.into_iter().filter(|suspect| {
             suspect.is_listed
                 && suspect.is_stolen == Some(false)
-                && Some(&suspect.subject) != this.map(Subject::Machine).as_ref()
+                && Some(&suspect.subject) != this.map(SuspectKind::Machine).as_ref()
         });
         kept.map(|suspect| suspect.label).collect()
     }
 
     /// Records that a backup has the keys with these names.
-    pub(crate) fn note_backup_of(&self, names: &[String]) {
+    pub(crate) fn record_key_backup(&self, names: &[String]) {
         if self.retired_keys().keys.is_empty() {
             return;
         }
 
-        let (mut saved, _) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
+        let (mut saved, _) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         saved.retain(|key| names.contains(&key.name));
 
-        let stored = self.change_retired_keys(|all| {
+        let stored = self.update_retired_keys(|all| {
             for retired in &mut all.keys {
                 retired.needs_backup &= saved.iter().all(|key| key.file.public() != retired.new);
             }

@@ -9,9 +9,9 @@ use std::{
 use zeroize::Zeroizing;
 
 use super::{
-    file::{self, KeyFile, KeyFileRefusal},
+    file::{self, KeyFile, KeyFileError},
     known::KnownKeys,
-    name::{NAME_CHARS_MAX, is_name},
+    name::{NAME_CHARS_MAX, is_valid_key_name},
     recovery,
 };
 use crate::{
@@ -60,7 +60,7 @@ impl Keyring {
                 dir.display()
             )));
         }
-        Ok(Keyring { dir, client: client.sharing_link() })
+        Ok(Keyring { dir, client: client.new_sharing_connection() })
     }
 
     #[cfg(test)]
@@ -73,7 +73,7 @@ impl Keyring {
     ///
     /// # Errors
     /// When the directory cannot be read.
-    pub(crate) fn all(&self) -> Result<(Vec<StoredKey>, Vec<ClientError>)> {
+    pub(crate) fn load_all(&self) -> Result<(Vec<StoredKey>, Vec<ClientError>)> {
         let mut keys = Vec::new();
         let mut errors = Vec::new();
         for name in self.names()? {
@@ -94,7 +94,7 @@ impl Keyring {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             listed => listed.and_then(Iterator::collect::<io::Result<Vec<_>>>),
         };
-        let files = listed.map_err(|error| ClientError::file("read", &self.dir, &error))?;
+        let files = listed.map_err(|error| ClientError::from_file_error("read", &self.dir, &error))?;
         let name = |file: &fs::DirEntry| {
             let path = file.path();
             let name = path.file_stem()?.to_str()?.to_owned();
@@ -119,7 +119,7 @@ impl Keyring {
         }
         let path = self.path(name);
         let Some(text) = read_secret(&path)? else { return Ok(None) };
-        let file = KeyFile::parse(&text).map_err(|refusal| damaged(&path, &refusal))?;
+        let file = KeyFile::parse(&text).map_err(|refusal| damaged_file_error(&path, &refusal))?;
         Ok(Some(StoredKey { name: name.to_owned(), path, file }))
     }
 
@@ -128,14 +128,14 @@ impl Keyring {
     /// # Errors
     /// That there is none, or as [`Keyring::find`].
     pub(crate) fn get(&self, name: &str) -> Result<StoredKey> {
-        self.find(name)?.ok_or_else(|| self.missing(Some(name)))
+        self.find(name)?.ok_or_else(|| self.missing_key_error(Some(name)))
     }
 
     /// The error for a missing key with this name, or for having no key at all.
-    pub(crate) fn missing(&self, name: Option<&str>) -> ClientError {
+    pub(crate) fn missing_key_error(&self, name: Option<&str>) -> ClientError {
         let own: Vec<PublicKey> =
-            self.all().unwrap_or_default().0.iter().map(|key| key.file.public()).collect();
-        let is_elsewhere = recovery::is_key_elsewhere(&mut self.client.sharing_link(), &own);
+            self.load_all().unwrap_or_default().0.iter().map(|key| key.file.public()).collect();
+        let is_elsewhere = recovery::is_key_elsewhere(&mut self.client.new_sharing_connection(), &own);
         ClientError::NoKey { name: name.map(str::to_owned), is_elsewhere }
     }
 
@@ -143,9 +143,9 @@ impl Keyring {
     ///
     /// # Errors
     /// That there is none, or more than one.
-    pub(crate) fn only(&self, how: &str) -> Result<StoredKey> {
+    pub(crate) fn sole_key(&self, how: &str) -> Result<StoredKey> {
         match &self.names()?[..] {
-            [] => Err(self.missing(None)),
+            [] => Err(self.missing_key_error(None)),
             [name] => self.get(name),
             names => Err(ClientError::refused(format!(
                 "you have several keys: {}. {how}",
@@ -157,9 +157,9 @@ impl Keyring {
     /// The key with this public half.
     ///
     /// # Errors
-    /// As [`Keyring::all`]; and when no usable file has the key, but a damaged one may have it.
-    pub(crate) fn of(&self, public: &PublicKey) -> Result<Option<StoredKey>> {
-        let (keys, errors) = self.all()?;
+    /// As [`Keyring::load_all`]; and when no usable file has the key, but a damaged one may have it.
+    pub(crate) fn find_by_public_key(&self, public: &PublicKey) -> Result<Option<StoredKey>> {
+        let (keys, errors) = self.load_all()?;
         let found = keys.into_iter().find(|key| key.file.public() == *public);
         match (found, errors.into_iter().next()) {
             (None, Some(error)) => Err(error),
@@ -175,33 +175,33 @@ impl Keyring {
         check_name(name)?;
         check_file_name(Platform::CURRENT, name)?;
         let made = permissions::create_private_dirs(&self.dir);
-        made.map_err(|error| ClientError::file("made", &self.dir, &error))?;
+        made.map_err(|error| ClientError::from_file_error("made", &self.dir, &error))?;
         let path = self.path(name);
         write_secret(&path, &file.to_text()).map_err(|error| match error.kind() {
-            io::ErrorKind::AlreadyExists => self.taken(name),
-            _ => ClientError::file("written", &path, &error),
+            io::ErrorKind::AlreadyExists => self.name_taken_error(name),
+            _ => ClientError::from_file_error("written", &path, &error),
         })?;
-        self.known();
+        self.known_keys();
         Ok(StoredKey { name: name.to_owned(), path, file })
     }
 
     /// The keys that this machine has or had. Keys that are new here are remembered from now on.
-    pub(crate) fn known(&self) -> KnownKeys {
-        KnownKeys::update(&self.dir)
+    pub(crate) fn known_keys(&self) -> KnownKeys {
+        KnownKeys::load_and_update(&self.dir)
     }
 
     /// Whether a new key can have this name. The file system decides whether case counts.
-    pub(crate) fn is_free(&self, name: &str) -> bool {
+    pub(crate) fn is_name_available(&self, name: &str) -> bool {
         check_file_name(Platform::CURRENT, name).is_ok()
             && self.path(name).symlink_metadata().is_err()
     }
 
     /// `wanted`, or else that name with the first number that makes it free.
-    pub(crate) fn free_name(&self, wanted: &str) -> String {
+    pub(crate) fn find_available_name(&self, wanted: &str) -> String {
         let wanted: String = wanted.chars().take(NAME_CHARS_MAX - 3).collect();
         let mut names =
             std::iter::once(wanted.clone()).chain((2..100).map(|n| format!("{wanted}-{n}")));
-        names.find(|name| self.is_free(name)).unwrap_or_else(|| wanted.clone())
+        names.find(|name| self.is_name_available(name)).unwrap_or_else(|| wanted.clone())
     }
 
     /// Gives a key another name, which has to be free.
@@ -211,32 +211,32 @@ impl Keyring {
     }
 
     /// Takes a key out of use. Its file stays in the directory, with another ending.
-    pub(crate) fn set_aside(&self, key: &StoredKey) -> Result<()> {
-        self.move_file(key, &self.set_aside_path(&key.name, &key.file.public()))
+    pub(crate) fn archive_key(&self, key: &StoredKey) -> Result<()> {
+        self.move_file(key, &self.archived_key_path(&key.name, &key.file.public()))
     }
 
-    /// Stores a key from a backup as [set aside](Keyring::set_aside), unless this machine has it already.
-    pub(crate) fn add_set_aside(&self, name: &str, file: &KeyFile) -> Result<()> {
+    /// Stores a key from a backup as [set aside](Keyring::archive_key), unless this machine has it already.
+    pub(crate) fn add_archived_key(&self, name: &str, file: &KeyFile) -> Result<()> {
         check_name(name)?;
         let public = file.public();
-        if self.set_aside_key(&public).is_some() || self.of(&public)?.is_some() {
+        if self.find_archived_key(&public).is_some() || self.find_by_public_key(&public)?.is_some() {
             return Ok(());
         }
 
         let made = permissions::create_private_dirs(&self.dir);
-        made.map_err(|error| ClientError::file("made", &self.dir, &error))?;
+        made.map_err(|error| ClientError::from_file_error("made", &self.dir, &error))?;
 
-        let path = self.set_aside_path(name, &public);
+        let path = self.archived_key_path(name, &public);
         write_secret(&path, &file.to_text())
-            .map_err(|error| ClientError::file("written", &path, &error))
+            .map_err(|error| ClientError::from_file_error("written", &path, &error))
     }
 
-    fn set_aside_path(&self, name: &str, public: &PublicKey) -> PathBuf {
+    fn archived_key_path(&self, name: &str, public: &PublicKey) -> PathBuf {
         self.dir.join(format!("{name}.{}.replaced", public.short_form()))
     }
 
-    /// A key that was [set aside](Keyring::set_aside), if its file is still usable.
-    pub(crate) fn set_aside_key(&self, public: &PublicKey) -> Option<StoredKey> {
+    /// A key that was [set aside](Keyring::archive_key), if its file is still usable.
+    pub(crate) fn find_archived_key(&self, public: &PublicKey) -> Option<StoredKey> {
         let ending = format!(".{}.replaced", public.short_form());
 
         fs::read_dir(&self.dir).ok()?.flatten().find_map(|entry| {
@@ -253,13 +253,13 @@ impl Keyring {
         let moved = file_system::rename_new(&key.path, to)
             .and_then(unlink)
             .and_then(|()| sync_dir(&self.dir));
-        moved.map_err(|error| ClientError::file("renamed", &key.path, &error))?;
-        self.known();
+        moved.map_err(|error| ClientError::from_file_error("renamed", &key.path, &error))?;
+        self.known_keys();
         Ok(())
     }
 
     /// The error for a name whose file exists, perhaps in another case.
-    fn taken(&self, name: &str) -> ClientError {
+    fn name_taken_error(&self, name: &str) -> ClientError {
         let names = self.names().unwrap_or_default();
         let similar = names.iter().filter(|own| own.eq_ignore_ascii_case(name));
         let name = similar.min_by_key(|own| *own != name).map_or(name, String::as_str);
@@ -280,7 +280,7 @@ impl Keyring {
 /// # Errors
 /// A usage error.
 pub(crate) fn check_name(name: &str) -> Result<()> {
-    if !is_name(name) {
+    if !is_valid_key_name(name) {
         let shown = shortened(name.to_owned(), NAME_CHARS_MAX);
         return Err(ClientError::invalid(format!(
             "`{shown}` cannot be the name of a key\n\
@@ -326,9 +326,9 @@ pub(crate) fn write_secret(path: &Path, text: &str) -> io::Result<()> {
 fn read_secret(path: &Path) -> Result<Option<Zeroizing<String>>> {
     let mut file = match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        opened => opened.map_err(|error| ClientError::file("read", path, &error))?,
+        opened => opened.map_err(|error| ClientError::from_file_error("read", path, &error))?,
     };
-    let meta = file.metadata().map_err(|error| ClientError::file("read", path, &error))?;
+    let meta = file.metadata().map_err(|error| ClientError::from_file_error("read", path, &error))?;
     if !permissions::is_private(path) && permissions::has_modes(path) {
         return Err(ClientError::refused(format!(
             "other users can read the key file {}{}\n\
@@ -340,13 +340,13 @@ fn read_secret(path: &Path) -> Result<Option<Zeroizing<String>>> {
         )));
     }
     let text = file::read_text(&mut file).map_err(|error| match error.kind() {
-        io::ErrorKind::InvalidData => damaged(path, &KeyFileRefusal::NotAKeyFile),
-        _ => ClientError::file("read", path, &error),
+        io::ErrorKind::InvalidData => damaged_file_error(path, &KeyFileError::NotAKeyFile),
+        _ => ClientError::from_file_error("read", path, &error),
     })?;
     Ok(Some(text))
 }
 
-fn damaged(path: &Path, refusal: &KeyFileRefusal) -> ClientError {
+fn damaged_file_error(path: &Path, refusal: &KeyFileError) -> ClientError {
     ClientError::refused(format!(
         "the key file {} is damaged: {refusal}\n\
              Restore it from a copy, or move it out of the key directory",
@@ -371,7 +371,7 @@ mod tests {
     fn a_key_file_is_private_and_never_replaced() {
         let dir = tempfile::tempdir().unwrap();
         let ring = Keyring::at(dir.path());
-        assert!(ring.all().unwrap().0.is_empty());
+        assert!(ring.load_all().unwrap().0.is_empty());
         let stored = ring.add("alice", key(1)).unwrap();
         assert!(permissions::is_private(&stored.path) && permissions::is_private(&ring.dir));
         assert_eq!(ring.get("alice").unwrap().file.public(), key(1).public());
@@ -411,13 +411,13 @@ mod tests {
     fn the_only_key_is_the_default() {
         let dir = tempfile::tempdir().unwrap();
         let ring = Keyring::at(dir.path());
-        assert!(said(ring.only("say which")).contains("djdns key new"));
+        assert!(said(ring.sole_key("say which")).contains("djdns key new"));
         ring.add("bob", key(2)).unwrap();
-        assert_eq!(ring.only("say which").unwrap().name, "bob");
+        assert_eq!(ring.sole_key("say which").unwrap().name, "bob");
         ring.add("alice", key(1)).unwrap();
-        assert!(said(ring.only("say which")).contains("alice, bob"));
-        assert_eq!(ring.of(&key(1).public()).unwrap().unwrap().name, "alice");
-        assert!(ring.of(&key(3).public()).unwrap().is_none());
+        assert!(said(ring.sole_key("say which")).contains("alice, bob"));
+        assert_eq!(ring.find_by_public_key(&key(1).public()).unwrap().unwrap().name, "alice");
+        assert!(ring.find_by_public_key(&key(3).public()).unwrap().is_none());
     }
 
     #[test]
@@ -428,14 +428,14 @@ mod tests {
         let path = ring.add("bob", key(2)).unwrap().path;
         for text in [&b""[..], b"djdns-key 1\npublic ", b"\xff\xfe"] {
             fs::write(&path, text).unwrap();
-            let (keys, errors) = ring.all().unwrap();
+            let (keys, errors) = ring.load_all().unwrap();
             assert_eq!(keys.iter().map(|key| &*key.name).collect::<Vec<_>>(), ["alice"]);
             let said: Vec<String> =
                 errors.into_iter().map(|error| said::<()>(Err(error))).collect();
             let [said] = &said[..] else { panic!("{said:?}") };
             assert!(said.contains(&format!("{} is damaged", path.display())), "{said}");
-            assert_eq!(ring.of(&key(1).public()).unwrap().unwrap().name, "alice");
-            assert!(ring.of(&key(2).public()).is_err(), "it may be in the damaged file");
+            assert_eq!(ring.find_by_public_key(&key(1).public()).unwrap().unwrap().name, "alice");
+            assert!(ring.find_by_public_key(&key(2).public()).is_err(), "it may be in the damaged file");
         }
     }
 

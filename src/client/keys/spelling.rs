@@ -12,10 +12,10 @@ pub(crate) fn key_name_for(person: &str) -> String {
         folded if folded.is_empty() => letter.to_string(),
         folded => folded,
     };
-    hyphenated(&person.chars().map(unaccented).collect::<String>())
+    hyphenate(&person.chars().map(unaccented).collect::<String>())
 }
 
-fn hyphenated(text: &str) -> String {
+fn hyphenate(text: &str) -> String {
     let plain = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };
     let name: String = text.to_lowercase().chars().map(plain).collect();
     name.trim_matches('-').to_owned()
@@ -26,7 +26,7 @@ pub(crate) fn is_named_after(key_name: &str, person: &str) -> bool {
     let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     let numbered = key_name.rsplit_once('-').filter(|(_, end)| is_number(end));
 
-    [key_name_for(person), hyphenated(person)].iter().any(|derived| {
+    [key_name_for(person), hyphenate(person)].iter().any(|derived| {
         let derived = if derived.is_empty() { DEFAULT_KEY_NAME } else { derived };
         key_name == derived || numbered.is_some_and(|(stem, _)| stem == derived)
     })
@@ -36,7 +36,7 @@ pub(crate) fn is_named_after(key_name: &str, person: &str) -> bool {
 ///
 /// A user with one key in her pages is shown by her chosen name, as on the machines of her friends. Among several such keys, a
 /// key that the user has named otherwise keeps that name. No two keys get the same name.
-pub(crate) fn own_names(
+pub(crate) fn own_key_display_names(
     keys: &[StoredKey],
     chosen: &[(String, String)],
 ) -> Vec<(PublicKey, String)> {
@@ -49,7 +49,7 @@ pub(crate) fn own_names(
     let mut names: Vec<(PublicKey, String)> = Vec::new();
     for key in keys {
         let public = key.file.public();
-        let mut spelt = spelling(&public, &key.name, chosen);
+        let mut spelt = find_chosen_spelling(&public, &key.name, chosen);
         if spelt.is_none() && is_one_person {
             let own = chosen_by(key);
             let is_key_name = |name: &&String| keys.iter().any(|key| key.name == **name);
@@ -63,7 +63,7 @@ pub(crate) fn own_names(
 }
 
 /// The name that a key's person has chosen, if the key is named after it.
-pub(crate) fn spelling(
+pub(crate) fn find_chosen_spelling(
     key: &PublicKey,
     key_name: &str,
     chosen: &[(String, String)],

@@ -6,10 +6,10 @@ use std::{
 };
 
 use crate::{
-    api::{error::owner::OwnerNote, owners::OwnersRequests, user_files::UserFile},
+    api::{error::owner::OwnerNote, owners::UndecidedOwnerPetitions, user_files::UserFile},
     client::{
         Client, ClientError, Result, participant,
-        propose::from_petition::{self, Cited},
+        propose::from_petition::{self, ApprovedRequest},
         signing,
     },
     clock,
@@ -33,13 +33,13 @@ use crate::{
 };
 
 /// The pause after a failure, and while another watcher of the same user approves (choice).
-const RETRY_PAUSE: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// The rule leaves this share of a moderator's slots to her own proposals (choice: a quarter).
-const SLOTS_LEFT_DIVISOR: usize = 4;
+const RESERVED_SLOTS_DIVISOR: usize = 4;
 /// The rule's own statements about which no notice is sent (choice: more than it signs in an hour).
-const SIGNED_MAX: usize = 8192;
+const REMEMBERED_STATEMENTS_MAX: usize = 8192;
 
-pub(crate) struct Approver {
+pub(crate) struct AutoApprover {
     page: Id,
     name: Name,
     key: SecretKey,
@@ -56,14 +56,14 @@ pub(crate) struct Approver {
 }
 
 /// A request with the changes that the rule has derived from it.
-type Due<'a> = (&'a VerifiedRequest, Vec<SetEntry>);
+type DueRequest<'a> = (&'a VerifiedRequest, Vec<SetEntry>);
 
-impl Approver {
+impl AutoApprover {
     /// Unlocks the key, which has to be a participant of the page.
-    pub(crate) fn new(client: &mut Client, page: &str, key: Option<&str>) -> Result<Approver> {
-        let key = participant::signer(client, page, key)?;
-        let draft = signing::draft(client, page, &key.public(), Vec::new(), 0)?;
-        Ok(Approver {
+    pub(crate) fn new(client: &mut Client, page: &str, key: Option<&str>) -> Result<AutoApprover> {
+        let key = participant::unlock_participant_key(client, page, key)?;
+        let draft = signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 0)?;
+        Ok(AutoApprover {
             page: draft.page,
             name: draft.name,
             key,
@@ -77,13 +77,13 @@ impl Approver {
     }
 
     /// Whether a request or a proposal is the rule's business, and no news for its moderator.
-    pub(crate) fn handles(&self, id: &Id) -> bool {
+    pub(crate) fn is_responsible_for(&self, id: &Id) -> bool {
         self.handled.contains(id) || self.signed.contains(id)
     }
 
     /// Approves what is due, and returns the time until more is due. A lasting failure is reported once.
-    pub(crate) fn round(&mut self, client: &mut Client) -> Duration {
-        let result = self.approve(client, true);
+    pub(crate) fn run_round(&mut self, client: &mut Client) -> Duration {
+        let result = self.approve_due_requests(client, true);
         let was_failing = std::mem::replace(&mut self.is_failing, result.is_err());
         result.unwrap_or_else(|error| {
             self.handled.clear();
@@ -92,23 +92,23 @@ impl Approver {
                     "{error}\nOwners' requests are approved again when that is solved"
                 ));
             }
-            RETRY_PAUSE
+            RETRY_DELAY
         })
     }
 
     /// Approves what is due. Without `takes_turns`, it does not wait for another moderator to propose.
-    pub(crate) fn approve(&mut self, client: &mut Client, takes_turns: bool) -> Result<Duration> {
+    pub(crate) fn approve_due_requests(&mut self, client: &mut Client, takes_turns: bool) -> Result<Duration> {
         if let Some(successor) = client.call(carry_over::neighbors(self.page))?.successor {
             self.page = successor.id;
             self.name = successor.name;
         }
 
-        let OwnersRequests { petitions, registry, moderators, receives_requests } =
+        let UndecidedOwnerPetitions { petitions, registry, moderators, receives_requests } =
             client.call(owners::undecided(self.page))?;
         if !receives_requests && !std::mem::replace(&mut self.has_warned_of_hosting, true) {
             client.warn(OwnerNote::NoRequestsArrive { page: self.name.clone() });
         }
-        let requests = verified(&self.page, petitions);
+        let requests = verify_requests(&self.page, petitions);
         let ids: HashSet<Id> = requests.iter().map(|request| request.id).collect();
         self.fit_since.retain(|id, _| ids.contains(id));
         self.reported.retain(|id, _| ids.contains(id));
@@ -116,7 +116,7 @@ impl Approver {
 
         // Read second, so that a handover which is withdrawn meanwhile is in one of the two lists.
         let withdrawn = client.call(owners::withdrawn_handovers(self.page))?;
-        let handovers = verified(&self.page, withdrawn.petitions);
+        let handovers = verify_requests(&self.page, withdrawn.petitions);
         if requests.is_empty() && handovers.is_empty() {
             return Ok(Duration::MAX);
         }
@@ -125,7 +125,7 @@ impl Approver {
         let _lock = match Lock::take(&file, WATCHER) {
             Ok(lock) => lock,
             Err(LockError::Held(_)) => return Ok(Duration::ZERO),
-            Err(LockError::Io(error)) => return Err(ClientError::file("written", &file, &error)),
+            Err(LockError::Io(error)) => return Err(ClientError::from_file_error("written", &file, &error)),
         };
         let stored = client.read_user_file(UserFile::Approvals);
         let mut approvals = AutoApprovalLog::parse(&String::from_utf8_lossy(&stored));
@@ -140,7 +140,7 @@ impl Approver {
         let mut due = Vec::new();
         let mut timeout = Duration::MAX;
         let clock = clock::tick_since_boot();
-        let earlier = self.earlier_registry(client, &requests)?;
+        let earlier = self.load_predecessor_owners(client, &requests)?;
         for (request, decision) in requests.iter().zip(rule.decide(&requests, &approvals)) {
             let inherited = earlier
                 .as_ref()
@@ -156,17 +156,17 @@ impl Approver {
                     }
                 }
                 AutoApprovalDecision::Wait => {}
-                AutoApprovalDecision::Person(reason) => self.leave_to_person(client, request.id, reason),
+                AutoApprovalDecision::Person(reason) => self.defer_to_moderator(client, request.id, reason),
             }
         }
         if !due.is_empty() {
-            self.submit(client, &rule, due, approvals)?;
+            self.submit_approvals(client, &rule, due, approvals)?;
         }
         Ok(timeout)
     }
 
     /// The owners of the requested names on the page's predecessor, if it has one.
-    fn earlier_registry(
+    fn load_predecessor_owners(
         &self,
         client: &mut Client,
         requests: &[VerifiedRequest],
@@ -179,7 +179,7 @@ impl Approver {
         client.call(owners::registry(old, names)).map(Some)
     }
 
-    fn leave_to_person(&mut self, client: &Client, request: Id, reason: ManualReviewReason) {
+    fn defer_to_moderator(&mut self, client: &Client, request: Id, reason: ManualReviewReason) {
         self.handled.remove(&request);
         // A request that was just applied is outdated, until the node has noticed.
         let may_be_applied =
@@ -187,22 +187,22 @@ impl Approver {
         if !may_be_applied
             && self.reported.insert(request, reason.clone()).as_ref() != Some(&reason)
         {
-            client.note(OwnerNote::NeedsPerson { page: self.name.clone(), request, reason });
+            client.show_note(OwnerNote::NeedsPerson { page: self.name.clone(), request, reason });
         }
     }
 
     /// Signs and submits the requests that have free slots. The others are due again after the next seal.
-    fn submit(
+    fn submit_approvals(
         &mut self,
         client: &mut Client,
         rule: &AutoApprovalRule<'_>,
-        mut due: Vec<Due<'_>>,
+        mut due: Vec<DueRequest<'_>>,
         before: AutoApprovalLog,
     ) -> Result<()> {
         let page = self.page.to_string();
         let voter = self.key.public();
         // On a host that never got a replaced request, its open grant would leave the later request to a person.
-        from_petition::withdraw_outdated(client, &self.key, self.page, &[])?;
+        from_petition::withdraw_outdated_proposals(client, &self.key, self.page, &[])?;
 
         // The votes go to whole proposals. Other equal operations are ignored.
         let whole = due.iter().filter_map(|(_, changes)| rule.registry.find_equal_proposal(changes));
@@ -211,11 +211,11 @@ impl Approver {
         let new = |changes: &[SetEntry]| {
             changes.iter().filter(|change| registry.find_equal_open_change(change).is_none()).count()
         };
-        let draft = signing::draft(client, &page, &voter, Vec::new(), 0)?;
-        let left = signing::parameter(&draft, "open_operations_max") as usize / SLOTS_LEFT_DIVISOR;
+        let draft = signing::fetch_participant_draft(client, &page, &voter, Vec::new(), 0)?;
+        let left = signing::page_parameter(&draft, "open_operations_max") as usize / RESERVED_SLOTS_DIVISOR;
         let wanted = due.iter().map(|(_, changes)| new(changes)).sum::<usize>() + left + 1;
-        let draft = signing::drafted(client, &page, &voter, Vec::new(), wanted)?;
-        let mut free = signing::usable(&draft).saturating_sub(left);
+        let draft = signing::fetch_draft_unchecked(client, &page, &voter, Vec::new(), wanted)?;
+        let mut free = signing::count_usable_slots(&draft).saturating_sub(left);
         due.retain(|(_, changes)| free.checked_sub(new(changes)).map(|rest| free = rest).is_some());
         if due.is_empty() {
             return Ok(());
@@ -226,30 +226,30 @@ impl Approver {
         if approvals != before {
             client.write_user_file(UserFile::Approvals, approvals.to_string().as_bytes())?;
         }
-        let made = signing::submit_made(client, &mut |client| {
-            let draft = signing::drafted(client, &page, &voter, Vec::new(), wanted)?;
-            let cite = |(request, changes): &Due<'_>| {
+        let made = signing::build_and_submit(client, &mut |client| {
+            let draft = signing::fetch_draft_unchecked(client, &page, &voter, Vec::new(), wanted)?;
+            let cite = |(request, changes): &DueRequest<'_>| {
                 let names = changes.iter().map(|change| change.owner.clone()).collect();
-                Cited::new(request, AuthorRelation::FromOwner, names, true)
+                ApprovedRequest::new(request, AuthorRelation::FromOwner, names, true)
             };
             let changes = due.iter().flat_map(|(_, changes)| changes);
             let cited = due.iter().map(cite).collect();
-            Ok(from_petition::sign(&draft, &self.key, &registry, changes, cited, Some(""))?
+            Ok(from_petition::sign_approvals(&draft, &self.key, &registry, changes, cited, Some(""))?
                 .statements)
         })?;
         self.signed.extend(made.iter().map(Statement::id));
-        self.signed.drain(..self.signed.len().saturating_sub(SIGNED_MAX));
+        self.signed.drain(..self.signed.len().saturating_sub(REMEMBERED_STATEMENTS_MAX));
         for (request, _) in due {
             let page = self.name.clone();
             let name = request.names().next().cloned().unwrap_or_default();
-            client.note(OwnerNote::Approved { page, request: request.id, name });
+            client.show_note(OwnerNote::Approved { page, request: request.id, name });
         }
         Ok(())
     }
 }
 
 /// The whole requests to this page whose signatures are right. The node's edit counts only for a petition that states none.
-fn verified(page: &Id, petitions: Vec<(Rdata, Edit)>) -> Vec<VerifiedRequest> {
+fn verify_requests(page: &Id, petitions: Vec<(Rdata, Edit)>) -> Vec<VerifiedRequest> {
     let checked = petitions.into_iter().filter_map(|(bytes, found)| {
         let petition =
             Petition::admit(&bytes.0).ok().filter(|petition| petition.page() == *page)?;
@@ -285,7 +285,7 @@ mod tests {
         let [first, second] = [0, 1].map(|n| parts[n].bytes().to_vec());
         let count = |page: Id, parts: &[&[u8]]| {
             let sent = parts.iter().map(|bytes| (Rdata((*bytes).into()), edit.clone()));
-            verified(&page, sent.collect()).len()
+            verify_requests(&page, sent.collect()).len()
         };
         assert_eq!(count(Id::ZERO, &[&first, &second]), 1);
         assert_eq!(count(Id::hash(&[b"other"]), &[&first, &second]), 0);

@@ -13,16 +13,16 @@ use std::{
 
 use anyhow::anyhow;
 
-use super::{channel::Channel, health};
+use super::{channel::NoticeChannel, health};
 use crate::{
-    client::{Client, Result, autostart::absolute},
+    client::{Client, Result, autostart::to_absolute_path},
     os::{autostart, desktop},
     text::news::Notice,
     util::mutex::lock,
 };
 
 /// The most notices that wait for a click (choice: a desktop can keep notices for ever, and each takes a process).
-const WAITING_MAX: usize = 16;
+const WAITING_NOTICES_MAX: usize = 16;
 
 /// The command that opens the console for the watcher's node and keys.
 #[derive(Clone)]
@@ -48,7 +48,7 @@ impl ConsoleCommand {
         let mut words = client.login_command(program, "menu", true)?;
         words.push("--open".to_owned());
 
-        Ok(ConsoleCommand { words, key_dir: absolute(&client.key_dir()?)?.into() })
+        Ok(ConsoleCommand { words, key_dir: to_absolute_path(&client.key_dir()?)?.into() })
     }
 
     fn run(&self) -> io::Result<()> {
@@ -82,11 +82,11 @@ impl ClickableNotices {
                     tracing::warn!(%error, "cannot open the console");
                 }
             }
-            Err(error) => *lock(&failure) = Some(health::cause(&error)),
+            Err(error) => *lock(&failure) = Some(health::summarize_error(&error)),
         });
 
         self.waiting.retain(|notice| matches!(lock(&notice.0).try_wait(), Ok(None)));
-        if self.waiting.len() == WAITING_MAX {
+        if self.waiting.len() == WAITING_NOTICES_MAX {
             self.waiting.pop_front();
         }
         self.waiting.push_back(waiting);
@@ -94,7 +94,7 @@ impl ClickableNotices {
     }
 
     /// Why the newest notice was not shown.
-    pub(crate) fn failure(&self) -> Option<String> {
+    pub(crate) fn last_failure(&self) -> Option<String> {
         lock(&self.failure).clone()
     }
 }
@@ -111,7 +111,7 @@ fn wait_for_click(child: &Mutex<Child>, notice: &Notice) -> anyhow::Result<bool>
     let is_clicked = action.trim() == desktop::CLICK;
     if !is_clicked && status.code().is_some_and(|code| code != 0) {
         // Before version 0.7.10, notify-send has no actions.
-        Channel::Desktop.send(notice, &mut |_| Ok(())).map_err(|error| anyhow!("{error}"))?;
+        NoticeChannel::Desktop.send(notice, &mut |_| Ok(())).map_err(|error| anyhow!("{error}"))?;
     }
     Ok(is_clicked)
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     api::{
         problem::{InternalProblem, Problem, notices::NoticeProblem},
-        user_files::NOTICES,
+        user_files::NOTICES_DIR,
     },
     client::{Client, ClientError, Result},
     clock,
@@ -28,33 +28,33 @@ const PROCESS_POLLS: usize = 60;
 const CAUSE_CHARS_MAX: usize = 200;
 
 #[derive(Serialize, Deserialize)]
-struct State {
+struct WatcherState {
     version: String,
     problems: Vec<NoticeProblem>,
 }
 
 /// Held by the watcher of the login.
-pub(super) struct LoginLock {
+pub(super) struct LoginWatcherLock {
     lock: Lock,
     published: Option<Vec<NoticeProblem>>,
 }
 
-impl LoginLock {
+impl LoginWatcherLock {
     /// `None` if the watcher runs already.
-    pub(crate) fn take(client: &Client) -> Result<Option<LoginLock>> {
+    pub(crate) fn try_acquire(client: &Client) -> Result<Option<LoginWatcherLock>> {
         client.create_notices_dir()?;
         let file = client.login_lock_file()?;
 
         for _ in 0..LOCK_POLLS {
             match Lock::take(&file, WATCHER) {
                 Ok(lock) => {
-                    let mut login = LoginLock { lock, published: None };
-                    login.publish(Vec::new());
+                    let mut login = LoginWatcherLock { lock, published: None };
+                    login.publish_problems(Vec::new());
                     return Ok(Some(login));
                 }
                 Err(LockError::Held(_)) => clock::pause(POLL_INTERVAL),
                 Err(LockError::Io(error)) => {
-                    return Err(ClientError::file("written", &file, &error));
+                    return Err(ClientError::from_file_error("written", &file, &error));
                 }
             }
         }
@@ -62,12 +62,12 @@ impl LoginLock {
     }
 
     /// Shows these problems to `status`. After a failure, the next call tries again.
-    pub(crate) fn publish(&mut self, problems: Vec<NoticeProblem>) {
+    pub(crate) fn publish_problems(&mut self, problems: Vec<NoticeProblem>) {
         if self.published.as_ref() == Some(&problems) {
             return;
         }
 
-        let state = State { version: VERSION.to_owned(), problems };
+        let state = WatcherState { version: VERSION.to_owned(), problems };
         let is_written =
             serde_json::to_string(&state).is_ok_and(|json| self.lock.publish(&json).is_ok());
         self.published = is_written.then_some(state.problems);
@@ -75,7 +75,7 @@ impl LoginLock {
 }
 
 /// The first line of an error, cut to fit the lock file.
-pub(super) fn cause(error: &dyn std::fmt::Display) -> String {
+pub(super) fn summarize_error(error: &dyn std::fmt::Display) -> String {
     let text = error.to_string();
     text.lines().next().unwrap_or_default().chars().take(CAUSE_CHARS_MAX).collect()
 }
@@ -86,16 +86,16 @@ impl Client {
         if !self.watches_at_login() {
             return Vec::new();
         }
-        let Ok(holder) = self.login_watcher() else { return Vec::new() };
+        let Ok(holder) = self.find_login_watcher() else { return Vec::new() };
 
-        let problems = diagnose(holder.as_ref(), VERSION).into_iter();
+        let problems = diagnose_watcher(holder.as_ref(), VERSION).into_iter();
         problems.map(|problem| InternalProblem::Notices(problem).into()).collect()
     }
 
     /// Ends the watcher of the login if it is outdated or failing, so that a new watcher can take its place.
     pub(crate) fn stop_faulty_watcher(&self) -> Result<()> {
-        let Ok(Some(holder)) = self.login_watcher() else { return Ok(()) };
-        if diagnose(Some(&holder), VERSION).is_empty() {
+        let Ok(Some(holder)) = self.find_login_watcher() else { return Ok(()) };
+        if diagnose_watcher(Some(&holder), VERSION).is_empty() {
             return Ok(());
         }
 
@@ -121,7 +121,7 @@ impl Client {
 
     fn wait_for_watcher(&self, is_done: impl Fn(Option<Holder>) -> bool) -> bool {
         for _ in 0..PROCESS_POLLS {
-            if self.login_watcher().is_ok_and(&is_done) {
+            if self.find_login_watcher().is_ok_and(&is_done) {
                 return true;
             }
             clock::pause(POLL_INTERVAL);
@@ -129,18 +129,18 @@ impl Client {
         false
     }
 
-    fn login_watcher(&self) -> Result<Option<Holder>> {
+    fn find_login_watcher(&self) -> Result<Option<Holder>> {
         let file = self.login_lock_file()?;
-        Lock::holder(&file).map_err(|error| ClientError::file("read", &file, &error))
+        Lock::holder(&file).map_err(|error| ClientError::from_file_error("read", &file, &error))
     }
 
     fn login_lock_file(&self) -> Result<PathBuf> {
-        Ok(self.key_dir()?.join(NOTICES).join("login.lock"))
+        Ok(self.key_dir()?.join(NOTICES_DIR).join("login.lock"))
     }
 }
 
 /// The problems of the watcher that holds the lock, as a command of this version sees them.
-fn diagnose(holder: Option<&Holder>, own_version: &str) -> Vec<NoticeProblem> {
+fn diagnose_watcher(holder: Option<&Holder>, own_version: &str) -> Vec<NoticeProblem> {
     let Some(holder) = holder else { return vec![NoticeProblem::WatcherStopped] };
     let Some(state) = &holder.state else {
         // Without any text the disk is full, which `status` reports by itself.
@@ -151,8 +151,8 @@ fn diagnose(holder: Option<&Holder>, own_version: &str) -> Vec<NoticeProblem> {
     let numbers = |version: &str| -> Vec<u64> {
         version.split(['.', '-']).map_while(|number| number.parse().ok()).collect()
     };
-    match serde_json::from_str::<State>(state) {
-        Ok(State { version, .. }) if numbers(&version) < numbers(own_version) => {
+    match serde_json::from_str::<WatcherState>(state) {
+        Ok(WatcherState { version, .. }) if numbers(&version) < numbers(own_version) => {
             vec![NoticeProblem::WatcherOutdated { version: Some(version) }]
         }
         Ok(state) => state.problems,
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     fn holder(version: &str) -> Holder {
-        let state = State { version: version.to_owned(), problems: Vec::new() };
+        let state = WatcherState { version: version.to_owned(), problems: Vec::new() };
         Holder { process: Some(7), state: serde_json::to_string(&state).ok() }
     }
 
@@ -176,11 +176,11 @@ mod tests {
             [NoticeProblem::WatcherOutdated { version: version.map(str::to_owned) }]
         };
 
-        assert_eq!(diagnose(None, "0.10.0"), [NoticeProblem::WatcherStopped]);
-        assert_eq!(diagnose(Some(&Holder { state: None, ..holder("") }), "0.10.0"), outdated(None));
-        assert_eq!(diagnose(Some(&holder("0.9.1")), "0.10.0"), outdated(Some("0.9.1")));
-        assert!(diagnose(Some(&holder("0.10.0")), "0.10.0").is_empty());
-        assert!(diagnose(Some(&holder("1.0.0")), "0.10.0").is_empty());
+        assert_eq!(diagnose_watcher(None, "0.10.0"), [NoticeProblem::WatcherStopped]);
+        assert_eq!(diagnose_watcher(Some(&Holder { state: None, ..holder("") }), "0.10.0"), outdated(None));
+        assert_eq!(diagnose_watcher(Some(&holder("0.9.1")), "0.10.0"), outdated(Some("0.9.1")));
+        assert!(diagnose_watcher(Some(&holder("0.10.0")), "0.10.0").is_empty());
+        assert!(diagnose_watcher(Some(&holder("1.0.0")), "0.10.0").is_empty());
     }
 
     #[test]

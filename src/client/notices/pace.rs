@@ -5,23 +5,23 @@ use std::time::Duration;
 use crate::{time::Tick, util::backoff::Backoff};
 
 /// More new items than this are a flood (choice: a desktop shows about three notices at once).
-const SINGLES_MAX: usize = 3;
+const INDIVIDUAL_NOTICES_MAX: usize = 3;
 /// The time without a new item after which items are sent (choice: the parts of a proposal arrive together).
-const QUIET: Duration = Duration::from_secs(2);
+const DEBOUNCE_DELAY: Duration = Duration::from_secs(2);
 /// The longest delay of a few items, and of a flood that continues (choice).
 const DELAY_MAX: Duration = Duration::from_secs(5);
 const FLOOD_DELAY_MAX: Duration = Duration::from_secs(60);
 /// Two limits, each as a burst of notices and the time that earns one more notice. The first limit ends a slow flood. The
 /// second allows 240 notices a day, and ntfy's public server takes 250.
-const LIMITS: [(u32, Duration); 2] = [(10, Duration::from_mins(1)), (60, Duration::from_mins(8))];
+const RATE_LIMITS: [(u32, Duration); 2] = [(10, Duration::from_mins(1)), (60, Duration::from_mins(8))];
 /// The same for other members' decisions, which then wait for one digest (choice: a club's evening, and four digests a day).
-const DECISIONS_LIMIT: (u32, Duration) = (3, Duration::from_hours(6));
+const DECISIONS_RATE_LIMIT: (u32, Duration) = (3, Duration::from_hours(6));
 /// The first and the longest pause after a failure (choice: at login, the desktop is ready within seconds).
-const RETRY_MIN: Duration = Duration::from_secs(4);
-const RETRY_MAX: Duration = Duration::from_secs(300);
+const RETRY_DELAY_MIN: Duration = Duration::from_secs(4);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(300);
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum SendAction {
     Idle,
     /// Decide again after this time.
     Wait(Duration),
@@ -30,12 +30,12 @@ pub(super) enum Step {
 }
 
 #[derive(Default)]
-pub(super) struct Pace {
+pub(super) struct NoticeThrottle {
     /// The number of unsent items, and when the first and the last of them arrived.
     unsent: usize,
     first: Tick,
     last: Tick,
-    /// When each of the [`LIMITS`] has its whole burst again.
+    /// When each of the [`RATE_LIMITS`] has its whole burst again.
     restored: [Tick; 2],
     decisions_restored: Tick,
     /// The pause after the last failure, or 0, and its end.
@@ -43,9 +43,9 @@ pub(super) struct Pace {
     retry: Tick,
 }
 
-impl Pace {
+impl NoticeThrottle {
     /// The step for this number of unsent items. With `is_last` no later step follows, so nothing waits for more items.
-    pub(crate) fn step(&mut self, unsent: usize, now: Tick, is_last: bool) -> Step {
+    pub(crate) fn next_action(&mut self, unsent: usize, now: Tick, is_last: bool) -> SendAction {
         if self.unsent == 0 {
             self.first = now;
         }
@@ -54,51 +54,51 @@ impl Pace {
         }
         self.unsent = unsent;
         if unsent == 0 {
-            return Step::Idle;
+            return SendAction::Idle;
         }
-        let is_flood = unsent > SINGLES_MAX;
+        let is_flood = unsent > INDIVIDUAL_NOTICES_MAX;
         let latest = self.first + if is_flood { FLOOD_DELAY_MAX } else { DELAY_MAX };
-        let due = latest.min(self.last + QUIET).max(self.retry).max(self.allowed_at(1));
+        let due = latest.min(self.last + DEBOUNCE_DELAY).max(self.retry).max(self.earliest_send_time(1));
         if now < due && !is_last {
-            Step::Wait(due.since(now))
-        } else if is_flood || now < self.allowed_at(unsent as u32) {
-            Step::SendSummary
+            SendAction::Wait(due.since(now))
+        } else if is_flood || now < self.earliest_send_time(unsent as u32) {
+            SendAction::SendSummary
         } else {
-            Step::SendEach
+            SendAction::SendEach
         }
     }
 
     /// When the limits allow this number of notices, which is at most a burst.
-    fn allowed_at(&self, notices: u32) -> Tick {
-        let limits = LIMITS.into_iter().zip(self.restored);
+    fn earliest_send_time(&self, notices: u32) -> Tick {
+        let limits = RATE_LIMITS.into_iter().zip(self.restored);
         let times =
             limits.map(|((burst, interval), restored)| restored - (burst - notices) * interval);
         times.max().unwrap_or_default()
     }
 
     /// Counts a notice that covered this number of items.
-    pub(crate) fn sent(&mut self, items: usize, now: Tick) {
-        for ((_, interval), restored) in LIMITS.into_iter().zip(&mut self.restored) {
+    pub(crate) fn record_sent(&mut self, items: usize, now: Tick) {
+        for ((_, interval), restored) in RATE_LIMITS.into_iter().zip(&mut self.restored) {
             *restored = now.max(*restored) + interval;
         }
         (self.unsent, self.pause) = (self.unsent.saturating_sub(items), Duration::ZERO);
     }
 
     /// Whether other members' decisions wait for the next digest.
-    pub(crate) fn holds_decisions(&self, now: Tick) -> bool {
-        let (burst, interval) = DECISIONS_LIMIT;
+    pub(crate) fn should_defer_decisions(&self, now: Tick) -> bool {
+        let (burst, interval) = DECISIONS_RATE_LIMIT;
         now + (burst - 1) * interval < self.decisions_restored
     }
 
     /// Counts a notice about such decisions.
-    pub(crate) fn sent_decisions(&mut self, now: Tick) {
-        self.decisions_restored = now.max(self.decisions_restored) + DECISIONS_LIMIT.1;
+    pub(crate) fn record_decisions_sent(&mut self, now: Tick) {
+        self.decisions_restored = now.max(self.decisions_restored) + DECISIONS_RATE_LIMIT.1;
     }
 
     /// Delays the next attempt. Returns whether the attempt before had worked.
-    pub(crate) fn failed(&mut self, now: Tick) -> bool {
+    pub(crate) fn record_failure(&mut self, now: Tick) -> bool {
         let is_first = self.pause.is_zero();
-        self.pause = Backoff::new(RETRY_MIN, RETRY_MAX).after(self.pause);
+        self.pause = Backoff::new(RETRY_DELAY_MIN, RETRY_DELAY_MAX).after(self.pause);
         self.retry = now + self.pause;
         is_first
     }
@@ -110,18 +110,18 @@ mod tests {
 
     /// The second and the number of items of each notice, when an item arrives in each second that `arrives` accepts.
     fn notices(seconds: u64, arrives: impl Fn(u64) -> bool) -> Vec<(u64, usize)> {
-        let mut pace = Pace::default();
+        let mut pace = NoticeThrottle::default();
         let mut unsent = 0;
         let mut notices = Vec::new();
         for second in 0..seconds {
             unsent += usize::from(arrives(second));
-            let sizes = match pace.step(unsent, Tick(second * 1000), false) {
-                Step::SendEach => vec![1; unsent],
-                Step::SendSummary => vec![unsent],
-                Step::Idle | Step::Wait(_) => Vec::new(),
+            let sizes = match pace.next_action(unsent, Tick(second * 1000), false) {
+                SendAction::SendEach => vec![1; unsent],
+                SendAction::SendSummary => vec![unsent],
+                SendAction::Idle | SendAction::Wait(_) => Vec::new(),
             };
             for size in sizes {
-                pace.sent(size, Tick(second * 1000));
+                pace.record_sent(size, Tick(second * 1000));
                 unsent -= size;
                 notices.push((second, size));
             }
@@ -131,12 +131,12 @@ mod tests {
 
     #[test]
     fn a_busy_page_sends_a_digest_every_six_hours() {
-        let mut pace = Pace::default();
+        let mut pace = NoticeThrottle::default();
         let mut sent = Vec::new();
         for minute in 0..13 * 60 {
             let now = Tick::START + Duration::from_mins(minute);
-            if !pace.holds_decisions(now) {
-                pace.sent_decisions(now);
+            if !pace.should_defer_decisions(now) {
+                pace.record_decisions_sent(now);
                 sent.push(minute);
             }
         }
@@ -163,9 +163,9 @@ mod tests {
 
     #[test]
     fn failures_lengthen_the_pause() {
-        let mut pace = Pace::default();
-        assert_eq!(pace.step(1, Tick(0), true), Step::SendEach);
-        assert!(pace.failed(Tick(0)) && !pace.failed(Tick(0)));
-        assert_eq!(pace.step(1, Tick(0), false), Step::Wait(2 * RETRY_MIN));
+        let mut pace = NoticeThrottle::default();
+        assert_eq!(pace.next_action(1, Tick(0), true), SendAction::SendEach);
+        assert!(pace.record_failure(Tick(0)) && !pace.record_failure(Tick(0)));
+        assert_eq!(pace.next_action(1, Tick(0), false), SendAction::Wait(2 * RETRY_DELAY_MIN));
     }
 }

@@ -29,23 +29,23 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most addresses of a server that are tried (choice).
 const ADDRESSES_MAX: usize = 4;
 
-trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
+trait HttpStream: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> HttpStream for T {}
 
 /// An ntfy topic, with the header for a server that needs an access token.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Topic {
+pub(crate) struct NtfyTopic {
     pub url: Uri,
     authorization: Option<HeaderValue>,
 }
 
-impl Topic {
-    pub(crate) fn new(url: &str, token: Option<&str>) -> Result<Topic> {
-        Ok(Topic { url: parse(url)?, authorization: token.map(bearer).transpose()? })
+impl NtfyTopic {
+    pub(crate) fn new(url: &str, token: Option<&str>) -> Result<NtfyTopic> {
+        Ok(NtfyTopic { url: parse_topic_url(url)?, authorization: token.map(bearer_header).transpose()? })
     }
 }
 
-fn bearer(token: &str) -> Result<HeaderValue> {
+fn bearer_header(token: &str) -> Result<HeaderValue> {
     let is_word = !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic());
     let header = HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| is_word);
     let mut header = header.ok_or_else(|| {
@@ -59,7 +59,7 @@ fn bearer(token: &str) -> Result<HeaderValue> {
 }
 
 /// Reads the address of a topic.
-pub(super) fn parse(url: &str) -> Result<Uri> {
+pub(super) fn parse_topic_url(url: &str) -> Result<Uri> {
     let is_usable = |url: &Uri| {
         matches!(url.scheme_str(), Some("http" | "https"))
             && url.authority().is_some_and(|server| !server.as_str().contains('@'))
@@ -73,7 +73,7 @@ pub(super) fn parse(url: &str) -> Result<Uri> {
     })
 }
 
-pub(super) fn post(topic: &Topic, notice: &Notice) -> anyhow::Result<()> {
+pub(super) fn post_notice(topic: &NtfyTopic, notice: &Notice) -> anyhow::Result<()> {
     let url = &topic.url;
     let is_https = url.scheme_str() == Some("https");
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
@@ -96,7 +96,7 @@ pub(super) fn post(topic: &Topic, notice: &Notice) -> anyhow::Result<()> {
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let status = runtime.block_on(Box::pin(async {
-        let mut stream: anyhow::Result<Box<dyn Stream>> = Err(anyhow!("it has no address"));
+        let mut stream: anyhow::Result<Box<dyn HttpStream>> = Err(anyhow!("it has no address"));
         for address in addresses.take(ADDRESSES_MAX) {
             let attempt = timeout(CONNECT_TIMEOUT, Box::pin(connect(address, tls.as_ref()))).await;
             stream = attempt.unwrap_or_else(|_| Err(anyhow!("it cannot be reached")));
@@ -104,23 +104,23 @@ pub(super) fn post(topic: &Topic, notice: &Notice) -> anyhow::Result<()> {
                 break;
             }
         }
-        let response = timeout(RESPONSE_TIMEOUT, exchange(stream?, request)).await;
+        let response = timeout(RESPONSE_TIMEOUT, send_http_request(stream?, request)).await;
         response.map_err(|_| anyhow!("it did not respond in time"))?
     }))?;
     ensure!(status.is_success(), "it responded with {status}");
     Ok(())
 }
 
-async fn connect(address: SocketAddr, tls: Option<&UpstreamTlsClient>) -> anyhow::Result<Box<dyn Stream>> {
-    let stream: Box<dyn Stream> = match tls {
+async fn connect(address: SocketAddr, tls: Option<&UpstreamTlsClient>) -> anyhow::Result<Box<dyn HttpStream>> {
+    let stream: Box<dyn HttpStream> = match tls {
         Some(tls) => Box::new(tls.connect(address).await?),
         None => Box::new(TcpStream::connect(address).await?),
     };
     Ok(stream)
 }
 
-async fn exchange(
-    stream: Box<dyn Stream>,
+async fn send_http_request(
+    stream: Box<dyn HttpStream>,
     request: Request<Full<Bytes>>,
 ) -> anyhow::Result<StatusCode> {
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;

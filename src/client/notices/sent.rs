@@ -8,22 +8,22 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::items;
+use super::flatten_news_items;
 use crate::{
     api::{
         news::{ClubNews, NewsItem, NewsKind},
         user_files::UserFile,
     },
-    client::user_files::{id_lines, ids},
+    client::user_files::{format_id_lines, parse_id_lines},
     id::Id,
     store::lock::{Lock, LockError},
     text::error::action::WATCHER,
 };
 
 /// The most entries that are kept beside the entries of the current news (choice: years of a busy club).
-const PAST_MAX: usize = 4096;
+const PAST_ENTRIES_MAX: usize = 4096;
 
-pub(super) struct Sent {
+pub(super) struct SentNoticeLog {
     key_dir: PathBuf,
     file: UserFile,
     order: Vec<Id>,
@@ -33,7 +33,7 @@ pub(super) struct Sent {
     _lock: Lock,
 }
 
-fn entry(item: &NewsItem) -> Id {
+fn dedup_key(item: &NewsItem) -> Id {
     let topic = item.kind.topic().as_bytes();
     match &item.kind {
         // A corrected batch can inherit a rejection, which is no news again.
@@ -47,40 +47,40 @@ fn entry(item: &NewsItem) -> Id {
     }
 }
 
-impl Sent {
+impl SentNoticeLog {
     /// Locks and reads a file. Damaged lines are skipped.
-    pub(crate) fn open(key_dir: &Path, file: UserFile) -> Result<Sent, LockError> {
+    pub(crate) fn open(key_dir: &Path, file: UserFile) -> Result<SentNoticeLog, LockError> {
         let lock = Lock::take(&file.path(key_dir).with_extension("lock"), WATCHER)?;
-        let (key_dir, order) = (key_dir.to_owned(), ids(&file.read(key_dir)));
+        let (key_dir, order) = (key_dir.to_owned(), parse_id_lines(&file.read(key_dir)));
         let entries = order.iter().copied().collect();
-        Ok(Sent { key_dir, file, order, entries, is_changed: false, _lock: lock })
+        Ok(SentNoticeLog { key_dir, file, order, entries, is_changed: false, _lock: lock })
     }
 
     /// Begins an empty list with the entries of another file.
-    pub(crate) fn inherit(&mut self, file: UserFile) {
+    pub(crate) fn seed_from_file(&mut self, file: UserFile) {
         if self.order.is_empty() {
-            for entry in ids(&file.read(&self.key_dir)) {
+            for entry in parse_id_lines(&file.read(&self.key_dir)) {
                 self.insert(entry);
             }
         }
     }
 
     /// The items that were not sent yet. Decisions from before a club was first seen count as sent.
-    pub(crate) fn unsent<'n>(&mut self, clubs: &'n [ClubNews]) -> Vec<(&'n ClubNews, &'n NewsItem)> {
+    pub(crate) fn unsent_items<'n>(&mut self, clubs: &'n [ClubNews]) -> Vec<(&'n ClubNews, &'n NewsItem)> {
         for club in clubs {
             if self.insert(club.page_id) {
                 for item in
                     club.items.iter().filter(|item| matches!(item.kind, NewsKind::Decided { .. }))
                 {
-                    self.add(item);
+                    self.mark_sent(item);
                 }
             }
         }
-        items(clubs).filter(|(_, item)| !self.entries.contains(&entry(item))).collect()
+        flatten_news_items(clubs).filter(|(_, item)| !self.entries.contains(&dedup_key(item))).collect()
     }
 
-    pub(crate) fn add(&mut self, item: &NewsItem) {
-        self.insert(entry(item));
+    pub(crate) fn mark_sent(&mut self, item: &NewsItem) {
+        self.insert(dedup_key(item));
     }
 
     fn insert(&mut self, entry: Id) -> bool {
@@ -95,15 +95,15 @@ impl Sent {
         if !std::mem::take(&mut self.is_changed) {
             return Ok(());
         }
-        let current = items(clubs).map(|(_, item)| entry(item));
+        let current = flatten_news_items(clubs).map(|(_, item)| dedup_key(item));
         let current: HashSet<Id> = current.chain(clubs.iter().map(|club| club.page_id)).collect();
         let (current, mut kept): (Vec<Id>, Vec<Id>) =
             self.order.iter().copied().partition(|entry| current.contains(entry));
-        kept.drain(..kept.len().saturating_sub(PAST_MAX));
+        kept.drain(..kept.len().saturating_sub(PAST_ENTRIES_MAX));
         kept.extend(current);
         self.entries = kept.iter().copied().collect();
         self.order = kept;
-        self.file.replace(&self.key_dir, &id_lines(&self.order))
+        self.file.replace(&self.key_dir, &format_id_lines(&self.order))
     }
 }
 
@@ -124,15 +124,15 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let file = UserFile::SentNotices([1; 4]);
         std::fs::create_dir(file.path(dir.path()).parent().unwrap()).unwrap();
-        let mut sent = Sent::open(dir.path(), file).unwrap();
-        assert!(Sent::open(dir.path(), file).is_err());
-        let all = votes(0..PAST_MAX + 3);
-        for (_, item) in sent.unsent(&all) {
-            sent.add(item);
+        let mut sent = SentNoticeLog::open(dir.path(), file).unwrap();
+        assert!(SentNoticeLog::open(dir.path(), file).is_err());
+        let all = votes(0..PAST_ENTRIES_MAX + 3);
+        for (_, item) in sent.unsent_items(&all) {
+            sent.mark_sent(item);
         }
         sent.save(&votes(0..1)).unwrap();
-        assert_eq!(ids(&file.read(dir.path())).len(), PAST_MAX + 2);
-        let forgotten: Vec<Id> = sent.unsent(&all).iter().map(|(_, item)| item.id).collect();
+        assert_eq!(parse_id_lines(&file.read(dir.path())).len(), PAST_ENTRIES_MAX + 2);
+        let forgotten: Vec<Id> = sent.unsent_items(&all).iter().map(|(_, item)| item.id).collect();
         assert_eq!(forgotten, [all[0].items[1].id, all[0].items[2].id]);
     }
 }

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    channel::Channel,
-    post::{self, Topic},
+    channel::NoticeChannel,
+    post::{self, NtfyTopic},
 };
 use crate::{
-    api::user_files::{NOTICES, UserFile},
-    client::{Client, ClientError, Result, user_files::lock::FilesLock},
+    api::user_files::{NOTICES_DIR, UserFile},
+    client::{Client, ClientError, Result, user_files::lock::UserFilesLock},
     os::permissions,
 };
 
@@ -28,15 +28,15 @@ pub(crate) struct NoticeSettings {
 }
 
 /// Stands for a secret in output.
-const HIDDEN: &str = "HIDDEN";
+const SECRET_PLACEHOLDER: &str = "HIDDEN";
 
 /// An address without the value of `auth`, in which ntfy takes a password or a token.
-pub(crate) fn without_secret(url: &str) -> String {
+pub(crate) fn redact_url(url: &str) -> String {
     let Some((topic, query)) = url.split_once('?') else { return url.to_owned() };
 
     let parameters = query.split('&').map(|parameter| match parameter.split_once('=') {
         Some((name, _)) if name.to_ascii_lowercase().starts_with("auth") => {
-            format!("{name}={HIDDEN}")
+            format!("{name}={SECRET_PLACEHOLDER}")
         }
         _ => parameter.to_owned(),
     });
@@ -47,20 +47,20 @@ impl NoticeSettings {
     /// The settings as they may be shown.
     pub(crate) fn without_secrets(&self) -> NoticeSettings {
         NoticeSettings {
-            url: self.url.as_deref().map(without_secret),
-            token: self.token.as_ref().map(|_| HIDDEN.to_owned()),
+            url: self.url.as_deref().map(redact_url),
+            token: self.token.as_ref().map(|_| SECRET_PLACEHOLDER.to_owned()),
             ..self.clone()
         }
     }
 
     /// Sets the address. The address as it was shown keeps its secret, and the token is never sent to another server.
     pub(crate) fn set_url(&mut self, url: Option<String>) {
-        if url == self.url.as_deref().map(without_secret) {
+        if url == self.url.as_deref().map(redact_url) {
             return;
         }
 
         let server = |url: Option<&str>| {
-            let url = post::parse(url?).ok()?;
+            let url = post::parse_topic_url(url?).ok()?;
             Some((url.scheme().cloned(), url.authority().cloned()))
         };
         if server(url.as_deref()) != server(self.url.as_deref()) {
@@ -70,9 +70,9 @@ impl NoticeSettings {
     }
 
     /// The channel for the address.
-    pub(super) fn topic(&self) -> Result<Option<Channel>> {
+    pub(super) fn ntfy_channel(&self) -> Result<Option<NoticeChannel>> {
         match (&self.url, &self.token) {
-            (Some(url), token) => Ok(Some(Channel::Url(Topic::new(url, token.as_deref())?))),
+            (Some(url), token) => Ok(Some(NoticeChannel::Url(NtfyTopic::new(url, token.as_deref())?))),
             (None, Some(_)) => {
                 Err(ClientError::invalid("an access token needs the address of a topic"))
             }
@@ -89,9 +89,9 @@ impl NoticeSettings {
 impl Client {
     /// The directory of the settings and of the lists of sent notices.
     pub(super) fn create_notices_dir(&self) -> Result<PathBuf> {
-        let dir = self.key_dir()?.join(NOTICES);
+        let dir = self.key_dir()?.join(NOTICES_DIR);
         permissions::create_private_dirs(&dir)
-            .map_err(|error| ClientError::file("written", &dir, &error))?;
+            .map_err(|error| ClientError::from_file_error("written", &dir, &error))?;
         Ok(dir)
     }
 
@@ -112,11 +112,11 @@ impl Client {
             return Ok(());
         }
         let has_new_topic = settings.url != before.url || settings.token != before.token;
-        if has_new_topic && let Some(channel) = settings.topic()? {
+        if has_new_topic && let Some(channel) = settings.ntfy_channel()? {
             channel.send(&crate::text::news::Notice::test(), &mut |_| Ok(()))?;
         }
 
-        let _lock = FilesLock::require(&self.key_dir()?)?;
+        let _lock = UserFilesLock::acquire_or_explain(&self.key_dir()?)?;
         let mut stored = self.notice_settings();
         if has_new_topic {
             stored.url.clone_from(&settings.url);

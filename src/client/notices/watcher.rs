@@ -8,12 +8,12 @@ use std::{
 };
 
 use super::{
-    approver::Approver,
-    channel::{Channel, Show},
+    approver::AutoApprover,
+    channel::{NoticeChannel, ShowNoticeFn},
     click::{ClickableNotices, ConsoleCommand},
-    health::{self, LoginLock},
-    pace::{Pace, Step},
-    sent::Sent,
+    health::{self, LoginWatcherLock},
+    pace::{NoticeThrottle, SendAction},
+    sent::SentNoticeLog,
     settings::NoticeSettings,
 };
 use crate::{
@@ -31,88 +31,88 @@ use crate::{
 };
 
 /// The pause before the news is read again (choice: it bounds the daemon's work while changes do not stop).
-const READ_PAUSE: Duration = Duration::from_millis(500);
+const NEWS_READ_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause between two attempts to reach the daemon. No event announces its start (choice).
-const CONNECT_PAUSE: Duration = Duration::from_secs(2);
+const RECONNECT_DELAY: Duration = Duration::from_secs(2);
 
 /// A channel with its state.
-struct Outlet {
-    channel: Channel,
+struct ChannelSender {
+    channel: NoticeChannel,
     file: UserFile,
     /// `None` while another process sends through the channel.
-    sent: Option<Sent>,
+    sent: Option<SentNoticeLog>,
     has_tried_lock: bool,
-    pace: Pace,
+    pace: NoticeThrottle,
     /// Why the last notice was not sent.
     failure: Option<String>,
     clickable: ClickableNotices,
 }
 
 /// The file that this process was started from.
-struct ProgramFile {
+struct RunningExecutable {
     path: PathBuf,
     /// Its length and its time of change.
     stamp: Option<(u64, SystemTime)>,
 }
 
-pub(crate) struct Watcher<'c> {
+pub(crate) struct NoticeWatcher<'c> {
     client: &'c mut Client,
     settings: NoticeSettings,
-    outlets: Vec<Outlet>,
+    outlets: Vec<ChannelSender>,
     /// Held by the watcher of the login, which follows the stored settings.
-    login: Option<LoginLock>,
-    program: Option<ProgramFile>,
-    approver: Option<Approver>,
+    login: Option<LoginWatcherLock>,
+    program: Option<RunningExecutable>,
+    approver: Option<AutoApprover>,
 }
 
-impl<'c> Watcher<'c> {
+impl<'c> NoticeWatcher<'c> {
     /// A watcher for the channels of the settings, and for `channels`.
     pub(crate) fn new(
         client: &'c mut Client,
         settings: NoticeSettings,
-        channels: Vec<Channel>,
-    ) -> Result<Watcher<'c>> {
-        let outlets = outlets(client, &settings, channels)?;
-        let program = ProgramFile::current();
-        Ok(Watcher { client, settings, outlets, login: None, program, approver: None })
+        channels: Vec<NoticeChannel>,
+    ) -> Result<NoticeWatcher<'c>> {
+        let outlets = create_channel_senders(client, &settings, channels)?;
+        let program = RunningExecutable::current();
+        Ok(NoticeWatcher { client, settings, outlets, login: None, program, approver: None })
     }
 
     /// Also approves the requests of owners.
-    pub(crate) fn with_approver(self, approver: Option<Approver>) -> Watcher<'c> {
-        Watcher { approver, ..self }
+    pub(crate) fn with_approver(self, approver: Option<AutoApprover>) -> NoticeWatcher<'c> {
+        NoticeWatcher { approver, ..self }
     }
 
     /// The watcher of the login. `None` if it runs already.
-    pub(crate) fn at_login(client: &'c mut Client) -> Result<Option<Watcher<'c>>> {
-        let Some(login) = LoginLock::take(client)? else { return Ok(None) };
+    pub(crate) fn for_login(client: &'c mut Client) -> Result<Option<NoticeWatcher<'c>>> {
+        let Some(login) = LoginWatcherLock::try_acquire(client)? else { return Ok(None) };
 
-        Ok(Some(Watcher {
+        Ok(Some(NoticeWatcher {
             client,
             settings: NoticeSettings::default(),
             outlets: Vec::new(),
             login: Some(login),
-            program: ProgramFile::current(),
+            program: RunningExecutable::current(),
             approver: None,
         }))
     }
 
     /// Sends what is new now. Needs no daemon. Fails if a channel has failed.
-    pub(crate) fn run_once(&mut self, show: Show<'_>) -> Result<()> {
+    pub(crate) fn run_once(&mut self, show: ShowNoticeFn<'_>) -> Result<()> {
         if let Some(approver) = &mut self.approver {
-            approver.approve(self.client, false)?;
+            approver.approve_due_requests(self.client, false)?;
         }
-        equal_grants::add_up(self.client);
+        equal_grants::approve_duplicate_proposals(self.client);
         let (keys, clubs) = self.read_news()?;
         let mut result = Ok(());
         for outlet in &mut self.outlets {
-            let sent = outlet.send(self.client, &clubs, &keys, true, None, show);
+            let sent = outlet.send_due_notices(self.client, &clubs, &keys, true, None, show);
             result = result.and(sent.map(drop));
         }
         result
     }
 
     /// Sends notices until the output is closed, or the start at login is removed. Outlasts any failure of the daemon.
-    pub(crate) fn run(&mut self, show: Show<'_>) -> Result<()> {
+    pub(crate) fn run(&mut self, show: ShowNoticeFn<'_>) -> Result<()> {
         let mut known = None;
         let mut timeout = Duration::MAX;
         let mut failures = 0_u32;
@@ -121,13 +121,13 @@ impl<'c> Watcher<'c> {
             if self.login.is_some() && !self.client.watches_at_login() {
                 return Ok(());
             }
-            self.follow_update();
+            self.restart_if_updated();
 
-            match count.and_then(|count| Ok((count, self.round(show)?))) {
+            match count.and_then(|count| Ok((count, self.run_round(show)?))) {
                 Ok((count, wait)) => {
                     (known, timeout, failures) = (Some(count), wait, 0);
-                    self.publish(self.channel_problems());
-                    clock::pause(READ_PAUSE);
+                    self.publish_problems(self.channel_problems());
+                    clock::pause(NEWS_READ_INTERVAL);
                 }
                 Err(error) if error.kind() == ErrorKind::Cancelled => return Err(error),
                 Err(error) => {
@@ -140,21 +140,21 @@ impl<'c> Watcher<'c> {
                     let is_daemon =
                         matches!(error, ClientError::NoDaemon { .. } | ClientError::OlderDaemon);
                     if failures >= 2 && !is_daemon {
-                        self.publish(vec![NoticeProblem::WatcherFails {
-                            cause: health::cause(&error),
+                        self.publish_problems(vec![NoticeProblem::WatcherFails {
+                            cause: health::summarize_error(&error),
                         }]);
                     }
                     self.client.release_data_dir();
-                    clock::pause(CONNECT_PAUSE);
+                    clock::pause(RECONNECT_DELAY);
                 }
             }
         }
     }
 
     /// Continues the watcher of the login as the new program, if an update has replaced its file. Windows cannot do that.
-    fn follow_update(&mut self) {
+    fn restart_if_updated(&mut self) {
         let Some(program) = self.program.as_mut().filter(|_| self.login.is_some()) else { return };
-        let stamp = file_stamp(&program.path);
+        let stamp = file_size_and_mtime(&program.path);
         if stamp.is_none() || stamp == program.stamp {
             return;
         }
@@ -164,39 +164,39 @@ impl<'c> Watcher<'c> {
         tracing::debug!(%error, "cannot continue as the updated program");
     }
 
-    fn publish(&mut self, problems: Vec<NoticeProblem>) {
+    fn publish_problems(&mut self, problems: Vec<NoticeProblem>) {
         if let Some(login) = &mut self.login {
-            login.publish(problems);
+            login.publish_problems(problems);
         }
     }
 
     /// The failing channels. A machine without a desktop needs none if its notices go elsewhere.
     fn channel_problems(&self) -> Vec<NoticeProblem> {
         let problems = self.outlets.iter().filter_map(|outlet| {
-            let cause = outlet.failure.clone().or_else(|| outlet.clickable.failure())?;
+            let cause = outlet.failure.clone().or_else(|| outlet.clickable.last_failure())?;
             let target = outlet.channel.target()?;
 
             let is_needed =
-                outlet.channel != Channel::Desktop || self.outlets.len() == 1 || desktop::exists();
+                outlet.channel != NoticeChannel::Desktop || self.outlets.len() == 1 || desktop::exists();
             is_needed.then_some(NoticeProblem::NotSent { target, cause })
         });
         problems.collect()
     }
 
     /// Sends what is due. Returns the milliseconds until more is due.
-    fn round(&mut self, show: Show<'_>) -> Result<Duration> {
+    fn run_round(&mut self, show: ShowNoticeFn<'_>) -> Result<Duration> {
         let mut timeout =
-            self.approver.as_mut().map_or(Duration::MAX, |approver| approver.round(self.client));
+            self.approver.as_mut().map_or(Duration::MAX, |approver| approver.run_round(self.client));
         // A small club makes nothing final until a new key has a machine. After a failure, the next round tries again.
         let _ = self.client.finish_key_replacements();
-        let _ = self.client.finish_removals();
+        let _ = self.client.run_due_revocations();
         self.client.finish_admissions();
-        self.client.keep_links_safe(false);
-        equal_grants::add_up(self.client);
+        self.client.refresh_weak_link_seals(false);
+        equal_grants::approve_duplicate_proposals(self.client);
         if self.login.is_some() {
             let settings = self.client.notice_settings();
             if settings != self.settings || self.outlets.is_empty() {
-                self.outlets = outlets(self.client, &settings, vec![Channel::Desktop])?;
+                self.outlets = create_channel_senders(self.client, &settings, vec![NoticeChannel::Desktop])?;
                 self.settings = settings;
             }
         }
@@ -204,7 +204,7 @@ impl<'c> Watcher<'c> {
         let (keys, clubs) = self.read_news()?;
         let program = self.program.as_ref().map(|program| program.path.as_path());
         for outlet in &mut self.outlets {
-            timeout = timeout.min(outlet.send(self.client, &clubs, &keys, false, program, show)?);
+            timeout = timeout.min(outlet.send_due_notices(self.client, &clubs, &keys, false, program, show)?);
         }
         Ok(timeout)
     }
@@ -213,15 +213,15 @@ impl<'c> Watcher<'c> {
     fn read_news(&mut self) -> Result<(Vec<PublicKey>, Vec<ClubNews>)> {
         let club = self.settings.club.as_deref();
         let keys = if club.is_some() { Vec::new() } else { self.client.own_keys()? };
-        let successors = self.client.reader_notices(&keys)?;
+        let successors = self.client.successor_notices_for_reader(&keys)?;
         // A person who only follows a club has no vote, and has asked for no notices. Only she can follow a successor.
         if keys.is_empty() && self.login.is_some() && self.settings == NoticeSettings::default() {
             return Ok((keys, successors));
         }
         let mut clubs = self.client.call(calls::news(keys.clone()))?;
         clubs.extend(successors);
-        clubs.extend(self.client.name_news(&keys)?);
-        clubs.extend(self.client.flow_news(&keys)?);
+        clubs.extend(self.client.name_decision_news(&keys)?);
+        clubs.extend(self.client.vote_loan_news(&keys)?);
         if !keys.is_empty() {
             clubs.extend(self.client.objection_news(&keys));
             let outvoted = self.client.call_if_possible(calls::outvoted_objections(keys.clone()));
@@ -231,48 +231,48 @@ impl<'c> Watcher<'c> {
         }
         if let Some(club) = club {
             let id = self.client.call(calls::page(club))?.summary.page_id;
-            let id = crate::client::report_fields::id(&id)?;
+            let id = crate::client::report_fields::parse_id(&id)?;
             let successor = self.client.call(calls::carry_over::neighbors(id))?.successor;
             let id = successor.map_or(id, |successor| successor.id);
             clubs.retain(|news| news.page_id == id);
         }
         if let Some(approver) = &self.approver {
-            clubs.iter_mut().for_each(|news| news.items.retain(|item| !approver.handles(&item.id)));
+            clubs.iter_mut().for_each(|news| news.items.retain(|item| !approver.is_responsible_for(&item.id)));
         }
         Ok((keys, clubs))
     }
 }
 
-impl ProgramFile {
-    fn current() -> Option<ProgramFile> {
+impl RunningExecutable {
+    fn current() -> Option<RunningExecutable> {
         let path = env::current_exe().ok()?;
-        Some(ProgramFile { stamp: file_stamp(&path), path })
+        Some(RunningExecutable { stamp: file_size_and_mtime(&path), path })
     }
 }
 
-fn file_stamp(path: &Path) -> Option<(u64, SystemTime)> {
+fn file_size_and_mtime(path: &Path) -> Option<(u64, SystemTime)> {
     let metadata = fs::metadata(path).ok()?;
     Some((metadata.len(), metadata.modified().ok()?))
 }
 
-fn outlets(
+fn create_channel_senders(
     client: &mut Client,
     settings: &NoticeSettings,
-    mut channels: Vec<Channel>,
-) -> Result<Vec<Outlet>> {
+    mut channels: Vec<NoticeChannel>,
+) -> Result<Vec<ChannelSender>> {
     let club = settings.club.as_deref().map(|club| client.call(calls::page(club))).transpose()?;
     let club_id = club.map(|club| club.summary.page_id);
 
-    channels.extend(settings.topic()?);
-    channels.extend(settings.command.clone().map(Channel::Command));
+    channels.extend(settings.ntfy_channel()?);
+    channels.extend(settings.command.clone().map(NoticeChannel::Command));
     client.create_notices_dir()?;
 
-    let outlet = |channel: Channel| Outlet {
-        file: sent_file(&channel, club_id.as_deref()),
+    let outlet = |channel: NoticeChannel| ChannelSender {
+        file: sent_notices_file(&channel, club_id.as_deref()),
         channel,
         sent: None,
         has_tried_lock: false,
-        pace: Pace::default(),
+        pace: NoticeThrottle::default(),
         failure: None,
         clickable: ClickableNotices::default(),
     };
@@ -280,8 +280,8 @@ fn outlets(
 }
 
 /// The list of a channel's sent notices. The watchers of several clubs can share a channel, so each club has its own list.
-fn sent_file(channel: &Channel, club_id: Option<&str>) -> UserFile {
-    let mut identity = channel.identity();
+fn sent_notices_file(channel: &NoticeChannel, club_id: Option<&str>) -> UserFile {
+    let mut identity = channel.unique_key();
     if let Some(club_id) = club_id {
         identity = format!("club {club_id} {identity}");
     }
@@ -290,42 +290,42 @@ fn sent_file(channel: &Channel, club_id: Option<&str>) -> UserFile {
     UserFile::SentNotices([a, b, c, d])
 }
 
-impl Outlet {
+impl ChannelSender {
     /// Sends what is due, and returns the milliseconds until more is due. With `is_last` everything is due, and a failure
     /// of the channel is an error. A click on a desktop notice opens the console of `program`.
-    fn send(
+    fn send_due_notices(
         &mut self,
         client: &mut Client,
         clubs: &[ClubNews],
         keys: &[PublicKey],
         is_last: bool,
         program: Option<&Path>,
-        show: Show<'_>,
+        show: ShowNoticeFn<'_>,
     ) -> Result<Duration> {
-        self.lock(client)?;
-        let Outlet { channel, file, sent: Some(sent), pace, failure, clickable, .. } = self else {
+        self.try_lock_channel(client)?;
+        let ChannelSender { channel, file, sent: Some(sent), pace, failure, clickable, .. } = self else {
             return Ok(Duration::MAX);
         };
         let path = file.path(&client.key_dir()?);
-        let save = |sent: &mut Sent, client: &Client| {
+        let save = |sent: &mut SentNoticeLog, client: &Client| {
             if let Err(error) = sent.save(clubs) {
-                client.warn(ClientError::file("written", &path, &error));
+                client.warn(ClientError::from_file_error("written", &path, &error));
             }
         };
         let now = clock::tick_since_boot();
-        let mut unsent = sent.unsent(clubs);
-        if pace.holds_decisions(now) {
+        let mut unsent = sent.unsent_items(clubs);
+        if pace.should_defer_decisions(now) {
             unsent.retain(|(_, item)| !item.kind.is_decision_of_others());
         }
         save(sent, client);
-        let (notices, items_each) = match pace.step(unsent.len(), now, is_last) {
-            Step::Idle => return Ok(Duration::MAX),
-            Step::Wait(time) => return Ok(time),
-            Step::SendEach => (client.describe_news(&unsent, keys)?, 1),
-            Step::SendSummary => (vec![Notice::summary(&unsent)], unsent.len()),
+        let (notices, items_each) = match pace.next_action(unsent.len(), now, is_last) {
+            SendAction::Idle => return Ok(Duration::MAX),
+            SendAction::Wait(time) => return Ok(time),
+            SendAction::SendEach => (client.build_notices(&unsent, keys)?, 1),
+            SendAction::SendSummary => (vec![Notice::summary(&unsent)], unsent.len()),
         };
         let link_for = Features::club_links(client)?;
-        let program = program.filter(|_| *channel == Channel::Desktop);
+        let program = program.filter(|_| *channel == NoticeChannel::Desktop);
         let console = program.and_then(|program| ConsoleCommand::new(client, program).ok());
 
         for (mut notice, items) in notices.into_iter().zip(unsent.chunks(items_each)) {
@@ -336,8 +336,8 @@ impl Outlet {
             *failure = None;
             let result = result.and_then(|sent| {
                 sent.map_err(|cause| {
-                    *failure = Some(health::cause(&cause));
-                    channel.failure(&cause)
+                    *failure = Some(health::summarize_error(&cause));
+                    channel.to_send_error(&cause)
                 })
             });
 
@@ -345,17 +345,17 @@ impl Outlet {
                 if is_last || error.kind() == ErrorKind::Cancelled {
                     return Err(error);
                 }
-                if pace.failed(clock::tick_since_boot()) {
+                if pace.record_failure(clock::tick_since_boot()) {
                     client.warn(format!("{error}\ndjdns tries again later"));
                 }
                 return Ok(Duration::ZERO);
             }
-            pace.sent(items.len(), now);
+            pace.record_sent(items.len(), now);
             if items.iter().any(|(_, item)| item.kind.is_decision_of_others()) {
-                pace.sent_decisions(now);
+                pace.record_decisions_sent(now);
             }
             for (_, item) in items {
-                sent.add(item);
+                sent.mark_sent(item);
             }
             save(sent, client);
         }
@@ -363,24 +363,24 @@ impl Outlet {
     }
 
     /// Takes the channel, unless another process has it.
-    fn lock(&mut self, client: &Client) -> Result<()> {
+    fn try_lock_channel(&mut self, client: &Client) -> Result<()> {
         if self.sent.is_some() {
             return Ok(());
         }
         let dir = client.key_dir()?;
-        match Sent::open(&dir, self.file) {
+        match SentNoticeLog::open(&dir, self.file) {
             Ok(mut sent) => {
                 // Version 0.4 had one list for all clubs.
-                sent.inherit(sent_file(&self.channel, None));
+                sent.seed_from_file(sent_notices_file(&self.channel, None));
                 self.sent = Some(sent);
             }
             Err(LockError::Held(_)) if self.has_tried_lock => {}
-            Err(LockError::Held(_)) => client.hint(format!(
+            Err(LockError::Held(_)) => client.show_hint(format!(
                 "another watcher already sends the notices to {}",
                 self.channel.name()
             )),
             Err(LockError::Io(error)) => {
-                return Err(ClientError::file("written", &self.file.path(&dir), &error));
+                return Err(ClientError::from_file_error("written", &self.file.path(&dir), &error));
             }
         }
         self.has_tried_lock = true;

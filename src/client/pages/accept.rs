@@ -28,21 +28,21 @@ impl Client {
     /// # Errors
     /// If the page is not found, or the key cannot be chosen or unlocked.
     pub fn accept_page(&mut self, page: &str, key: Option<&str>) -> Result<Acceptance> {
-        let key = signing::signer(self, key)?;
+        let key = signing::unlock_signer(self, key)?;
         let (page, name, takes_part) = match Id::from_hex(page) {
             Some(id) => {
                 let takes_part = self.daemon_runs().unwrap_or(false)
-                    && signing::drafted(self, page, &key.public(), Vec::new(), 0)
+                    && signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)
                         .is_ok_and(|draft| draft.takes_part);
                 (id, None, takes_part)
             }
             None => {
-                let draft = signing::drafted(self, page, &key.public(), Vec::new(), 0)?;
+                let draft = signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
                 (draft.page, Some(draft.name), draft.takes_part)
             }
         };
         let code = operation::write_acceptance(&operation::accept(&page, &key));
-        if !takes_part && !signing::is_demonstration(&key.public()) {
+        if !takes_part && !signing::is_demo_key(&key.public()) {
             self.remember_acceptance(page, key.public());
         }
         Ok(Acceptance { page, name, key: key.public(), code })

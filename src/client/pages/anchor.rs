@@ -5,10 +5,10 @@ mod question;
 use crate::{
     api::report::{
         peers::{JoinState, Joining},
-        replacement::{Comparison, NameSource},
+        replacement::{ReplacementComparison, NameSource},
     },
     client::{
-        Client, ClientError, Question, Result, dht_entry, participant, signing::Acquaintances,
+        Client, ClientError, QuestionKind, Result, dht_entry, participant, signing::KeyNames,
     },
     clock,
     control::calls,
@@ -82,15 +82,15 @@ impl Client {
     /// # Errors
     /// [`ClientError::WouldReplacePage`] without that consent. Also if the page was founded for another name.
     pub fn trust_page(&mut self, name: &Name, page: Id, replace: bool) -> Result<TrustedPage> {
-        self.allow_creating();
+        self.allow_creating_data_dir();
         check_name(name)?;
         let anchor = NewAnchor { name, page, replaces: replace };
         let mut trusted = anchor.trust(self)?;
         anchor.wait_for_page(self, &mut trusted, false)?;
         // The other participants look for the page before any of them can host it.
-        let members = participant::members(self, &page.to_string());
+        let members = participant::own_participant_keys(self, &page.to_string());
         if members.is_ok_and(|own_keys| !own_keys.is_empty()) {
-            dht_entry::permit(self, Some(page), true);
+            dht_entry::permit_dht(self, Some(page), true);
         }
         Ok(trusted)
     }
@@ -114,8 +114,8 @@ impl NewAnchor<'_> {
     /// # Errors
     /// The node's refusal; and when the page would replace another page, and the user did not agree.
     pub(crate) fn trust(&self, client: &mut Client) -> Result<TrustedPage> {
-        let trusted = self.set(client)?;
-        client.warn_of_takeover(self.name);
+        let trusted = self.install_anchor(client)?;
+        client.warn_of_name_takeover(self.name);
         if self.name.is_root() {
             client.offer_reverse_names(self.page, self.replaces)?;
         }
@@ -125,11 +125,11 @@ impl NewAnchor<'_> {
         Ok(trusted)
     }
 
-    fn set(&self, client: &mut Client) -> Result<TrustedPage> {
-        dht_entry::permit(client, Some(self.page), false);
-        client.report_own_keys();
-        let Some(comparison) = self.compare(client)? else {
-            let joining = self.join(client)?;
+    fn install_anchor(&self, client: &mut Client) -> Result<TrustedPage> {
+        dht_entry::permit_dht(client, Some(self.page), false);
+        client.send_own_keys_to_node();
+        let Some(comparison) = self.compare_with_current(client)? else {
+            let joining = self.send_trust_request(client)?;
             return Ok(TrustedPage {
                 name: self.name.clone(),
                 page: self.page,
@@ -138,13 +138,13 @@ impl NewAnchor<'_> {
                 replaced_is_above: false,
             });
         };
-        let Comparison { current, source, .. } = comparison;
+        let ReplacementComparison { current, source, .. } = comparison;
         let joining = if comparison.needs_consent {
             self.get_consent(client, &comparison)?;
             client.call(calls::replace(self.name.clone(), self.page, current))?;
             comparison.fetch
         } else {
-            self.join(client)?
+            self.send_trust_request(client)?
         };
         let replaced_is_above = matches!(source, NameSource::Records | NameSource::Unknown);
         Ok(TrustedPage {
@@ -161,7 +161,7 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the page cannot be trusted for the name.
-    pub(crate) fn compare(&self, client: &mut Client) -> Result<Option<Comparison>> {
+    pub(crate) fn compare_with_current(&self, client: &mut Client) -> Result<Option<ReplacementComparison>> {
         let mut last_progress = None;
         loop {
             let call = calls::compare(self.name.clone(), self.page);
@@ -179,11 +179,11 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the user has not agreed.
-    pub(crate) fn get_consent(&self, client: &mut Client, comparison: &Comparison) -> Result<()> {
-        let facts = self.describe(client, comparison);
+    pub(crate) fn get_consent(&self, client: &mut Client, comparison: &ReplacementComparison) -> Result<()> {
+        let facts = self.describe_comparison(client, comparison);
         let missing = comparison.fetch.as_ref().filter(|fetch| fetch.state() != JoinState::Fetched);
         if self.replaces {
-            client.note(facts);
+            client.show_note(facts);
             if missing.is_some() {
                 client.warn(format!(
                     "names below {} do not resolve until the new page arrives",
@@ -205,7 +205,7 @@ impl NewAnchor<'_> {
                 CANDIDATE_KEPT.as_secs() / 60
             )));
         }
-        let refusal = if !client.may_ask(Question::Consent) {
+        let refusal = if !client.may_ask(QuestionKind::Consent) {
             format!(
                 "{facts}\n\
                  Nothing was changed. Check the new page id with participants you know.\n\
@@ -224,12 +224,12 @@ impl NewAnchor<'_> {
     }
 
     /// The comparison as lines of text.
-    pub(crate) fn describe(&self, client: &mut Client, comparison: &Comparison) -> String {
+    pub(crate) fn describe_comparison(&self, client: &mut Client, comparison: &ReplacementComparison) -> String {
         // Without readable keys the user is no participant of any page.
-        let members = participant::members(client, &comparison.current.to_string());
+        let members = participant::own_participant_keys(client, &comparison.current.to_string());
         let is_participant = members.is_ok_and(|keys| !keys.is_empty());
-        let people = Acquaintances::with_keys(client);
-        question::describe(self, comparison, is_participant, &people)
+        let people = KeyNames::load_with_key_suffixes(client);
+        question::describe_replacement(self, comparison, is_participant, &people)
     }
 
     /// Waits up to a minute for a trusted page while the DHT may still find it. `is_shared`: the page is announced
@@ -246,23 +246,23 @@ impl NewAnchor<'_> {
         let patience = MEETING_TIME.saturating_sub(JOIN_PATIENCE);
         let gives_up_at = clock::tick() + patience;
         let is_expected = |client: &mut Client, state| {
-            let is_searching = dht_entry::permit(client, Some(self.page), is_shared);
+            let is_searching = dht_entry::permit_dht(client, Some(self.page), is_shared);
             state == FetchState::Fetching || (state == FetchState::Wanted && is_searching)
         };
         let mut refused = None;
         while is_expected(client, trusted.state()) && clock::tick() < gives_up_at {
             // The user can change the setting while the search continues.
             if refused.is_none() {
-                refused = client.network_obstacle().inspect(|problem| client.warn(problem));
+                refused = client.find_network_problem().inspect(|problem| client.warn(problem));
             }
             // The node waits for the page, unless it cannot be stored.
             clock::pause(JOIN_LOOKED_EVERY);
-            trusted.joining = self.join(client)?;
+            trusted.joining = self.send_trust_request(client)?;
         }
         Ok(())
     }
 
-    fn join(&self, client: &mut Client) -> Result<Option<Joining>> {
+    fn send_trust_request(&self, client: &mut Client) -> Result<Option<Joining>> {
         client.call(calls::trust(self.name.clone(), self.page))
     }
 }

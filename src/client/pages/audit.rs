@@ -10,7 +10,7 @@ use std::{
 
 use crate::{
     api::report::history::AuditRow,
-    client::{Client, ClientError, Result, input::Limit, json},
+    client::{Client, ClientError, Result, input::InputLimit, json},
     control::calls,
     limits::AUDIT_EXCESS_BYTES_MAX,
     time,
@@ -43,7 +43,7 @@ impl AuditLog {
 
     /// Formats the rows of [`AuditLog::during`] as a file that [`AuditLog::check`] can verify later.
     pub fn export(&self, times: impl RangeBounds<u64>, format: AuditFormat) -> String {
-        write(&self.during(times), format)
+        format_rows(&self.during(times), format)
     }
 
     /// Compares an export with the log, and returns the numbers of the rows in the export. `file` names it in errors.
@@ -53,7 +53,7 @@ impl AuditLog {
     pub fn check(&self, file: &Path, contents: &[u8]) -> Result<RangeInclusive<u64>> {
         let text = text_file::read(contents)
             .map_err(|error| ClientError::refused(format!("{}: {error}", file.display())))?;
-        let (first, last) = check(&self.rows, &text).map_err(|error| {
+        let (first, last) = verify_export(&self.rows, &text).map_err(|error| {
             ClientError::refused(format!("{} differs from the log: {error}", file.display()))
         })?;
         Ok(first..=last)
@@ -78,29 +78,29 @@ impl Client {
     }
 }
 
-const HEAD: [&str; 8] = ["number", "time", "cause", "kind", "id", "by", "what", "chain"];
+const COLUMN_NAMES: [&str; 8] = ["number", "time", "cause", "kind", "id", "by", "what", "chain"];
 
 /// The limit for a file that is compared with these rows. Twice the length allows for a file saved as UTF-16.
-pub(crate) fn limit(rows: &[AuditRow]) -> Limit<'static> {
+pub(crate) fn input_size_limit(rows: &[AuditRow]) -> InputLimit<'static> {
     let longest =
-        |row| line(row, AuditFormat::Json).len().max(line(row, AuditFormat::Csv).len()) as u64;
+        |row| format_row(row, AuditFormat::Json).len().max(format_row(row, AuditFormat::Csv).len()) as u64;
     let bytes = 2 * rows.iter().map(longest).sum::<u64>() + AUDIT_EXCESS_BYTES_MAX;
     let remedy = "Check that it is an export of this page, and that this node is up to date";
-    Limit { bytes: bytes.next_multiple_of(1 << 20), of: "an export of this log", remedy }
+    InputLimit { bytes: bytes.next_multiple_of(1 << 20), of: "an export of this log", remedy }
 }
 
-fn write(rows: &[&AuditRow], format: AuditFormat) -> String {
-    let head = matches!(format, AuditFormat::Csv).then(csv_head);
-    head.into_iter().chain(rows.iter().map(|row| line(row, format))).collect()
+fn format_rows(rows: &[&AuditRow], format: AuditFormat) -> String {
+    let head = matches!(format, AuditFormat::Csv).then(csv_header);
+    head.into_iter().chain(rows.iter().map(|row| format_row(row, format))).collect()
 }
 
-fn csv_head() -> String {
-    csv::line(&HEAD.map(str::to_owned))
+fn csv_header() -> String {
+    csv::format_line(&COLUMN_NAMES.map(str::to_owned))
 }
 
-fn line(row: &AuditRow, format: AuditFormat) -> String {
+fn format_row(row: &AuditRow, format: AuditFormat) -> String {
     match format {
-        AuditFormat::Csv => csv::line(&fields(row)),
+        AuditFormat::Csv => csv::format_line(&row_fields(row)),
         AuditFormat::Json => {
             json::to_string(row).expect("a row has only numbers and strings") + "\n"
         }
@@ -108,53 +108,53 @@ fn line(row: &AuditRow, format: AuditFormat) -> String {
 }
 
 /// A row as versions 0.1 and 0.2 wrote it, with less escaping.
-fn legacy_line(row: &AuditRow, format: AuditFormat) -> String {
+fn format_legacy_row(row: &AuditRow, format: AuditFormat) -> String {
     match format {
-        AuditFormat::Csv => csv::legacy_line(&fields(row)),
+        AuditFormat::Csv => csv::format_legacy_line(&row_fields(row)),
         AuditFormat::Json => {
             serde_json::to_string(row).expect("a row has only numbers and strings") + "\n"
         }
     }
 }
 
-fn fields(row: &AuditRow) -> [String; 8] {
+fn row_fields(row: &AuditRow) -> [String; 8] {
     let time = row.time.map_or(String::new(), time::date);
     let AuditRow { cause, kind, id, by, what, chain, .. } = row.clone();
     [row.number.to_string(), time, cause, kind, id, by.join(" "), what, chain]
 }
 
 /// Compares an exported file with the log. Returns the numbers of its first and last row.
-fn check(rows: &[AuditRow], text: &str) -> Result<(u64, u64), String> {
-    let text = unix(text).trim_end().to_owned() + "\n";
-    let (format, body) = match text.strip_prefix(&unix(&csv_head())) {
+fn verify_export(rows: &[AuditRow], text: &str) -> Result<(u64, u64), String> {
+    let text = normalize_line_endings(text).trim_end().to_owned() + "\n";
+    let (format, body) = match text.strip_prefix(&normalize_line_endings(&csv_header())) {
         Some(body) => (AuditFormat::Csv, body),
         None => (AuditFormat::Json, text.as_str()),
     };
 
-    check_same_log(rows, body, format)
-        .or_else(|error| filled::check(rows, body, format).unwrap_or(Err(error)))
+    verify_against_current_log(rows, body, format)
+        .or_else(|error| filled::verify_pre_backfill_export(rows, body, format).unwrap_or(Err(error)))
 }
 
 /// Editors, mail and git change the ends of lines.
-fn unix(text: &str) -> String {
+fn normalize_line_endings(text: &str) -> String {
     text.replace("\r\n", "\n")
 }
 
 /// The text after a row, if the text begins with that row.
-fn after_row<'t>(text: &'t str, row: &AuditRow, format: AuditFormat) -> Option<&'t str> {
-    text.strip_prefix(&unix(&line(row, format)))
-        .or_else(|| text.strip_prefix(&unix(&legacy_line(row, format))))
+fn strip_row_prefix<'t>(text: &'t str, row: &AuditRow, format: AuditFormat) -> Option<&'t str> {
+    text.strip_prefix(&normalize_line_endings(&format_row(row, format)))
+        .or_else(|| text.strip_prefix(&normalize_line_endings(&format_legacy_row(row, format))))
 }
 
 /// [`check`] for a file that was exported from the log as it is now.
-fn check_same_log(
+fn verify_against_current_log(
     rows: &[AuditRow],
     body: &str,
     format: AuditFormat,
 ) -> Result<(u64, u64), String> {
-    let after = |text, row: &AuditRow| after_row(text, row, format);
+    let after = |text, row: &AuditRow| strip_row_prefix(text, row, format);
     let Some(first) = rows.iter().position(|row| after(body, row).is_some()) else {
-        return Err(no_first_row(rows, body, format));
+        return Err(describe_unknown_first_row(rows, body, format));
     };
     let mut rest = body;
     let mut last = rows[first].number;
@@ -165,7 +165,7 @@ fn check_same_log(
         match after(rest, row) {
             Some(after) => rest = after,
             None => {
-                return Err(difference(&rows[at..], rest, &|text, row| after(text, row).is_some()));
+                return Err(describe_mismatch(&rows[at..], rest, &|text, row| after(text, row).is_some()));
             }
         }
         last = row.number;
@@ -177,7 +177,7 @@ fn check_same_log(
 }
 
 /// Describes why the rows of a file begin with no row of the log.
-fn no_first_row(rows: &[AuditRow], body: &str, format: AuditFormat) -> String {
+fn describe_unknown_first_row(rows: &[AuditRow], body: &str, format: AuditFormat) -> String {
     let advice = "If a spreadsheet or another program saved the file, check the original export";
     let first = body.lines().next().unwrap_or_default();
     if body.trim().is_empty() {
@@ -193,7 +193,7 @@ fn no_first_row(rows: &[AuditRow], body: &str, format: AuditFormat) -> String {
 }
 
 /// Describes how a file that continues with `rest` differs from these rows of the log.
-fn difference<'t>(
+fn describe_mismatch<'t>(
     rows: &[AuditRow],
     rest: &'t str,
     begins_with: &dyn Fn(&'t str, &AuditRow) -> bool,
@@ -245,8 +245,8 @@ mod tests {
         let rows = rows();
         let all: Vec<&AuditRow> = rows.iter().collect();
         for format in [AuditFormat::Json, AuditFormat::Csv] {
-            let text = write(&all, format);
-            assert_eq!(check(&rows, &text), Ok((1, 3)));
+            let text = format_rows(&all, format);
+            assert_eq!(verify_export(&rows, &text), Ok((1, 3)));
             let lines: Vec<&str> = text.split_inclusive('\n').collect();
             let head = lines.len() - 3;
             let without = |n: usize| {
@@ -254,19 +254,19 @@ mod tests {
                 kept.map(|(_, line)| *line).collect::<String>()
             };
             // The end of a range may be anywhere, so may its beginning; the middle may not be gone.
-            assert_eq!(check(&rows, &without(2)), Ok((1, 2)));
-            assert_eq!(check(&rows, &without(0)), Ok((2, 3)));
-            assert_eq!(check(&rows, &without(1)).unwrap_err(), "row 2 is missing");
+            assert_eq!(verify_export(&rows, &without(2)), Ok((1, 2)));
+            assert_eq!(verify_export(&rows, &without(0)), Ok((2, 3)));
+            assert_eq!(verify_export(&rows, &without(1)).unwrap_err(), "row 2 is missing");
             let altered = text.replacen("no", "yes", 1);
-            assert_eq!(check(&rows, &altered).unwrap_err(), "row 2 is altered");
+            assert_eq!(verify_export(&rows, &altered).unwrap_err(), "row 2 is altered");
             let altered = text.replacen("1+1", "1+2", 1);
-            assert_eq!(check(&rows, &altered).unwrap_err(), "row 3 is altered");
+            assert_eq!(verify_export(&rows, &altered).unwrap_err(), "row 3 is altered");
             let added = [&lines[..=head], &["and this\n"], &lines[head + 1..]].concat().concat();
             let stranger = "a row was added before row 2";
-            assert_eq!(check(&rows, &added).unwrap_err(), stranger);
-            assert!(check(&rows, &(text + "x")).is_err());
+            assert_eq!(verify_export(&rows, &added).unwrap_err(), stranger);
+            assert!(verify_export(&rows, &(text + "x")).is_err());
         }
-        assert!(check(&rows, "").is_err());
+        assert!(verify_export(&rows, "").is_err());
     }
 
     #[test]
@@ -274,12 +274,12 @@ mod tests {
         let rows = rows();
         let all: Vec<&AuditRow> = rows.iter().collect();
         for format in [AuditFormat::Json, AuditFormat::Csv] {
-            let unix = write(&all, format).replace("\r\n", "\n");
+            let unix = format_rows(&all, format).replace("\r\n", "\n");
             for text in [unix.replace('\n', "\r\n"), unix.trim_end().into(), format!("{unix}\n \n")]
             {
-                assert_eq!(check(&rows, &text), Ok((1, 3)), "{text}");
+                assert_eq!(verify_export(&rows, &text), Ok((1, 3)), "{text}");
             }
-            assert!(check(&rows, &unix.replace(',', ";")).unwrap_err().contains("a spreadsheet"));
+            assert!(verify_export(&rows, &unix.replace(',', ";")).unwrap_err().contains("a spreadsheet"));
         }
     }
 
@@ -302,10 +302,10 @@ mod tests {
             (AuditFormat::Csv, "\"a;'=1 \u{9b}\u{202e}\"", "a;=1 \u{9b}\u{202e}"),
             (AuditFormat::Json, "\\u009b\\u202e", "\u{9b}\u{202e}"),
         ] {
-            let text = write(&[&rows[0]], format);
+            let text = format_rows(&[&rows[0]], format);
             assert!(text.contains(now), "{text}");
-            assert_eq!(check(&rows, &text), Ok((1, 1)));
-            assert_eq!(check(&rows, &text.replace(now, earlier)), Ok((1, 1)));
+            assert_eq!(verify_export(&rows, &text), Ok((1, 1)));
+            assert_eq!(verify_export(&rows, &text.replace(now, earlier)), Ok((1, 1)));
         }
     }
 }

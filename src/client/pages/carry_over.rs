@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use crate::{
-    api::carry_over::{CarriedOver, Replacement},
+    api::carry_over::{CarryOverReport, PageReplacement},
     client::{
         Client, Result,
-        machine_list::list_this_machine,
-        presence::{name_node, update_node},
+        machine_list::add_this_machine,
+        presence::{assign_sealing_node, update_sealing_node},
     },
     clock,
     control::calls,
@@ -26,14 +26,14 @@ impl Client {
     ///
     /// Afterwards only the members of the new page have access. This needs no key and changes no trust. It can be repeated,
     /// which also completes an interrupted call. A member's name and machines move with her first presence on the new page.
-    pub(crate) fn carry_over(&mut self, old: Id, new: Id) -> Result<CarriedOver> {
-        self.carry_over_selected(&old.to_string(), &new.to_string())
+    pub(crate) fn carry_over(&mut self, old: Id, new: Id) -> Result<CarryOverReport> {
+        self.carry_over_by_name(&old.to_string(), &new.to_string())
     }
 
     /// [`Client::carry_over`] for pages as the user names them.
-    pub(crate) fn carry_over_selected(&mut self, old: &str, new: &str) -> Result<CarriedOver> {
+    pub(crate) fn carry_over_by_name(&mut self, old: &str, new: &str) -> Result<CarryOverReport> {
         let carried = self.call(calls::carry_over::carry(old, new))?;
-        self.carry_notice_settings(&carried.pages)?;
+        self.migrate_notice_settings(&carried.pages)?;
         Ok(carried)
     }
 
@@ -44,17 +44,17 @@ impl Client {
     }
 
     /// Tells the user what has moved, and what she has to do herself. Says nothing if there is neither.
-    pub(crate) fn show_carried_over(&mut self, carried: &CarriedOver) {
+    pub(crate) fn show_carried_over(&mut self, carried: &CarryOverReport) {
         if let Some(moved) = text::carry_over::moved(carried) {
-            self.note(moved);
+            self.show_note(moved);
         }
         if !carried.left.is_empty() {
-            self.advise(text::carry_over::left(&carried.pages, &carried.left, None));
+            self.warn_with_remedy(text::carry_over::left(&carried.pages, &carried.left, None));
         }
     }
 
     /// The settings from which a member's first presence on a page starts: her name and her machines on its predecessor.
-    pub(crate) fn first_presence(&mut self, page: Id, member: PublicKey) -> Result<Presence> {
+    pub(crate) fn inherited_presence(&mut self, page: Id, member: PublicKey) -> Result<Presence> {
         let earlier = self.call(calls::carry_over::earlier_presence(page, member))?;
         Ok(earlier.map_or_else(|| Presence::new(member.raw(), 0), |earlier| earlier.settings))
     }
@@ -65,7 +65,7 @@ impl Client {
         self.report_carried_over(carried.map(Some));
     }
 
-    fn report_carried_over(&mut self, result: Result<Option<CarriedOver>>) {
+    fn report_carried_over(&mut self, result: Result<Option<CarryOverReport>>) {
         match result {
             Ok(Some(carried)) => self.show_carried_over(&carried),
             Ok(None) => {}
@@ -78,7 +78,7 @@ impl Client {
     /// Lets the machine that seals the old page for a member seal the successor too. Returns false if this machine has to.
     ///
     /// A seat moves only with a seal. So a machine that is off, or does not fetch the successor, must not get the seat.
-    pub(super) fn keep_sealer(&mut self, new: Id, key: &SecretKey) -> Result<bool> {
+    pub(super) fn reuse_sealing_machine(&mut self, new: Id, key: &SecretKey) -> Result<bool> {
         let deadline = clock::tick() + SEALER_TIMEOUT;
         let sealer = loop {
             let earlier = self.call(calls::carry_over::earlier_presence(new, key.public()))?;
@@ -90,19 +90,19 @@ impl Client {
         };
 
         if !sealer.has_page {
-            self.note(text::carry_over::sealer_replaced(new, &sealer.key));
+            self.show_note(text::carry_over::sealer_replaced(new, &sealer.key));
             return Ok(false);
         }
 
-        update_node(self, &new.to_string(), key, &mut |draft, presence| {
-            list_this_machine(draft, presence);
-            name_node(draft, presence, sealer.key.raw(), false)
+        update_sealing_node(self, &new.to_string(), key, &mut |draft, presence| {
+            add_this_machine(draft, presence);
+            assign_sealing_node(draft, presence, sealer.key.raw(), false)
         })?;
         Ok(true)
     }
 
     /// Lets the notices that start at login name a renamed club by its new name.
-    fn carry_notice_settings(&self, pages: &Replacement) -> Result<()> {
+    fn migrate_notice_settings(&self, pages: &PageReplacement) -> Result<()> {
         let before = self.notice_settings();
         let old = pages.old.name.to_host();
         let is_old = |club: &String| club.trim_end_matches('.').eq_ignore_ascii_case(&old);

@@ -84,7 +84,7 @@ impl Client {
         slots: &dyn Fn(usize) -> u32,
         will_trust: bool,
     ) -> Result<CreatedPage> {
-        self.allow_creating();
+        self.allow_creating_data_dir();
         let NewPage { name, participants, parameters, zone } = new;
         parameters.check().map_err(ClientError::invalid)?;
         let mut keys = std::collections::HashSet::new();
@@ -95,48 +95,48 @@ impl Client {
         let entries = entries.transpose()?.unwrap_or_default();
         let parameters =
             &Parameters { open_operations_max: slots(entries.len()), ..parameters.clone() };
-        let genesis = genesis(name.clone(), participants.clone(), parameters.clone())?;
+        let genesis = build_genesis(name.clone(), participants.clone(), parameters.clone())?;
         let powers: Vec<u32> = participants.iter().map(|(_, power)| *power).collect();
         // A founder is alone only until the friends are admitted.
         let is_founding = founding::find_founder(participants.iter().copied()).is_some();
-        let warning = survival::warning(&powers, parameters).filter(|_| !is_founding);
-        if let Some(too_large) = survival::too_large(&powers, parameters) {
-            self.advise(too_large);
+        let warning = survival::check_lock_risk(&powers, parameters).filter(|_| !is_founding);
+        if let Some(too_large) = survival::check_first_seal_size(&powers, parameters) {
+            self.warn_with_remedy(too_large);
         }
-        warn_of_others(self, name)?;
+        warn_of_same_name_pages(self, name)?;
         // Trusting the page gives its own warning.
         let is_due =
             |note: &ActionNote| !(will_trust && matches!(note, ActionNote::NameInPublicDns { .. }));
-        if let Some(taken) = taken(name).filter(is_due) {
-            self.show(&taken);
+        if let Some(taken) = check_name_exists_outside(name).filter(is_due) {
+            self.show_action_note(&taken);
         }
-        let page = stage::found(self, Rdata(genesis.encode().into()), entries)?;
+        let page = stage::upload_and_found(self, Rdata(genesis.encode().into()), entries)?;
         if let Some(warning) = &warning {
-            self.advise(warning.clone());
+            self.warn_with_remedy(warning.clone());
         }
 
-        let page = Page::of(page)?;
+        let page = Page::from_summary(page)?;
         if name.is_root() {
             let public = self.call(calls::tree::root_names(page.id, None))?.public;
             if !public.is_empty() {
-                self.advise(root_names::not_for_readers(&public));
+                self.warn_with_remedy(root_names::not_for_readers(&public));
             }
         }
         Ok(CreatedPage {
             page,
-            survival: Survival::of(powers, parameters),
+            survival: Survival::from_powers(powers, parameters),
             warning: warning.map(|warning| warning.to_string()),
         })
     }
 }
 
 /// Warns of other pages with this name, since only one of them can be linked.
-fn warn_of_others(client: &mut Client, name: &Name) -> Result<()> {
+fn warn_of_same_name_pages(client: &mut Client, name: &Name) -> Result<()> {
     let name = name.to_string();
-    let pages = lookup::all(client)?;
+    let pages = lookup::list_all_pages(client)?;
     for other in pages.iter().filter(|page| page.name == name && !page.demonstration) {
         let used = if other.linked { ", which is in use" } else { "" };
-        client.advise(advice!(
+        client.warn_with_remedy(advice!(
             "the name {name} already has a page{used}: {}", other.page_id;
             "This command founds another page with that name, and only one page can be linked"
         ));
@@ -145,7 +145,7 @@ fn warn_of_others(client: &mut Client, name: &Name) -> Result<()> {
 }
 
 /// A warning if the name exists outside the pages: as `localhost`, or in the public DNS.
-pub(super) fn taken(name: &Name) -> Option<ActionNote> {
+pub(super) fn check_name_exists_outside(name: &Name) -> Option<ActionNote> {
     let text = name.to_string();
     let top = text.trim_end_matches('.').rsplit('.').next()?;
     if top == "localhost" {
@@ -159,7 +159,7 @@ pub(super) fn taken(name: &Name) -> Option<ActionNote> {
 ///
 /// # Errors
 /// If the participants or parameters are invalid.
-pub(crate) fn genesis(
+pub(crate) fn build_genesis(
     name: Name,
     participants: Vec<(PublicKey, u32)>,
     parameters: Parameters,
@@ -176,7 +176,7 @@ mod tests {
     #[test]
     fn a_name_of_the_public_dns_gives_a_warning() {
         let check = |name: &str, expect: Option<&str>| {
-            let note = taken(&Name::parse(name).unwrap());
+            let note = check_name_exists_outside(&Name::parse(name).unwrap());
             let said = note.map(|note| {
                 crate::text::error::note::describe(&note, &PublicKey::stub).to_string()
             });

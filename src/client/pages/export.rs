@@ -75,11 +75,11 @@ impl Client {
         out: &mut dyn Write,
     ) -> Result<()> {
         options.check()?;
-        let source = Source { page: page.to_owned(), height: options.height };
-        let out = &mut Output(out);
+        let source = ExportSource { page: page.to_owned(), height: options.height };
+        let out = &mut ExportWriter(out);
         match options.format {
-            ExportFormat::Zone => zone(self, &source, out),
-            ExportFormat::Json => json(self, &source, out),
+            ExportFormat::Zone => export_zone_file(self, &source, out),
+            ExportFormat::Json => export_json(self, &source, out),
             ExportFormat::Bundle | ExportFormat::Snapshot => {
                 export_bundle(self, page, options.format, out)
             }
@@ -88,9 +88,9 @@ impl Client {
 }
 
 /// The caller's writer. A [`ClientError`] inside its errors is passed on unchanged.
-pub(crate) struct Output<'a>(pub &'a mut dyn Write);
+pub(crate) struct ExportWriter<'a>(pub &'a mut dyn Write);
 
-impl Output<'_> {
+impl ExportWriter<'_> {
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
         self.0.write_all(bytes).map_err(|error| match error.downcast::<ClientError>() {
             Ok(error) => error,
@@ -101,27 +101,27 @@ impl Output<'_> {
 }
 
 /// The records to write: a page's current records, or its records at a height.
-struct Source {
+struct ExportSource {
     page: PageSelector,
     height: Option<u64>,
 }
 
-impl Source {
+impl ExportSource {
     /// The records after this owner, and whether more follow.
-    fn part(&self, client: &mut Client, after: Option<Owner>) -> Result<(PageEntriesChunk, bool)> {
+    fn fetch_chunk(&self, client: &mut Client, after: Option<Owner>) -> Result<(PageEntriesChunk, bool)> {
         client.call(calls::contents(&self.page, self.height, after))
     }
 }
 
 /// The records of a page that are served now.
-pub(crate) struct Contents {
+pub(crate) struct ServedContents {
     pub name: Name,
     pub entries: Vec<(Owner, Vec<RecordSet>)>,
 }
 
 /// The head of a page as JSON.
 #[derive(Serialize)]
-struct Exported {
+struct ExportHeader {
     page: String,
     serial: u64,
 }
@@ -130,45 +130,45 @@ struct Exported {
 ///
 /// # Errors
 /// The node's refusal.
-pub(crate) fn contents(client: &mut Client, page: &str) -> Result<Contents> {
+pub(crate) fn fetch_all_records(client: &mut Client, page: &str) -> Result<ServedContents> {
     let mut all = Vec::new();
-    let source = Source { page: page.to_owned(), height: None };
-    let name = each_part(client, &source, &mut |_, part| {
+    let source = ExportSource { page: page.to_owned(), height: None };
+    let name = for_each_chunk(client, &source, &mut |_, part| {
         all.extend(part.entries);
         Ok(part.name)
     })?;
-    Ok(Contents { name, entries: all })
+    Ok(ServedContents { name, entries: all })
 }
 
 /// The records of at most `most` names that follow the name `after`, and the last of these names if more follow.
 ///
 /// # Errors
 /// If `after` is not a name in the page; or the node's refusal.
-pub(crate) fn some_records(
+pub(crate) fn fetch_records_after(
     client: &mut Client,
     page: &Page,
     after: Option<&str>,
     most: usize,
 ) -> Result<(Vec<AnswerRow>, Option<String>)> {
     let after = after.map(|name| Owner::parse(name, &page.name)).transpose();
-    let source = Source { page: page.id.to_string(), height: None };
-    let (mut part, more) = source.part(client, after.map_err(ClientError::invalid)?)?;
+    let source = ExportSource { page: page.id.to_string(), height: None };
+    let (mut part, more) = source.fetch_chunk(client, after.map_err(ClientError::invalid)?)?;
     let more = more || part.entries.len() > most;
     part.entries.truncate(most);
-    let rows = rows(&part)?;
+    let rows = to_record_rows(&part)?;
     let next = rows.last().filter(|_| more).map(|row| row.name.clone());
     Ok((rows, next))
 }
 
 /// Calls `take` with every part of a page, and returns its last result.
-fn each_part<T>(
+fn for_each_chunk<T>(
     client: &mut Client,
-    source: &Source,
+    source: &ExportSource,
     take: &mut dyn FnMut(&Client, PageEntriesChunk) -> Result<T>,
 ) -> Result<T> {
     let mut after = None;
     loop {
-        let (part, more) = source.part(client, after)?;
+        let (part, more) = source.fetch_chunk(client, after)?;
         // The next part begins after the last entry of this one, so an empty part is the end.
         after = part.entries.last().map(|(owner, _)| owner.clone()).filter(|_| more);
         let taken = take(client, part)?;
@@ -178,11 +178,11 @@ fn each_part<T>(
     }
 }
 
-fn zone(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()> {
+fn export_zone_file(client: &mut Client, source: &ExportSource, out: &mut ExportWriter<'_>) -> Result<()> {
     let mut text = String::new();
     let mut writer = None;
     let mut without_address: Option<Vec<Owner>> = None;
-    let are_public = each_part(client, source, &mut |client, part| {
+    let are_public = for_each_chunk(client, source, &mut |client, part| {
         let servers = client.config()?.nameservers(&part.name);
         // A serial has 32 bits and wraps around (RFC 1982).
         let serial = part.serial as u32;
@@ -190,14 +190,14 @@ fn zone(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()
             zonefile::Writer::begin(&part.name, &servers, serial, &mut text)
         });
         let without_address =
-            without_address.get_or_insert_with(|| own_servers(&servers, &part.name));
+            without_address.get_or_insert_with(|| in_zone_nameservers(&servers, &part.name));
         for (index, (owner, sets)) in part.entries.iter().enumerate() {
             if sets.iter().any(|set| [RecordType::A, RecordType::AAAA].contains(&set.rtype)) {
                 without_address.retain(|server| server != owner);
             }
             let refuse = |rtype, nth| part.refused.binary_search(&(index, rtype, nth)).is_ok();
             writer.entry(owner, sets, &refuse, &mut text);
-            if text.len() >= PART_BYTES {
+            if text.len() >= WRITE_CHUNK_BYTES {
                 out.write(text.as_bytes())?;
                 text.clear();
             }
@@ -214,10 +214,10 @@ fn zone(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()
     {
         let page = source.page.to_string();
         let server = server.to_string();
-        client.show(&ActionNote::NameserverWithoutAddress { page, server });
+        client.show_action_note(&ActionNote::NameserverWithoutAddress { page, server });
     }
     if !are_public {
-        client.hint(
+        client.show_hint(
             "the SOA and NS records name this machine, so the file is not for the public DNS\n\
              To name other nameservers, set them under [public] in the configuration",
         );
@@ -226,29 +226,29 @@ fn zone(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()
 }
 
 /// The nameservers whose names are inside the page.
-fn own_servers(servers: &Nameservers, page: &Name) -> Vec<Owner> {
+fn in_zone_nameservers(servers: &Nameservers, page: &Name) -> Vec<Owner> {
     let names = servers.ns_rdata().into_iter().filter_map(|data| Name::from_wire(&data).ok());
     names.filter_map(|name| name.relative_to(page).ok()).collect()
 }
 
 /// Bytes that are written in one call.
-const PART_BYTES: usize = 1 << 16;
+const WRITE_CHUNK_BYTES: usize = 1 << 16;
 
 /// Writes `{"page":…,"serial":…,"records":[…]}`.
-fn json(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()> {
+fn export_json(client: &mut Client, source: &ExportSource, out: &mut ExportWriter<'_>) -> Result<()> {
     let mut separator = "";
-    each_part(client, source, &mut |_, part| {
+    for_each_chunk(client, source, &mut |_, part| {
         let mut text = Vec::new();
         if separator.is_empty() {
-            let head = Exported { page: part.name.to_string(), serial: part.serial };
-            text = encode(&head)?;
+            let head = ExportHeader { page: part.name.to_string(), serial: part.serial };
+            text = encode_json(&head)?;
             // The list of records follows inside the object.
             text.pop();
             text.extend(b",\"records\":[");
         }
-        for row in rows(&part)? {
+        for row in to_record_rows(&part)? {
             text.extend(separator.as_bytes());
-            text.extend(encode(&row)?);
+            text.extend(encode_json(&row)?);
             separator = ",";
         }
         out.write(&text)
@@ -256,13 +256,13 @@ fn json(client: &mut Client, source: &Source, out: &mut Output<'_>) -> Result<()
     out.write(b"]}\n")
 }
 
-fn encode(value: &impl Serialize) -> Result<Vec<u8>> {
+fn encode_json(value: &impl Serialize) -> Result<Vec<u8>> {
     crate::client::json::to_string(value)
         .map(String::into_bytes)
         .map_err(|error| ClientError::refused(format!("cannot write the page as JSON: {error}")))
 }
 
-fn rows(part: &PageEntriesChunk) -> Result<Vec<AnswerRow>> {
+fn to_record_rows(part: &PageEntriesChunk) -> Result<Vec<AnswerRow>> {
     let mut rows = Vec::new();
     for (owner, sets) in &part.entries {
         let name = owner.at(&part.name).map_err(ClientError::refused)?.to_string();
@@ -285,7 +285,7 @@ fn export_bundle(
     client: &mut Client,
     page: &str,
     format: ExportFormat,
-    out: &mut Output<'_>,
+    out: &mut ExportWriter<'_>,
 ) -> Result<()> {
     let mut bytes = Vec::new();
     let mut writer = bundle::Writer::begin(&mut bytes);
@@ -305,7 +305,7 @@ fn export_bundle(
         from = next.filter(|next| *next > start);
     }
     if has_short_forms {
-        client.hint(
+        client.show_hint(
             "djdns 0.1 cannot import this bundle\n\
              The bundle has large batches or seals in a newer, shorter encoding.\n\
              For a node with version 0.1, export with `--format snapshot`",
@@ -340,7 +340,7 @@ mod tests {
         }];
         let part =
             PageEntriesChunk { name, serial: 7, entries: vec![(owner, sets)], refused: Vec::new() };
-        let text = encode(&rows(&part).unwrap()).unwrap();
+        let text = encode_json(&to_record_rows(&part).unwrap()).unwrap();
         let expect = concat!(
             r#"[{"name":"www.ct.","type":"A","ttl":60,"data":"192.0.2.1"},"#,
             r#"{"name":"www.ct.","type":"A","ttl":60,"data":"192.0.2.2"}]"#,

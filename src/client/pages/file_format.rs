@@ -25,7 +25,7 @@ const UNBOUND_OPTIONS: [&str; 4] =
 
 /// A list of names that is not a zone file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ListFormat {
+pub(crate) enum NameListFormat {
     /// A hosts file, or the `custom.list` of Pi-hole 5.
     Hosts,
     /// The `pihole.toml` of Pi-hole 6.
@@ -34,44 +34,44 @@ pub(crate) enum ListFormat {
     Unbound,
 }
 
-impl ListFormat {
+impl NameListFormat {
     /// `None` for a zone file, and for a file in an unknown format.
-    pub(crate) fn of(text: &str, page: &Name) -> Option<ListFormat> {
-        let sample = sample(text);
+    pub(crate) fn detect(text: &str, page: &Name) -> Option<NameListFormat> {
+        let sample = sample_lines(text);
         let first = sample.first()?;
         let mut lines = text.lines().map(str::trim_start);
 
         if first.starts_with('[') {
-            return lines.any(|line| line.starts_with("[dns")).then_some(ListFormat::Pihole);
+            return lines.any(|line| line.starts_with("[dns")).then_some(NameListFormat::Pihole);
         }
-        if is_most(&sample, is_unbound_option) {
+        if most_lines_match(&sample, is_unbound_option) {
             let is_known = |line: &str| UNBOUND_OPTIONS.iter().any(|known| line.starts_with(known));
-            return lines.any(is_known).then_some(ListFormat::Unbound);
+            return lines.any(is_known).then_some(NameListFormat::Unbound);
         }
-        if is_most(&sample, |line| dnsmasq_option(line).is_some()) {
-            let mut options = lines.filter_map(|line| dnsmasq_option(without_comment(line)));
+        if most_lines_match(&sample, |line| parse_dnsmasq_option(line).is_some()) {
+            let mut options = lines.filter_map(|line| parse_dnsmasq_option(strip_comment(line)));
             let is_dnsmasq = options.any(|(option, _)| DNSMASQ_OPTIONS.contains(&option));
-            return is_dnsmasq.then_some(ListFormat::Dnsmasq);
+            return is_dnsmasq.then_some(NameListFormat::Dnsmasq);
         }
 
         // In a reverse zone, a name can look like an address.
-        (!is_reverse_zone(page) && is_hosts_file(&sample)).then_some(ListFormat::Hosts)
+        (!is_reverse_zone(page) && is_hosts_file(&sample)).then_some(NameListFormat::Hosts)
     }
 
     /// The format as the object of a sentence.
-    pub(crate) fn noun(self) -> &'static str {
+    pub(crate) fn description(self) -> &'static str {
         match self {
-            ListFormat::Hosts => "a hosts file",
-            ListFormat::Pihole => "a configuration of Pi-hole",
-            ListFormat::Dnsmasq => "a configuration of dnsmasq",
-            ListFormat::Unbound => "a configuration of Unbound",
+            NameListFormat::Hosts => "a hosts file",
+            NameListFormat::Pihole => "a configuration of Pi-hole",
+            NameListFormat::Dnsmasq => "a configuration of dnsmasq",
+            NameListFormat::Unbound => "a configuration of Unbound",
         }
     }
 }
 
 /// What a file looks like that was refused as a zone file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Appearance {
+pub(crate) enum FormatGuess {
     Zone,
     /// Words without any record type. It may be a short zone file with a mistake.
     Unclear,
@@ -79,15 +79,15 @@ pub(crate) enum Appearance {
     Foreign,
 }
 
-impl Appearance {
-    pub(crate) fn of(text: &str) -> Appearance {
-        let sample = sample(text);
-        if is_most(&sample, is_foreign_line) {
-            Appearance::Foreign
+impl FormatGuess {
+    pub(crate) fn guess(text: &str) -> FormatGuess {
+        let sample = sample_lines(text);
+        if most_lines_match(&sample, is_foreign_line) {
+            FormatGuess::Foreign
         } else if sample.iter().any(|line| is_zone_line(line) && !is_foreign_line(line)) {
-            Appearance::Zone
+            FormatGuess::Zone
         } else {
-            Appearance::Unclear
+            FormatGuess::Unclear
         }
     }
 }
@@ -96,24 +96,24 @@ pub(crate) fn is_reverse_zone(page: &Name) -> bool {
     page.labels().next_back().is_some_and(|label| label == b"arpa")
 }
 
-pub(crate) fn without_comment(line: &str) -> &str {
+pub(crate) fn strip_comment(line: &str) -> &str {
     line.split('#').next().unwrap_or_default().trim()
 }
 
 /// An address without its scope, as in `fe80::1%lo0`.
-pub(crate) fn address(word: &str) -> Option<IpAddr> {
+pub(crate) fn parse_address(word: &str) -> Option<IpAddr> {
     word.split('%').next()?.parse().ok()
 }
 
 /// The option and the value of a line such as `address=/nas.lan/10.0.0.1` or `no-resolv`.
-pub(crate) fn dnsmasq_option(line: &str) -> Option<(&str, &str)> {
+pub(crate) fn parse_dnsmasq_option(line: &str) -> Option<(&str, &str)> {
     let (option, value) = line.split_once('=').unwrap_or((line, ""));
     Some((option.trim(), value.trim())).filter(|(option, _)| is_option_name(option))
 }
 
 fn is_unbound_option(line: &str) -> bool {
     // An IPv6 address has colons too.
-    let is_host = line.split_whitespace().next().and_then(address).is_some();
+    let is_host = line.split_whitespace().next().and_then(parse_address).is_some();
     !is_host && line.split_once(':').is_some_and(|(option, _)| is_option_name(option))
 }
 
@@ -123,19 +123,19 @@ fn is_option_name(word: &str) -> bool {
 }
 
 /// The first lines that are not comments.
-fn sample(text: &str) -> Vec<&str> {
-    let lines = text.lines().map(without_comment);
+fn sample_lines(text: &str) -> Vec<&str> {
+    let lines = text.lines().map(strip_comment);
     lines.filter(|line| !line.is_empty() && !line.starts_with(';')).take(SAMPLE_LINES).collect()
 }
 
-fn is_most(sample: &[&str], test: fn(&str) -> bool) -> bool {
+fn most_lines_match(sample: &[&str], test: fn(&str) -> bool) -> bool {
     2 * sample.iter().filter(|line| test(line)).count() > sample.len()
 }
 
 fn is_hosts_file(sample: &[&str]) -> bool {
     let mut clear = Vec::new();
     for line in sample {
-        match LineKind::of(line) {
+        match LineKind::classify(line) {
             LineKind::Either => {}
             kind => clear.push(kind),
         }
@@ -158,32 +158,32 @@ pub(crate) enum LineKind {
 }
 
 impl LineKind {
-    pub(crate) fn of(line: &str) -> LineKind {
-        if dnsmasq_option(line).is_some_and(|(option, _)| DNSMASQ_OPTIONS.contains(&option)) {
+    pub(crate) fn classify(line: &str) -> LineKind {
+        if parse_dnsmasq_option(line).is_some_and(|(option, _)| DNSMASQ_OPTIONS.contains(&option)) {
             return LineKind::Host;
         }
 
         let words: Vec<&str> = line.split_whitespace().collect();
         let [first, second, rest @ ..] = &words[..] else { return LineKind::Other };
-        if address(first).is_none() || *second == ")" {
+        if parse_address(first).is_none() || *second == ")" {
             return LineKind::Other;
         }
 
         // In a zone file, a TTL, a class or a type follows the name.
         let is_before_type =
             rdata::seconds(second.as_bytes()).is_some() || second.eq_ignore_ascii_case("IN");
-        if is_before_type && rest.len() > 1 && rest.iter().take(2).any(|word| is_type(word)) {
+        if is_before_type && rest.len() > 1 && rest.iter().take(2).any(|word| is_record_type(word)) {
             return LineKind::Record;
         }
         if *second == "IN" || second.parse::<u32>().is_ok() {
             return LineKind::Other;
         }
-        if !is_type(second) || rest.is_empty() {
+        if !is_record_type(second) || rest.is_empty() {
             return LineKind::Host;
         }
 
         let is_data = |word: &&str| {
-            word.parse::<u32>().is_ok() || word.starts_with(['"', '@']) || address(word).is_some()
+            word.parse::<u32>().is_ok() || word.starts_with(['"', '@']) || parse_address(word).is_some()
         };
         if rest.iter().any(is_data) {
             LineKind::Record
@@ -195,12 +195,12 @@ impl LineKind {
     }
 }
 
-fn is_type(word: &str) -> bool {
+fn is_record_type(word: &str) -> bool {
     word.parse::<RecordType>().is_ok()
 }
 
 fn is_zone_line(line: &str) -> bool {
-    line.starts_with('$') || line.split_whitespace().take(4).any(is_type)
+    line.starts_with('$') || line.split_whitespace().take(4).any(is_record_type)
 }
 
 /// Whether a line has the punctuation of another syntax where a zone file has a name.

@@ -55,9 +55,9 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn follow_page(&mut self, page: &str, options: &FollowOptions) -> Result<FollowSettings> {
-        let (report, _) = self.follow_report(page, options)?;
+        let (report, _) = self.follow_with_report(page, options)?;
         Ok(FollowSettings {
-            page: field::id(&report.page_id)?,
+            page: field::parse_id(&report.page_id)?,
             pace: report.pace(),
             max_size: report.bytes_max,
             max_rate: report.bytes_per_second_max,
@@ -66,14 +66,14 @@ impl Client {
     }
 
     /// Also returns which copy the node has after [`FollowOptions::light`], as the node describes it.
-    pub(crate) fn follow_report(
+    pub(crate) fn follow_with_report(
         &mut self,
         page: &str,
         options: &FollowOptions,
     ) -> Result<(Following, Option<String>)> {
         let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
         // A refused light copy must change no setting. The whole page is fetched last, with the new settings.
-        let mut copy = (light == Some(true)).then(|| self.change_copy(page, true)).transpose()?;
+        let mut copy = (light == Some(true)).then(|| self.set_light_copy(page, true)).transpose()?;
         // The node announces a light copy only after it was asked to fetch the whole page.
         let announces_last = light == Some(false) && announce == Some(true);
         let announce = announce.filter(|_| !announces_last);
@@ -81,7 +81,7 @@ impl Client {
             WishChange { pace, bytes_max: max_size, bytes_per_second_max: max_rate, announce };
         let mut report = self.call(calls::follow(page, change))?;
         if light == Some(false) {
-            copy = Some(self.change_copy(page, false)?);
+            copy = Some(self.set_light_copy(page, false)?);
         }
         if announces_last {
             let change = WishChange { announce: Some(true), ..WishChange::default() };

@@ -2,7 +2,7 @@
 
 use crate::{
     api::report::{Forgotten, PageSummary},
-    client::{Client, ClientError, Question, Result, pages::lookup, report_fields as field},
+    client::{Client, ClientError, QuestionKind, Result, pages::lookup, report_fields as field},
     control::calls,
     id::Id,
     node::log::replay::Cause,
@@ -46,34 +46,34 @@ impl Client {
     /// # Errors
     /// [`ClientError::OnlyCopy`] if data may exist nowhere else, and neither `force` nor the user allows the deletion.
     pub fn forget_page(&mut self, page: &str, options: &ForgetOptions) -> Result<ForgottenPage> {
-        let report = self.forget_report(page, options)?;
+        let report = self.forget_with_report(page, options)?;
         let name = |name: &Option<String>| name.as_deref().and_then(|name| Name::parse(name).ok());
         Ok(ForgottenPage {
-            page: field::id(&report.page_id)?,
+            page: field::parse_id(&report.page_id)?,
             name: name(&report.name),
             trusted_for: name(&report.trusted),
             is_linked: report.linked,
         })
     }
 
-    pub(crate) fn forget_report(
+    pub(crate) fn forget_with_report(
         &mut self,
         page: &str,
         options: &ForgetOptions,
     ) -> Result<Forgotten> {
-        let preview = self.preview_loss(page, None);
+        let preview = self.preview_key_or_machine_loss(page, None);
         self.confirm_preview(preview, !options.force)?;
         if !options.force {
-            confirm_loss(self, page)?;
+            confirm_data_loss(self, page)?;
         }
         self.forget_page_unchecked(page, options.untrust)
     }
 }
 
 /// Asks the user before the only copy of something may be deleted.
-fn confirm_loss(client: &mut Client, page: &str) -> Result<()> {
-    let Some((lost, copy)) = lost(client, page)? else { return Ok(()) };
-    if !client.may_ask(Question::Consent) {
+fn confirm_data_loss(client: &mut Client, page: &str) -> Result<()> {
+    let Some((lost, copy)) = describe_data_loss(client, page)? else { return Ok(()) };
+    if !client.may_ask(QuestionKind::Consent) {
         return Err(ClientError::OnlyCopy {
             message: format!("{lost}\n{copy}, or give --yes to delete the page"),
         });
@@ -85,27 +85,27 @@ fn confirm_loss(client: &mut Client, page: &str) -> Result<()> {
 }
 
 /// The data that would be lost with a page, and how to make a copy; `None` if other nodes have all of it.
-fn lost(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
+fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
     let report = match client.call(calls::page(page)) {
         Ok(report) => report.summary,
         Err(ClientError::Failed(_)) => {
-            let rows = lookup::rows(client)?;
+            let rows = lookup::list_page_rows(client)?;
             return Ok(rows
                 .iter()
-                .find_map(|row| lost_of_damaged(&row.summary, row.is_too_large(), page)));
+                .find_map(|row| describe_damaged_page_loss(&row.summary, row.is_too_large(), page)));
         }
         Err(error) => return Err(error),
     };
     if report.damaged.is_some() {
-        return Ok(lost_of_damaged(&report, false, &report.page_id));
+        return Ok(describe_damaged_page_loss(&report, false, &report.page_id));
     }
     let rows = client.audit_log(page)?.rows;
-    let lost = lost_of(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
+    let lost = describe_unshared_data(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
     Ok(lost.map(|lost| (lost, keep_a_copy(page))))
 }
 
-/// [`lost`] for a damaged page, whose log cannot say where its statements were made.
-fn lost_of_damaged(
+/// [`describe_data_loss`] for a damaged page, whose log cannot say where its statements were made.
+fn describe_damaged_page_loss(
     page: &PageSummary,
     is_too_large: bool,
     meant: &str,
@@ -121,7 +121,7 @@ fn lost_of_damaged(
     Some((lost, format!("Copy pages/{page_id} in the data directory")))
 }
 
-fn lost_of(page: &PageSummary, causes: impl Iterator<Item = Cause>) -> Option<String> {
+fn describe_unshared_data(page: &PageSummary, causes: impl Iterator<Item = Cause>) -> Option<String> {
     // The program itself founds the demonstration.
     let is_own = |cause: &Cause| match cause {
         Cause::Founded => !page.demonstration,
@@ -153,7 +153,7 @@ mod tests {
     fn own_statements_are_counted_before_deletion() {
         let check = |demonstration: bool, causes: &[&str], expect: Option<&str>| {
             let page = PageSummary { demonstration, ..PageSummary::example("ct.") };
-            let lost = lost_of(&page, causes.iter().filter_map(|cause| Cause::parse(cause)));
+            let lost = describe_unshared_data(&page, causes.iter().filter_map(|cause| Cause::parse(cause)));
             assert_eq!(lost.is_some(), expect.is_some(), "{lost:?}");
             assert!(expect.is_none_or(|words| lost.unwrap_or_default().contains(words)));
         };
@@ -165,7 +165,7 @@ mod tests {
         let lost = |peers: usize, silent: usize, in_step: bool| {
             let others = Alongside { peers, silent, in_step, ..Alongside::default() };
             let page = PageSummary { alongside: Some(others), ..PageSummary::example("ct.") };
-            lost_of(&page, [Cause::Founded].into_iter()).is_some()
+            describe_unshared_data(&page, [Cause::Founded].into_iter()).is_some()
         };
         assert!(!lost(2, 1, true), "a peer has all of it");
         assert!(lost(2, 2, true) && lost(2, 0, false) && lost(0, 0, true));

@@ -20,7 +20,7 @@ const CELL_CHARS_MAX: usize = 80;
 
 /// Why a file names no founders. Lines count from 1.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum FoundersRefusal {
+pub(crate) enum FoundersFileError {
     #[error("the file is not text: {0}\nSave a spreadsheet as CSV")]
     NotText(String),
     #[error("the file has no key\nWrite one key on each line. A key begins with did:key:z6Mk")]
@@ -92,13 +92,13 @@ pub(crate) struct Founders {
 }
 
 /// A line of the file.
-struct Row {
+struct NumberedCells {
     line: usize,
     cells: Vec<String>,
     is_comment: bool,
 }
 
-impl Row {
+impl NumberedCells {
     fn has_key(&self) -> bool {
         self.cells.iter().any(|cell| looks_like_key(cell))
     }
@@ -126,7 +126,7 @@ impl OtherCells {
     ) {
         self.has_powers |= power_column.is_some();
         if let (None, Some(cell)) = (power_column, cells.get(key_column + 1)) {
-            let warning = || FoundersWarning::MissingPower { line, cell: shown(cell) };
+            let warning = || FoundersWarning::MissingPower { line, cell: format_cell(cell) };
             self.missing_power.get_or_insert_with(warning);
         }
 
@@ -136,7 +136,7 @@ impl OtherCells {
 
     fn note_unused<'c>(&mut self, mut cells: impl Iterator<Item = &'c String>, line: usize) {
         if let Some(cell) = cells.find(|cell| mentions_number(cell)) {
-            let warning = || FoundersWarning::UnusedNumber { line, cell: shown(cell) };
+            let warning = || FoundersWarning::UnusedNumber { line, cell: format_cell(cell) };
             self.unused_number.get_or_insert_with(warning);
         }
     }
@@ -147,18 +147,18 @@ impl OtherCells {
     }
 }
 
-pub(crate) fn read(bytes: &[u8]) -> Result<Founders, FoundersRefusal> {
-    let text = text_file::decode(bytes).map_err(|why| FoundersRefusal::NotText(why.to_string()))?;
+pub(crate) fn parse_founders(bytes: &[u8]) -> Result<Founders, FoundersFileError> {
+    let text = text_file::decode(bytes).map_err(|why| FoundersFileError::NotText(why.to_string()))?;
     if text.contains(&0) {
-        return Err(FoundersRefusal::NotText("it has binary data".to_owned()));
+        return Err(FoundersFileError::NotText("it has binary data".to_owned()));
     }
 
     // Keys and powers are ASCII, so the encoding of other columns does not matter.
-    let mut rows = rows(&String::from_utf8_lossy(&text));
+    let mut rows = split_rows(&String::from_utf8_lossy(&text));
     let mut warnings = Vec::from_iter(keys_in_comments(&rows));
     rows.retain(|row| !row.is_comment);
 
-    let header = rows.first().is_some_and(Row::may_be_header).then(|| rows.remove(0));
+    let header = rows.first().is_some_and(NumberedCells::may_be_header).then(|| rows.remove(0));
     let power_column = header.as_ref().and_then(|header| power_column(header, &mut warnings));
     if let (Some(header), Some(first), None) = (&header, rows.first(), power_column) {
         warnings.extend(doubtful_header(header, first));
@@ -168,38 +168,38 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Founders, FoundersRefusal> {
     let mut lines: HashMap<PublicKey, usize> = HashMap::new();
     let mut other_cells = OtherCells::default();
     let named_columns = header.as_ref().map_or(0, |header| header.cells.len());
-    for Row { line, cells, .. } in rows {
-        let (key, key_column) = key_in(&cells, line)?;
+    for NumberedCells { line, cells, .. } in rows {
+        let (key, key_column) = find_key_in_row(&cells, line)?;
         if let Some(first) = lines.insert(key, line) {
-            return Err(FoundersRefusal::Repeated { line, first });
+            return Err(FoundersFileError::Repeated { line, first });
         }
         if let Some(column) = power_column {
-            members.push((key, power_in(cells.get(column), line)?));
+            members.push((key, parse_power(cells.get(column), line)?));
             // A decimal comma can push a part of the power beyond the named columns.
             other_cells.note_unused(cells.iter().skip(named_columns.max(key_column + 1)), line);
             continue;
         }
 
         let column = unnamed_power_column(&cells, key_column, header.is_some(), line)?;
-        members.push((key, column.map_or(Ok(1), |column| power_in(cells.get(column), line))?));
+        members.push((key, column.map_or(Ok(1), |column| parse_power(cells.get(column), line))?));
         other_cells.note(&cells, key_column, column, line);
     }
 
     if members.is_empty() {
-        return Err(FoundersRefusal::Empty);
+        return Err(FoundersFileError::Empty);
     }
     warnings.extend(other_cells.warnings());
     Ok(Founders { members, warnings })
 }
 
-fn keys_in_comments(rows: &[Row]) -> Option<FoundersWarning> {
+fn keys_in_comments(rows: &[NumberedCells]) -> Option<FoundersWarning> {
     let mut comments = rows.iter().filter(|row| row.is_comment && row.has_key());
     let line = comments.next()?.line;
     Some(FoundersWarning::KeyInComment { line, others: comments.count() })
 }
 
 /// The first column that is named as the powers.
-fn power_column(header: &Row, warnings: &mut Vec<FoundersWarning>) -> Option<usize> {
+fn power_column(header: &NumberedCells, warnings: &mut Vec<FoundersWarning>) -> Option<usize> {
     let is_power = |name: &String| POWER_HEADERS.contains(&name.to_lowercase().as_str());
     let column = header.cells.iter().position(is_power)?;
 
@@ -211,7 +211,7 @@ fn power_column(header: &Row, warnings: &mut Vec<FoundersWarning>) -> Option<usi
 }
 
 /// A first line that does not name the keys may be a founder whose key is missing.
-fn doubtful_header(header: &Row, first: &Row) -> Option<FoundersWarning> {
+fn doubtful_header(header: &NumberedCells, first: &NumberedCells) -> Option<FoundersWarning> {
     let key_column = first.cells.iter().position(|cell| looks_like_key(cell))?;
 
     // In a plain list, the name `Public key` has become two cells.
@@ -224,7 +224,7 @@ fn doubtful_header(header: &Row, first: &Row) -> Option<FoundersWarning> {
 }
 
 /// The rows that are not empty.
-fn rows(text: &str) -> Vec<Row> {
+fn split_rows(text: &str) -> Vec<NumberedCells> {
     // The line with the first key shows the delimiter. A name in it may have a comma, so the key's neighbours decide.
     let sample = text.lines().find(|line| line.contains("z6Mk")).unwrap_or_default();
     let (before, after) = sample.split_once("z6Mk").unwrap_or_default();
@@ -261,7 +261,7 @@ fn rows(text: &str) -> Vec<Row> {
             let words = only.split(|c: char| c == '=' || c.is_whitespace());
             cells = words.filter(|word| !word.is_empty()).map(str::to_owned).collect();
         }
-        rows.push(Row { line, cells, is_comment });
+        rows.push(NumberedCells { line, cells, is_comment });
     }
     rows
 }
@@ -283,15 +283,15 @@ fn looks_like_key(cell: &str) -> bool {
 }
 
 /// The only key of a row, and its column.
-fn key_in(cells: &[String], line: usize) -> Result<(PublicKey, usize), FoundersRefusal> {
+fn find_key_in_row(cells: &[String], line: usize) -> Result<(PublicKey, usize), FoundersFileError> {
     let mut keys = cells.iter().enumerate().filter(|(_, cell)| looks_like_key(cell));
-    let (column, cell) = keys.next().ok_or(FoundersRefusal::NoKey { line })?;
+    let (column, cell) = keys.next().ok_or(FoundersFileError::NoKey { line })?;
     if keys.next().is_some() {
-        return Err(FoundersRefusal::SeveralKeys { line });
+        return Err(FoundersFileError::SeveralKeys { line });
     }
 
     let key = PublicKey::parse(&pasted::key(cell));
-    Ok((key.map_err(|_| FoundersRefusal::InvalidKey { line, cell: shown(cell) })?, column))
+    Ok((key.map_err(|_| FoundersFileError::InvalidKey { line, cell: format_cell(cell) })?, column))
 }
 
 /// The column of a row's power in a file without a column `power`: without any header, the number right after the key.
@@ -300,7 +300,7 @@ fn unnamed_power_column(
     key_column: usize,
     has_header: bool,
     line: usize,
-) -> Result<Option<usize>, FoundersRefusal> {
+) -> Result<Option<usize>, FoundersFileError> {
     let next = key_column + 1;
     let is_power = !has_header && cells.get(next).is_some_and(|cell| begins_with_number(cell));
 
@@ -309,7 +309,7 @@ fn unnamed_power_column(
     // Beside a power, a percentage only restates it.
     let is_doubtful = |cell: &&String| is_number(cell) && !(is_power && cell.ends_with('%'));
     if let Some(cell) = others.iter().find(is_doubtful) {
-        return Err(FoundersRefusal::UnknownColumn { line, cell: shown(cell) });
+        return Err(FoundersFileError::UnknownColumn { line, cell: format_cell(cell) });
     }
     Ok(is_power.then_some(next))
 }
@@ -330,18 +330,18 @@ fn mentions_number(cell: &str) -> bool {
     words.any(|word| word.starts_with(char::is_numeric))
 }
 
-fn power_in(cell: Option<&String>, line: usize) -> Result<u32, FoundersRefusal> {
+fn parse_power(cell: Option<&String>, line: usize) -> Result<u32, FoundersFileError> {
     let cell = cell.map_or("", String::as_str);
 
     // A spreadsheet may write 2 as `2.0` or `2,00`. But `1,000` can mean a thousand, or one.
     let zeros = [".0", ".00", ",0", ",00"];
     let whole = zeros.iter().find_map(|zeros| cell.strip_suffix(zeros)).unwrap_or(cell);
 
-    let power = parse::power(whole);
-    power.map_err(|_| FoundersRefusal::InvalidPower { line, cell: shown(cell) })
+    let power = parse::parse_power(whole);
+    power.map_err(|_| FoundersFileError::InvalidPower { line, cell: format_cell(cell) })
 }
 
-fn shown(cell: &str) -> String {
+fn format_cell(cell: &str) -> String {
     shortened(one_line(&cell.replace(char::is_control, " ")), CELL_CHARS_MAX)
 }
 
@@ -355,8 +355,8 @@ mod tests {
     }
 
     /// Reads a text in which `@1` and `@2` stand for keys.
-    fn read_text(text: &str) -> Result<Founders, FoundersRefusal> {
-        read(text.replace("@1", &key(1).to_string()).replace("@2", &key(2).short_form()).as_bytes())
+    fn read_text(text: &str) -> Result<Founders, FoundersFileError> {
+        parse_founders(text.replace("@1", &key(1).to_string()).replace("@2", &key(2).short_form()).as_bytes())
     }
 
     #[test]

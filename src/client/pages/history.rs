@@ -2,8 +2,8 @@
 
 use crate::{
     api::{
-        excerpt::HistoryOf,
-        history::{Row, Rows},
+        excerpt::HistoryQuery,
+        history::{HistoryRow, HistoryRows},
         report::history::RowKind,
         request::PageSelector,
     },
@@ -69,7 +69,7 @@ pub struct HistoryEvent {
 }
 
 impl HistoryEvent {
-    fn of(row: Row) -> HistoryEvent {
+    fn from_row(row: HistoryRow) -> HistoryEvent {
         let kind = match row.kind {
             RowKind::Founded => EventKind::Founded,
             RowKind::Operation => EventKind::Operation,
@@ -103,25 +103,25 @@ impl Client {
         page: &str,
         options: &HistoryOptions,
     ) -> Result<Vec<HistoryEvent>> {
-        Ok(Parts::new(page, options).rest(self)?.into_iter().map(HistoryEvent::of).collect())
+        Ok(HistoryPager::new(page, options).fetch_remaining(self)?.into_iter().map(HistoryEvent::from_row).collect())
     }
 }
 
 /// Events in the first part (choice: a few screens). Each further part is twice as long.
-const FIRST_PART: usize = 200;
+const FIRST_CHUNK_EVENTS: usize = 200;
 
 /// Requests the events of a page in parts, newest first.
-pub(crate) struct Parts {
+pub(crate) struct HistoryPager {
     page: PageSelector,
-    next: HistoryOf,
+    next: HistoryQuery,
     /// The largest number of further events.
     left: usize,
 }
 
-impl Parts {
-    pub(crate) fn new(page: &str, &HistoryOptions { diff, limit }: &HistoryOptions) -> Parts {
-        let next = HistoryOf { from: None, count: FIRST_PART, diff };
-        Parts { page: page.to_owned(), next, left: limit.unwrap_or(usize::MAX) }
+impl HistoryPager {
+    pub(crate) fn new(page: &str, &HistoryOptions { diff, limit }: &HistoryOptions) -> HistoryPager {
+        let next = HistoryQuery { from: None, count: FIRST_CHUNK_EVENTS, diff };
+        HistoryPager { page: page.to_owned(), next, left: limit.unwrap_or(usize::MAX) }
     }
 
     pub(crate) fn has_more(&self) -> bool {
@@ -129,27 +129,27 @@ impl Parts {
     }
 
     /// All further rows.
-    pub(crate) fn rest(&mut self, client: &mut Client) -> Result<Vec<Row>> {
-        let mut rows = self.next(client)?;
+    pub(crate) fn fetch_remaining(&mut self, client: &mut Client) -> Result<Vec<HistoryRow>> {
+        let mut rows = self.fetch_next(client)?;
         while self.has_more() {
-            rows.extend(self.next(client)?);
+            rows.extend(self.fetch_next(client)?);
         }
         Ok(rows)
     }
 
-    pub(crate) fn next(&mut self, client: &mut Client) -> Result<Vec<Row>> {
-        let of = HistoryOf { count: self.next.count.min(self.left), ..self.next };
-        let Rows { mut rows, next } = client.history_part(&self.page, of)?;
+    pub(crate) fn fetch_next(&mut self, client: &mut Client) -> Result<Vec<HistoryRow>> {
+        let of = HistoryQuery { count: self.next.count.min(self.left), ..self.next };
+        let HistoryRows { mut rows, next } = client.fetch_history_chunk(&self.page, of)?;
         rows.truncate(self.left);
         self.left = if next.is_some() { self.left - rows.len() } else { 0 };
-        self.next = HistoryOf { from: next, count: of.count.saturating_mul(2), ..of };
+        self.next = HistoryQuery { from: next, count: of.count.saturating_mul(2), ..of };
         Ok(rows)
     }
 }
 
 impl Client {
     /// Some events of a page, newest first.
-    pub(crate) fn history_part(&mut self, page: &str, of: HistoryOf) -> Result<Rows> {
+    pub(crate) fn fetch_history_chunk(&mut self, page: &str, of: HistoryQuery) -> Result<HistoryRows> {
         self.call(calls::history_part(page, of))
     }
 }

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use crate::{
     api::{
         report::{Chosen, FieldReport, Verified},
-        trust::Hole,
+        trust::HistoryGap,
     },
     client::{Client, Page, Result, report_fields as field},
     control::calls,
@@ -70,9 +70,9 @@ impl Client {
     pub fn verify_page(&mut self, page: &str, full: bool) -> Result<Verification> {
         let Verified {
             page_id, height, statements, signatures, certificates, forked: fork, ..
-        } = self.verify_report(page, full)?;
+        } = self.verify_with_report(page, full)?;
         Ok(Verification {
-            page: field::id(&page_id)?,
+            page: field::parse_id(&page_id)?,
             height,
             statements,
             signatures,
@@ -81,7 +81,7 @@ impl Client {
         })
     }
 
-    pub(crate) fn verify_report(&mut self, page: &str, full: bool) -> Result<Verified> {
+    pub(crate) fn verify_with_report(&mut self, page: &str, full: bool) -> Result<Verified> {
         self.call(calls::verify(page, full))
     }
 
@@ -92,7 +92,7 @@ impl Client {
         }
 
         match self.call_if_possible(calls::trust::holes(&verified.page_id)) {
-            Some(holes) => holes.iter().map(Hole::heights).collect(),
+            Some(holes) => holes.iter().map(HistoryGap::heights).collect(),
             None => Vec::from([RangeInclusive::new(1, verified.held_from)]),
         }
     }
@@ -114,7 +114,7 @@ impl Client {
         Ok(Freshness {
             is_fresh,
             reason,
-            seal: field::id(&seal)?,
+            seal: field::parse_id(&seal)?,
             height,
             strength_bp,
             coherence_bp,
@@ -130,16 +130,16 @@ impl Client {
     /// # Errors
     /// If the page has no fork with such a seal.
     pub fn choose_seal(&mut self, page: &str, seal: &str) -> Result<ChosenSeal> {
-        let Chosen { page, at, gone } = self.choose_report(page, seal)?;
+        let Chosen { page, at, gone } = self.choose_fork_with_report(page, seal)?;
         Ok(ChosenSeal {
-            page: Page::of(page)?,
-            seal: field::id(&at.seal)?,
+            page: Page::from_summary(page)?,
+            seal: field::parse_id(&at.seal)?,
             height: at.height,
             removed_seals: gone,
         })
     }
 
-    pub(crate) fn choose_report(&mut self, page: &str, seal: &str) -> Result<Chosen> {
+    pub(crate) fn choose_fork_with_report(&mut self, page: &str, seal: &str) -> Result<Chosen> {
         self.call(calls::choose_seal(page, seal))
     }
 }

@@ -36,19 +36,19 @@ impl Client {
             return Err(ActionError::InvitationToDemonstration { page: page.name.clone() }.into());
         }
         if report.roster.iter().all(|seat| seat.node.is_none()) {
-            let Some(own) = participant::members(self, &page.page_id)?.into_iter().next() else {
+            let Some(own) = participant::own_participant_keys(self, &page.page_id)?.into_iter().next() else {
                 return Err(ActionError::InvitationWithoutHost { page: page.name.clone() }.into());
             };
             self.host(
                 &page.page_id,
                 &HostOptions { key: Some(own.name.clone()), ..HostOptions::default() },
             )?;
-            self.note(format!(
+            self.show_note(format!(
                 "no node hosted {}, so this machine now hosts it for {} and receives requests to join",
                 page.name, own.name
             ));
         }
-        invitation(self, page)
+        build_invitation(self, page)
     }
 
     /// The line of an invitation, and whether it has an address of this node. Announces nothing.
@@ -61,16 +61,16 @@ impl Client {
 ///
 /// # Errors
 /// When the daemon cannot be asked.
-pub(crate) fn invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
-    let name = field::name(&page.name)?;
-    let id = field::id(&page.page_id)?;
-    dht_entry::permit(client, Some(id), true);
+pub(crate) fn build_invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
+    let name = field::parse_name(&page.name)?;
+    let id = field::parse_id(&page.page_id)?;
+    dht_entry::permit_dht(client, Some(id), true);
     let (line, has_address) = client.invitation_line(&page.page_id)?;
     if let Some(Some(problem)) = client.call_if_possible(calls::transfer::cut_off()) {
         client.warn(format!("for now this invitation works only on this network\n{problem}"));
     }
     if !has_address {
-        client.hint(
+        client.show_hint(
             "no address of this node is known, so your friends find the page only in the DHT or on this network",
         );
     }

@@ -8,9 +8,9 @@ use crate::{
         keys::{
             copies,
             file::KeyFile,
-            people::People,
+            people::AddressBook,
             ring::{Keyring, StoredKey},
-            spelling::{DEFAULT_KEY_NAME, key_name_for, spelling},
+            spelling::{DEFAULT_KEY_NAME, key_name_for, find_chosen_spelling},
         },
         pages::{
             anchor::{NewAnchor, check_name},
@@ -94,12 +94,12 @@ impl Client {
     /// [`ClientError::WouldReplacePublicNames`] for a name of the public DNS or a special name, without `replace` or
     /// [`Ui::confirm`](crate::client::Ui::confirm).
     pub fn trust_invitation(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
-        let invitation = parse(&[line.to_owned()])?;
+        let invitation = parse_invitation(&[line.to_owned()])?;
         check_name(&invitation.name)?;
         if self.daemon_runs()? {
-            self.confirm_takeover(&invitation.name, replace)?;
+            self.confirm_name_takeover(&invitation.name, replace)?;
         }
-        let mut joined = self.begin_to_fetch(line, replace)?;
+        let mut joined = self.trust_and_start_fetch(line, replace)?;
         let name = joined.trusted.name.clone();
         let anchor = NewAnchor { name: &name, page: joined.trusted.page, replaces: replace };
         anchor.wait_for_page(self, &mut joined.trusted, true)?;
@@ -108,15 +108,15 @@ impl Client {
 
     /// [`Client::trust_invitation`], which waits only some seconds for the page. The daemon continues the search.
     ///
-    /// [`Client::confirm_takeover`] has to come first.
-    pub(crate) fn begin_to_fetch(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
-        let invitation = parse(&[line.to_owned()])?;
+    /// [`Client::confirm_name_takeover`] has to come first.
+    pub(crate) fn trust_and_start_fetch(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
+        let invitation = parse_invitation(&[line.to_owned()])?;
         if !self.daemon_runs()? {
             return Err(ActionError::NoDaemonForJoin.into());
         }
         let Invitation { name, page, .. } = &invitation;
-        dht_entry::permit(self, Some(*page), false);
-        let is_inviter_reachable = look_for_inviter(self, &invitation, line)?;
+        dht_entry::permit_dht(self, Some(*page), false);
+        let is_inviter_reachable = start_inviter_search(self, &invitation, line)?;
         require_known_seal(self, *page, line, replace)?;
         let anchor = NewAnchor { name, page: *page, replaces: replace };
         Ok(JoinedPage { trusted: anchor.trust(self)?, is_inviter_reachable, request: None })
@@ -144,14 +144,14 @@ impl Client {
             let named = options
                 .key
                 .as_deref()
-                .map(|name| signing::identity(self, Some(name)))
+                .map(|name| signing::signer_public_key(self, Some(name)))
                 .transpose()?;
-            let members = participant::members(self, &page)?;
+            let members = participant::own_participant_keys(self, &page)?;
             if let Some(member) = members
                 .iter()
                 .find(|member| named.is_none_or(|named| named == member.file.public()))
             {
-                self.note(format!("you are already a member of {}", bare(&trusted.name)));
+                self.show_note(format!("you are already a member of {}", bare(&trusted.name)));
                 self.finish_invited_switch(trusted, options.key.as_deref());
                 self.complete_join(trusted, member, options)?;
                 return Ok(None);
@@ -162,13 +162,13 @@ impl Client {
                 names.is_none_or(|(new, old)| is_namesake(new, old)) || waiting.proposal.is_some()
             };
             if let Some(waiting) =
-                pending_join::waiting(self, trusted.page, named)?.filter(has_name)
+                pending_join::find_pending_join(self, trusted.page, named)?.filter(has_name)
             {
-                self.note("you have already sent a request, and the members have not decided yet");
+                self.show_note("you have already sent a request, and the members have not decided yet");
                 return Ok(Some(JoinRequest { key: waiting.author, petition: waiting.id }));
             }
         }
-        self.send_request(&trusted.name, trusted.page, is_here, options, None).map(Some)
+        self.send_join_request(&trusted.name, trusted.page, is_here, options, None).map(Some)
     }
 
     /// Hosts the page for a member who has not finished her admission, or who was listed as a founder and has signed no presence.
@@ -180,11 +180,11 @@ impl Client {
     ) -> Result<()> {
         let page = trusted.page.to_string();
         let presence =
-            signing::drafted(self, &page, &member.file.public(), Vec::new(), 0)?.presence;
+            signing::fetch_draft_unchecked(self, &page, &member.file.public(), Vec::new(), 0)?.presence;
         let is_new = presence.as_ref().is_none_or(|own| own.sequence == 0);
         if let Some(own) = presence.filter(|own| !own.node.is_empty()) {
             if let Some(name) = options.name.as_deref().filter(|name| own.name() != Some(*name)) {
-                self.advise(name_unchanged(&trusted.name, name));
+                self.warn_with_remedy(name_unchanged(&trusted.name, name));
             }
             return Ok(());
         }
@@ -196,7 +196,7 @@ impl Client {
             && options.hosts_member
             && let Err(error) = self.host_for_member(trusted, member, options)
         {
-            self.advise(member_without_node(&trusted.name, &error));
+            self.warn_with_remedy(member_without_node(&trusted.name, &error));
         }
         Ok(())
     }
@@ -207,11 +207,11 @@ impl Client {
         member: &StoredKey,
         options: &JoinOptions,
     ) -> Result<()> {
-        let key = participant::signer(self, &trusted.page.to_string(), Some(&member.name))?;
+        let key = participant::unlock_participant_key(self, &trusted.page.to_string(), Some(&member.name))?;
         let update = self.finish_admission(trusted.page, &key, options.name.clone())?;
 
         if update.seat_lent_to.is_none() {
-            self.note(format!(
+            self.show_note(format!(
                 "this machine now makes changes of {} final for you",
                 bare(&trusted.name)
             ));
@@ -219,16 +219,16 @@ impl Client {
         Ok(())
     }
 
-    /// Does the part of [`Client::join`] that needs the user's key, without waiting for the page. [`Client::begin_to_fetch`]
+    /// Does the part of [`Client::join`] that needs the user's key, without waiting for the page. [`Client::trust_and_start_fetch`]
     /// has to follow.
     ///
     /// Returns `None` if the page is here already or would replace another page. Only [`Client::join`] handles these cases.
-    pub(crate) fn request_before_arrival(
+    pub(crate) fn request_join_before_fetch(
         &mut self,
         line: &str,
         options: &JoinOptions,
     ) -> Result<Option<JoinRequest>> {
-        let invitation = parse(&[line.to_owned()])?;
+        let invitation = parse_invitation(&[line.to_owned()])?;
         let Invitation { name, page, .. } = &invitation;
         check_name(name)?;
         self.require_daemon()?;
@@ -236,19 +236,19 @@ impl Client {
         if pages.iter().any(|stored| stored.page_id == page.to_string()) {
             return Ok(None);
         }
-        dht_entry::permit(self, Some(*page), false);
+        dht_entry::permit_dht(self, Some(*page), false);
         // A comparison fetches the page, which only the inviting node may have.
-        look_for_inviter(&mut self.sharing_link().with_ui(Silent), &invitation, line)?;
+        start_inviter_search(&mut self.new_sharing_connection().with_ui(Silent), &invitation, line)?;
         require_known_seal(self, *page, line, options.replace)?;
-        let comparison = NewAnchor { name, page: *page, replaces: false }.compare(self)?;
+        let comparison = NewAnchor { name, page: *page, replaces: false }.compare_with_current(self)?;
         if comparison.is_some_and(|comparison| comparison.needs_consent) {
             return Ok(None);
         }
-        self.send_request(name, *page, false, options, None).map(Some)
+        self.send_join_request(name, *page, false, options, None).map(Some)
     }
 
     /// Signs a request to join, and hands it to the daemon. With `lost`, the key asks to take the place of that key.
-    pub(crate) fn send_request(
+    pub(crate) fn send_join_request(
         &mut self,
         page_name: &Name,
         page: Id,
@@ -257,12 +257,12 @@ impl Client {
         lost: Option<PublicKey>,
     ) -> Result<JoinRequest> {
         let (key, key_name) =
-            signer_or_new_key(self, options.key.as_deref(), options.name.as_deref())?;
-        let name = options.name.clone().unwrap_or_else(|| self.spelt_name(&key.public(), key_name));
+            load_or_create_signer(self, options.key.as_deref(), options.name.as_deref())?;
+        let name = options.name.clone().unwrap_or_else(|| self.preferred_name_spelling(&key.public(), key_name));
         let author = key.public();
         let joining = Joining { acceptance: operation::accept(&page, &key), name };
         // Only the newest request of a key counts (G13).
-        let waiting = pending_join::waiting(self, page, Some(author))?;
+        let waiting = pending_join::find_pending_join(self, page, Some(author))?;
         let created = clock::now().max(waiting.map_or(0, |waiting| waiting.created.0 + 1));
         let asking = match lost {
             Some(lost) => joining.build_key_replacement_request(&lost, author.raw(), created),
@@ -277,9 +277,9 @@ impl Client {
         }
 
         // By this key, the daemon knows when to fetch the whole history (N18).
-        self.report_own_keys();
-        self.remind_to_host(page_name, page, key.public(), None);
-        copies::change(self, |state| {
+        self.send_own_keys_to_node();
+        self.save_join_reminder(page_name, page, key.public(), None);
+        copies::update_recovery_state(self, |state| {
             state.early_requests.retain(|row| row.0 != page);
             state.early_requests.extend((!is_here).then_some((page, author, joining.name)));
         });
@@ -287,28 +287,28 @@ impl Client {
     }
 
     /// The name of a key as the user has spelt it in a club, or in a request to join.
-    pub(crate) fn spelt_name(&mut self, key: &PublicKey, key_name: String) -> String {
-        let mut chosen = signing::names(self);
+    pub(crate) fn preferred_name_spelling(&mut self, key: &PublicKey, key_name: String) -> String {
+        let mut chosen = signing::fetch_self_chosen_names(self);
         for request in self.own_petitions().unwrap_or_default() {
             chosen.extend(request.joins_as.map(|name| (request.author.to_string(), name)));
         }
 
-        spelling(key, &key_name, &chosen).unwrap_or(key_name)
+        find_chosen_spelling(key, &key_name, &chosen).unwrap_or(key_name)
     }
 }
 
 /// The lines of versions before 0.7 have no known seal.
 fn require_known_seal(client: &mut Client, page: Id, line: &str, replace: bool) -> Result<()> {
     match KnownSeal::find(line).map_err(ClientError::invalid)? {
-        Some(known) => known_seal::require(client, page, known, replace),
+        Some(known) => known_seal::require_known_seal(client, page, known, replace),
         None => Ok(()),
     }
 }
 
 /// Starts the search for the node that invited. False if that node is known to be out of reach.
-fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) -> Result<bool> {
+fn start_inviter_search(client: &mut Client, invitation: &Invitation, line: &str) -> Result<bool> {
     if invitation.beacon.is_some() {
-        client.note("looking for the machine that invited you");
+        client.show_note("looking for the machine that invited you");
     }
     let web = WebAddress::find(line).map(|address| address.word()).unwrap_or_default();
     let line = format!("{invitation} {} {web}", Hints::find(line));
@@ -319,9 +319,9 @@ fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) ->
     let connected = client.call(calls::connect(Code::Long(beacon.clone()).to_string()));
     // The wait for the page reports a refusal of this machine.
     if let Err(error) = &connected
-        && client.refused_sends().is_none()
+        && client.find_send_denied_problem().is_none()
     {
-        client.hint(format!(
+        client.show_hint(format!(
             "the machine that invited you cannot be reached ({error}). Other machines may have the page"
         ));
     }
@@ -329,22 +329,22 @@ fn look_for_inviter(client: &mut Client, invitation: &Invitation, line: &str) ->
 }
 
 /// The key named `key`, or the user's only key, with its name. A user without a key gets a new key, named after `person`.
-pub(crate) fn signer_or_new_key(
+pub(crate) fn load_or_create_signer(
     client: &mut Client,
     key: Option<&str>,
     person: Option<&str>,
 ) -> Result<(SecretKey, String)> {
     let ring = Keyring::open(client)?;
     if key.is_some() || !ring.names()?.is_empty() {
-        let key = signing::signer(client, key)?;
-        let name = ring.of(&key.public())?.map_or_else(String::new, |stored| stored.name);
+        let key = signing::unlock_signer(client, key)?;
+        let name = ring.find_by_public_key(&key.public())?.map_or_else(String::new, |stored| stored.name);
         return Ok((key, name));
     }
     let name = &new_key_name(client, person)?;
     let key = SecretKey::from_seed(&random::bytes());
-    People::open(client)?.check_free(name, &key.public())?;
+    AddressBook::open(client)?.check_name_available(name, &key.public())?;
     let stored = ring.add(name, KeyFile::plain(&key))?;
-    client.note_of_kind(
+    client.show_note_of_kind(
         NoteKind::NewKey,
         format!(
             "you have a new key, {name}: {}\n\
@@ -359,7 +359,7 @@ pub(crate) fn signer_or_new_key(
 pub(crate) fn new_key_name(client: &Client, person: Option<&str>) -> Result<String> {
     let name = key_name_for(person.unwrap_or(DEFAULT_KEY_NAME));
     // A name that means a friend's key cannot mean this one.
-    let is_free = !name.is_empty() && People::open(client)?.key(&name).is_none();
+    let is_free = !name.is_empty() && AddressBook::open(client)?.key_for_name(&name).is_none();
     Ok(if is_free { name } else { DEFAULT_KEY_NAME.to_owned() })
 }
 
@@ -367,16 +367,16 @@ pub(crate) fn new_key_name(client: &Client, person: Option<&str>) -> Result<Stri
 ///
 /// # Errors
 /// If they are not an invitation.
-pub(crate) fn parse(words: &[String]) -> Result<Invitation> {
+pub(crate) fn parse_invitation(words: &[String]) -> Result<Invitation> {
     let line = words.join(" ");
-    let invitation = line.parse().map_err(|refusal| other_command(words, refusal))?;
+    let invitation = line.parse().map_err(|refusal| wrong_command_error(words, refusal))?;
 
     KnownSeal::find(&line).map_err(|_| ClientError::invalid(InvitationRefusal::Damaged))?;
     Ok(invitation)
 }
 
 /// The refusal of a text that belongs to another command.
-fn other_command(words: &[String], refusal: InvitationRefusal) -> ClientError {
+fn wrong_command_error(words: &[String], refusal: InvitationRefusal) -> ClientError {
     let last = crate::util::pasted::code(words.last().map_or("", String::as_str)).to_string();
     let is_foreign = refusal == InvitationRefusal::Foreign;
     if is_foreign && Id::from_hex(&last).is_some() {

@@ -1,8 +1,8 @@
 //! Gives the node the known seal of a page, and guards the stored history (T9).
 
 use crate::{
-    api::trust::{Compared, TrustFault, TrustProblem},
-    client::{Client, ClientError, Question, Result},
+    api::trust::{KnownSealComparison, TrustFault, TrustProblem},
+    client::{Client, ClientError, QuestionKind, Result},
     control::calls::trust,
     governance::known_seal::{KnownSealAgreement, KnownSeal},
     id::Id,
@@ -14,7 +14,7 @@ use crate::{
 /// # Errors
 /// If the seal contradicts the stored history and the user does not agree to replace it. Also if a stored copy that is not yet
 /// served is not proved from the seal.
-pub(crate) fn require(
+pub(crate) fn require_known_seal(
     client: &mut Client,
     page: Id,
     known: KnownSeal,
@@ -46,14 +46,14 @@ pub(crate) fn require(
 
 fn switch_with_consent(
     client: &mut Client,
-    copy: &Compared,
+    copy: &KnownSealComparison,
     known: KnownSeal,
     replaces: bool,
 ) -> Result<()> {
     let facts = before_switch(copy);
     let unconfirmed = |message| Err(ClientError::WouldReplacePage { current: copy.page, message });
 
-    if !replaces && !client.may_ask(Question::Consent) {
+    if !replaces && !client.may_ask(QuestionKind::Consent) {
         let how = client.ui().how_to_replace();
         return unconfirmed(format!("{facts}\nNothing was changed. To replace the history, {how}"));
     }
@@ -62,7 +62,7 @@ fn switch_with_consent(
     }
 
     client.call(trust::switch(copy.page, known))?;
-    client.note("the stored history contradicted the known seal, and was removed");
+    client.show_note("the stored history contradicted the known seal, and was removed");
     Ok(())
 }
 
@@ -70,11 +70,11 @@ fn switch_with_consent(
 ///
 /// # Errors
 /// If neither the stored copy nor a peer proves the seal.
-pub(crate) fn choose(
+pub(crate) fn choose_history(
     client: &mut Client,
     page: &str,
     known: KnownSeal,
-) -> Result<Option<Compared>> {
+) -> Result<Option<KnownSealComparison>> {
     let Some(copy) = client.call(trust::offer(page, known))? else { return Ok(None) };
 
     client.call(trust::switch(copy.page, known))?;
@@ -82,6 +82,6 @@ pub(crate) fn choose(
 }
 
 /// The known seal that this machine names. `None` before the first seal, and with a daemon before 0.7.
-pub(crate) fn own(client: &mut Client, page: &str) -> Option<KnownSeal> {
+pub(crate) fn fetch_own_known_seal(client: &mut Client, page: &str) -> Option<KnownSeal> {
     client.call_if_possible(trust::known_seal(page)).flatten()
 }

@@ -1,7 +1,7 @@
 //! Light copies: pages of which this node fetches only the parts that queries need.
 
 use crate::{
-    api::light::LightReport,
+    api::light::LightCopyReport,
     client::{
         Client, ClientError, Result, TrustedPage, keys::ring::Keyring, pages::anchor::check_name,
         participant, report_fields as field,
@@ -39,10 +39,10 @@ impl Client {
     /// # Errors
     /// When the daemon cannot be reached.
     pub fn light_copies(&mut self) -> Result<Vec<LightCopy>> {
-        let copy = |report: LightReport| {
+        let copy = |report: LightCopyReport| {
             Ok(LightCopy {
-                name: field::name(&report.summary.name)?,
-                id: field::id(&report.summary.page_id)?,
+                name: field::parse_name(&report.summary.name)?,
+                id: field::parse_id(&report.summary.page_id)?,
                 height: report.summary.height,
                 buckets: report.light.buckets,
                 entries: report.summary.entries,
@@ -50,22 +50,22 @@ impl Client {
                 is_stale: report.summary.stale,
             })
         };
-        self.light_reports(None)?.into_iter().map(copy).collect()
+        self.light_copy_reports(None)?.into_iter().map(copy).collect()
     }
 
     /// All light copies, or the copy of one page.
-    pub(crate) fn light_reports(&mut self, page: Option<&str>) -> Result<Vec<LightReport>> {
+    pub(crate) fn light_copy_reports(&mut self, page: Option<&str>) -> Result<Vec<LightCopyReport>> {
         let reports = self.call(calls::light_copies(page))?;
         if !reports.is_empty() {
-            self.report_own_keys();
+            self.send_own_keys_to_node();
         }
         Ok(reports)
     }
 
     /// Sends the user's public keys to the node, so that it fetches the user's pages whole (N12). A failure does not
     /// concern the running command, and a later command sends the keys again.
-    pub(crate) fn report_own_keys(&mut self) {
-        let (own, _) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
+    pub(crate) fn send_own_keys_to_node(&mut self) {
+        let (own, _) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         let keys: Vec<_> = own.iter().map(|key| key.file.public().raw()).collect();
         if keys.is_empty() {
             return;
@@ -86,11 +86,11 @@ impl Client {
         page: Id,
         replace: bool,
     ) -> Result<TrustedPage> {
-        self.allow_creating();
+        self.allow_creating_data_dir();
         check_name(name)?;
         let (before, words) = self.call(calls::choose_light_copy(name.clone(), page))?;
         if !words.is_empty() {
-            self.note(words);
+            self.show_note(words);
         }
         let trusted = self.trust_page(name, page, replace);
         if trusted.is_err() {
@@ -101,8 +101,8 @@ impl Client {
     }
 
     /// Changes a page to a light copy, or to the whole page. Returns what the node has now, as a sentence.
-    pub(super) fn change_copy(&mut self, page: &str, is_light: bool) -> Result<String> {
-        if is_light && participant::members(self, page).is_ok_and(|keys| !keys.is_empty()) {
+    pub(super) fn set_light_copy(&mut self, page: &str, is_light: bool) -> Result<String> {
+        if is_light && participant::own_participant_keys(self, page).is_ok_and(|keys| !keys.is_empty()) {
             return Err(ClientError::refused(format!(
                 "{page} stays whole: you are a participant, and voting needs the whole page"
             )));

@@ -6,7 +6,7 @@ use crate::{
         page::PageRow,
         report::{PageSummary, UNKNOWN_NAME},
     },
-    client::{Client, ClientError, Result, report_fields as field, text::short},
+    client::{Client, ClientError, Result, report_fields as field, text::abbreviate_id},
     control::calls,
     id::Id,
     page::name::Name,
@@ -16,7 +16,7 @@ use crate::{
 
 /// The page that an id names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Meant {
+pub(crate) struct PageMatch {
     pub id: Id,
     /// The name that it was founded with (P6); `None` if the page is not on this machine, or too damaged.
     pub name: Option<String>,
@@ -26,24 +26,24 @@ pub(crate) struct Meant {
 ///
 /// # Errors
 /// When no page on this machine has them, or several do. A whole id is always accepted.
-pub(crate) fn meant(client: &mut Client, digits: &str) -> Result<Meant> {
-    among(&all(client)?, digits)
+pub(crate) fn find_by_id_prefix(client: &mut Client, digits: &str) -> Result<PageMatch> {
+    match_id_prefix(&list_all_pages(client)?, digits)
 }
 
 /// The only page on this machine that has this name.
-pub(crate) fn named(client: &mut Client, name: &Name) -> Result<Id> {
-    let mut pages = all(client)?;
+pub(crate) fn find_by_name(client: &mut Client, name: &Name) -> Result<Id> {
+    let mut pages = list_all_pages(client)?;
     pages.retain(|page| page.name == name.to_string());
 
     let name = bare(name);
     match &pages[..] {
-        [page] => field::id(&page.page_id),
+        [page] => field::parse_id(&page.page_id),
         [] => Err(ClientError::not_found(format!(
             "this machine has no page named {name}\nGive the page's id, or an invitation to it"
         ))),
         _ => Err(ClientError::refused(format!(
             "this machine has several pages named {name}\nGive one of their ids: {}",
-            joined(pages.iter().map(|page| short(&page.page_id)), ", ")
+            joined(pages.iter().map(|page| abbreviate_id(&page.page_id)), ", ")
         ))),
     }
 }
@@ -52,40 +52,40 @@ pub(crate) fn named(client: &mut Client, name: &Name) -> Result<Id> {
 ///
 /// # Errors
 /// The node's refusal.
-pub(crate) fn all(client: &mut Client) -> Result<Vec<PageSummary>> {
+pub(crate) fn list_all_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
     client.call(calls::pages())
 }
 
 /// The pages for everyday lists: without replaced pages, and without successors that the user has not chosen.
-pub(crate) fn current(client: &mut Client) -> Result<Vec<PageSummary>> {
-    let mut pages = all(client)?;
+pub(crate) fn list_current_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
+    let mut pages = list_all_pages(client)?;
     if pages.iter().filter(|page| !page.demonstration).count() > 1 {
-        let unlisted = unlisted(client)?;
+        let unlisted = list_hidden_page_ids(client)?;
         pages.retain(|page| !unlisted.contains(&page.page_id));
     }
     Ok(pages)
 }
 
-/// The ids of the pages that [`current`] leaves out.
-pub(crate) fn unlisted(client: &mut Client) -> Result<Vec<String>> {
+/// The ids of the pages that [`list_current_pages`] leaves out.
+pub(crate) fn list_hidden_page_ids(client: &mut Client) -> Result<Vec<String>> {
     Ok(client.call(calls::successors::unlisted())?.iter().map(Id::to_string).collect())
 }
 
-/// [`all`] with the condition of each page.
-pub(crate) fn rows(client: &mut Client) -> Result<Vec<PageRow>> {
+/// [`list_all_pages`] with the condition of each page.
+pub(crate) fn list_page_rows(client: &mut Client) -> Result<Vec<PageRow>> {
     client.call(calls::page_rows())
 }
 
-fn among(pages: &[PageSummary], digits: &str) -> Result<Meant> {
+fn match_id_prefix(pages: &[PageSummary], digits: &str) -> Result<PageMatch> {
     let found: Vec<_> = pages.iter().filter(|page| page.page_id.starts_with(digits)).collect();
     match found[..] {
         [page] => {
-            let id = field::id(&page.page_id)?;
+            let id = field::parse_id(&page.page_id)?;
             let name = (page.name != UNKNOWN_NAME).then(|| page.name.clone());
-            Ok(Meant { id, name })
+            Ok(PageMatch { id, name })
         }
         [] => match Id::from_hex(digits) {
-            Some(id) => Ok(Meant { id, name: None }),
+            Some(id) => Ok(PageMatch { id, name: None }),
             None => Err(ActionError::UnknownPagePrefix { digits: digits.to_owned() }.into()),
         },
         _ => {
@@ -118,7 +118,7 @@ mod tests {
         ];
         // The name of the page found, or the kind of error.
         let check = |digits: &str, expect: Result<Option<&str>, ErrorKind>| {
-            let found = among(&pages, digits).map_err(|error| error.kind());
+            let found = match_id_prefix(&pages, digits).map_err(|error| error.kind());
             let name = found.as_ref().map(|meant| meant.name.as_deref()).map_err(|code| *code);
             assert_eq!(name, expect, "{digits}");
         };

@@ -3,13 +3,13 @@
 use crate::{
     api::{
         error::successor::SuccessorError,
-        links::{NewLink, Parent},
-        successors::Detail,
+        links::{NewLink, ParentPage},
+        successors::SuccessorDetailLevel,
     },
     client::{
-        Client, ClientError, Petition, Question, Result,
+        Client, ClientError, Petition, QuestionKind, Result,
         keys::ring::Keyring,
-        links::LinkRequest,
+        links::LinkSubmission,
         participant,
         propose::{entry, proposer::Proposer},
         signing,
@@ -26,10 +26,10 @@ use crate::{
 };
 
 /// The message of a request for a newer known seal.
-const SEAL_REASON: &str = "a newer known seal, which protects new readers";
+const KNOWN_SEAL_MESSAGE: &str = "a newer known seal, which protects new readers";
 
 /// A successor, and the page that it replaces.
-pub(crate) struct NewPage<'a> {
+pub(crate) struct SuccessorToLink<'a> {
     pub old: Id,
     pub old_name: &'a Name,
     pub page: Id,
@@ -43,19 +43,19 @@ impl Client {
     ///
     /// # Errors
     /// If the user has not switched, or the parent cannot be asked.
-    pub(crate) fn ask_parent_again(
+    pub(crate) fn request_parent_link_update(
         &mut self,
         page: &str,
         key: Option<&str>,
-    ) -> Result<LinkRequest> {
+    ) -> Result<LinkSubmission> {
         let newer_link = self.call_if_possible(calls::trust::newer_link(page)).flatten();
-        let mut succession = self.succession(page, Detail::Summary)?;
+        let mut succession = self.fetch_succession(page, SuccessorDetailLevel::Summary)?;
         if let Some((parent, link)) = newer_link.filter(|_| succession.switched_to.is_none()) {
-            return self.ask_for_known_seal(&parent.to_string(), link, key);
+            return self.request_newer_known_seal(&parent.to_string(), link, key);
         }
 
         if succession.switched_to.is_none()
-            && let Some(earlier) = self.earlier_succession(succession.page)?
+            && let Some(earlier) = self.find_predecessor_succession(succession.page)?
         {
             succession = earlier;
         }
@@ -68,14 +68,14 @@ impl Client {
         // The parent has followed the renewal, and its new link has no seal.
         let newer_link = self.call_if_possible(calls::trust::newer_link(&id.to_string())).flatten();
         if let Some((parent, link)) = newer_link {
-            return self.ask_for_known_seal(&parent.to_string(), link, key);
+            return self.request_newer_known_seal(&parent.to_string(), link, key);
         }
 
         let key = match (key, &stored.own_keys[..]) {
-            (None, [only]) => signing::signer(self, Some(&only.to_string()))?,
-            _ => signing::signer(self, key)?,
+            (None, [only]) => signing::unlock_signer(self, Some(&only.to_string()))?,
+            _ => signing::unlock_signer(self, key)?,
         };
-        let new = NewPage {
+        let new = SuccessorToLink {
             old: succession.page,
             old_name: &succession.name,
             page: id,
@@ -83,7 +83,7 @@ impl Client {
             key_name: None,
         };
 
-        let asked = self.ask_parent(&new, Some(&key))?;
+        let asked = self.request_successor_link(&new, Some(&key))?;
         asked.ok_or_else(|| SuccessorError::NoLinkToChange { name: stored.name.clone() }.into())
     }
 
@@ -91,7 +91,7 @@ impl Client {
     ///
     /// A member of the parent would vote by proposing the seal, so she has to agree, and is asked only with `asks`. After a
     /// failure, the next call tries again.
-    pub(crate) fn keep_links_safe(&mut self, asks: bool) {
+    pub(crate) fn refresh_weak_link_seals(&mut self, asks: bool) {
         let keys = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
         if keys.is_empty() || !self.daemon_runs().unwrap_or_default() {
             return;
@@ -99,80 +99,80 @@ impl Client {
 
         for (parent, link) in self.call_if_possible(calls::trust::due_links()).unwrap_or_default() {
             let name = link.name.clone();
-            if let Err(error) = self.keep_link_safe(&parent.to_string(), link, asks) {
+            if let Err(error) = self.refresh_link_seal(&parent.to_string(), link, asks) {
                 tracing::debug!(%error, %name, "a newer known seal was not requested");
             }
         }
     }
 
-    fn keep_link_safe(&mut self, parent: &str, link: NewLink, asks: bool) -> Result<()> {
-        let members = participant::members(self, &link.page.to_string())?;
+    fn refresh_link_seal(&mut self, parent: &str, link: NewLink, asks: bool) -> Result<()> {
+        let members = participant::own_participant_keys(self, &link.page.to_string())?;
         if members.is_empty() {
             return Ok(());
         }
 
         // A light copy of the parent has no drafts, and its participants have the whole page.
-        if participant::members(self, parent).unwrap_or_default().is_empty() {
+        if participant::own_participant_keys(self, parent).unwrap_or_default().is_empty() {
             let Some(key) = members.iter().find_map(|key| key.file.secret()) else { return Ok(()) };
             let name = link.name.clone();
             let link = PageLink::from(link);
 
-            let request = self.request_relink(parent, &name, &link, &key, SEAL_REASON)?;
-            self.note_asked(&link);
-            self.note(seal_asked(&name, request.id));
-        } else if asks && self.may_ask(Question::Optional) {
+            let request = self.request_relink(parent, &name, &link, &key, KNOWN_SEAL_MESSAGE)?;
+            self.record_seal_requested(&link);
+            self.show_note(seal_asked(&name, request.id));
+        } else if asks && self.may_ask(QuestionKind::Optional) {
             if self.confirm(&new_seal_question(&link.name))? {
-                let _ = self.ask_for_known_seal(parent, link, None).inspect_err(|error| self.warn(error));
+                let _ = self.request_newer_known_seal(parent, link, None).inspect_err(|error| self.warn(error));
             } else {
-                self.note_asked(&link.into());
+                self.record_seal_requested(&link.into());
             }
         }
         Ok(())
     }
 
-    /// Keeps [`Client::keep_links_safe`] from asking for the seal of this link again.
-    fn note_asked(&mut self, link: &PageLink) {
+    /// Keeps [`Client::refresh_weak_link_seals`] from asking for the seal of this link again.
+    fn record_seal_requested(&mut self, link: &PageLink) {
         if let Some(known) = KnownSeal::in_link(&link.beacons) {
             self.call_if_possible(calls::trust::note_asked(link.page, known));
         }
     }
 
-    fn ask_for_known_seal(
+    fn request_newer_known_seal(
         &mut self,
         parent: &str,
         link: NewLink,
         key: Option<&str>,
-    ) -> Result<LinkRequest> {
+    ) -> Result<LinkSubmission> {
         let name = link.name.clone();
         let link = PageLink::from(link);
 
-        let asked = if let Some(voter) = self.parent_key(parent, None, key)? {
-            let edit = |sets: &mut entry::Sets| entry::set_link(sets, &link);
-            self.request_link(parent, &name, link.page, voter, SEAL_REASON, &edit)?
+        let asked = if let Some(voter) = self.find_parent_member_key(parent, None, key)? {
+            let edit = |sets: &mut entry::EntryRecordSets| entry::replace_page_record(sets, &link);
+            self.request_link(parent, &name, link.page, voter, KNOWN_SEAL_MESSAGE, &edit)?
         } else {
-            let member = participant::signer(self, &link.page.to_string(), key)?;
-            LinkRequest::Requested(Box::new(self.request_relink(
+            let member = participant::unlock_participant_key(self, &link.page.to_string(), key)?;
+            LinkSubmission::Requested(Box::new(self.request_relink(
                 parent,
                 &name,
                 &link,
                 &member,
-                SEAL_REASON,
+                KNOWN_SEAL_MESSAGE,
             )?))
         };
 
-        self.note_asked(&link);
-        self.note(link_asked(&name, asked.id(), matches!(asked, LinkRequest::Proposed(_))));
+        self.record_seal_requested(&link);
+        self.show_note(link_asked(&name, asked.id(), matches!(asked, LinkSubmission::Proposed(_))));
         Ok(asked)
     }
 
-    /// [`Client::ask_parent`] after a renewal. The page exists already, so a failure is only a warning.
-    pub(super) fn ask_parent_after_renewal(
+    /// [`Client::request_successor_link`] after a renewal. The page exists already, so a failure is only a warning.
+    pub(super) fn request_link_after_renewal(
         &mut self,
-        new: &NewPage<'_>,
+        new: &SuccessorToLink<'_>,
         key: Option<&SecretKey>,
-    ) -> Option<LinkRequest> {
+    ) -> Option<LinkSubmission> {
         let name = new.name.clone();
-        self.ask_parent(new, key).unwrap_or_else(|error| {
+        self.request_successor_link(new, key).unwrap_or_else(|error| {
             self.warn(SuccessorError::ParentNotAsked { name, cause: error.to_string() });
             None
         })
@@ -182,77 +182,77 @@ impl Client {
     ///
     /// `None` if there is no parent, or nothing to ask: the parent links the successor or a third page, or has never linked
     /// the name of a stranger's page.
-    fn ask_parent(
+    fn request_successor_link(
         &mut self,
-        new: &NewPage<'_>,
+        new: &SuccessorToLink<'_>,
         key: Option<&SecretKey>,
-    ) -> Result<Option<LinkRequest>> {
+    ) -> Result<Option<LinkSubmission>> {
         let is_renamed = new.name != new.old_name;
-        let (parent, linked) = match self.find_parent(new)? {
-            Parent::Stored { page, linked } => (page.to_string(), linked),
-            Parent::Unavailable => return Err(SuccessorError::ParentMissing.into()),
-            Parent::None => return Ok(None),
+        let (parent, linked) = match self.find_parent_of_successor(new)? {
+            ParentPage::Stored { page, linked } => (page.to_string(), linked),
+            ParentPage::Unavailable => return Err(SuccessorError::ParentMissing.into()),
+            ParentPage::None => return Ok(None),
         };
         if linked.is_some_and(|linked| linked != new.old) {
             return Ok(None);
         }
 
-        let voter = self.parent_key(&parent, key, new.key_name)?;
+        let voter = self.find_parent_member_key(&parent, key, new.key_name)?;
         let is_wanted = voter.is_some() || linked.is_some() || is_renamed;
         let Some(signer) = voter.as_ref().or(key).filter(|_| is_wanted) else { return Ok(None) };
 
         let link =
-            PageLink::from(self.new_link(&parent, new.name.clone(), &new.page.to_string())?);
+            PageLink::from(self.build_link(&parent, new.name.clone(), &new.page.to_string())?);
         let reason = format!("the successor of the page {}", new.old.short());
         let asked = if linked.is_none() {
-            let edit = |sets: &mut entry::Sets| entry::link_to(sets, &link);
+            let edit = |sets: &mut entry::EntryRecordSets| entry::link_subpage(sets, &link);
             self.request_link(&parent, new.name, new.page, signer.clone(), &reason, &edit)?
         } else if voter.is_some() {
-            let proposer = Proposer::of(self, &parent, signer.clone(), Some(reason))?;
+            let proposer = Proposer::new(self, &parent, signer.clone(), Some(reason))?;
             let label = new.name.relative_to(&proposer.name).map_err(ClientError::invalid)?;
-            LinkRequest::Proposed(Box::new(proposer.relink(self, label, vec![new.page])?))
+            LinkSubmission::Proposed(Box::new(proposer.propose_relink(self, label, vec![new.page])?))
         } else {
             let request = self.request_relink(&parent, new.name, &link, signer, &reason)?;
-            LinkRequest::Requested(Box::new(request))
+            LinkSubmission::Requested(Box::new(request))
         };
 
-        let is_proposed = matches!(asked, LinkRequest::Proposed(_));
-        self.note(link_asked(new.name, asked.id(), is_proposed));
+        let is_proposed = matches!(asked, LinkSubmission::Proposed(_));
+        self.show_note(link_asked(new.name, asked.id(), is_proposed));
         Ok(Some(asked))
     }
 
     /// The trusted parent. Otherwise the parent that another member has reported, or a stored parent in which the user takes part.
-    fn find_parent(&mut self, new: &NewPage<'_>) -> Result<Parent> {
-        let mut found = self.parent_of(new.name)?;
-        if found == Parent::None && new.name == new.old_name {
+    fn find_parent_of_successor(&mut self, new: &SuccessorToLink<'_>) -> Result<ParentPage> {
+        let mut found = self.find_parent_page(new.name)?;
+        if found == ParentPage::None && new.name == new.old_name {
             found = self.call(calls::links::watched_parent(new.old))?;
         }
-        let Some(above) = new.name.parent().filter(|_| found == Parent::None) else {
+        let Some(above) = new.name.parent().filter(|_| found == ParentPage::None) else {
             return Ok(found);
         };
 
         let selector = above.to_string();
-        let members = participant::members(self, &selector).unwrap_or_default();
-        let Some(member) = members.first() else { return Ok(Parent::None) };
+        let members = participant::own_participant_keys(self, &selector).unwrap_or_default();
+        let Some(member) = members.first() else { return Ok(ParentPage::None) };
 
         let label = new.name.relative_to(&above).map_err(ClientError::invalid)?;
-        let draft = signing::draft(self, &selector, &member.file.public(), vec![label], 0)?;
+        let draft = signing::fetch_participant_draft(self, &selector, &member.file.public(), vec![label], 0)?;
         let linked = draft.entries.first().and_then(|(_, sets)| entry::linked_page(sets));
-        Ok(Parent::Stored { page: draft.page, linked })
+        Ok(ParentPage::Stored { page: draft.page, linked })
     }
 
     /// The user's key that is a participant of the parent page: the named key, or else `unlocked`, which needs no passphrase.
-    fn parent_key(
+    fn find_parent_member_key(
         &mut self,
         parent: &str,
         unlocked: Option<&SecretKey>,
         name: Option<&str>,
     ) -> Result<Option<SecretKey>> {
         // A light copy of the parent has no drafts, and its participants have the whole page.
-        let members = participant::members(self, parent).unwrap_or_default();
+        let members = participant::own_participant_keys(self, parent).unwrap_or_default();
         let members: Vec<PublicKey> = members.iter().map(|member| member.file.public()).collect();
 
-        let named = name.map(|name| signing::identity(self, Some(name))).transpose()?;
+        let named = name.map(|name| signing::signer_public_key(self, Some(name))).transpose()?;
         let preferred = named.into_iter().chain(unlocked.map(SecretKey::public));
         let Some(chosen) = preferred.chain(members.clone()).find(|key| members.contains(key))
         else {
@@ -261,7 +261,7 @@ impl Client {
 
         match unlocked.filter(|key| key.public() == chosen) {
             Some(key) => Ok(Some(key.clone())),
-            None => participant::signer(self, parent, Some(&chosen.to_string())).map(Some),
+            None => participant::unlock_participant_key(self, parent, Some(&chosen.to_string())).map(Some),
         }
     }
 
@@ -282,19 +282,19 @@ impl Client {
         // A request that moves the link loses its seal when it is granted, so there any seal will do.
         let keeps_page = entry::linked_page(seen) == Some(link.page);
         let known = KnownSeal::in_link(&link.beacons).filter(|_| keeps_page);
-        if let Some(earlier) = self.open_link_request(link.page, known)? {
+        if let Some(earlier) = self.find_open_link_request(link.page, known)? {
             return Ok(earlier);
         }
 
         // The beacons beside a link belong to its page.
         let mut sets = if keeps_page { seen.clone() } else { Vec::new() };
-        entry::set_link(&mut sets, link)?;
+        entry::replace_page_record(&mut sets, link)?;
         let wanted = RequestedEntry { owner, edit: Edit::from_diff(seen, &sets, false), sets };
-        self.send_wanted(&draft, key, reason, &[wanted])
+        self.sign_and_submit_request(&draft, key, reason, &[wanted])
     }
 
     /// This machine's undecided request for a link to a page, with this known seal if one is given.
-    fn open_link_request(
+    fn find_open_link_request(
         &mut self,
         page: Id,
         known: Option<KnownSeal>,
@@ -304,7 +304,7 @@ impl Client {
                 continue;
             }
 
-            let (_, signed) = self.signed_petition(&request.id.to_string())?;
+            let (_, signed) = self.fetch_verified_petition(&request.id.to_string())?;
             if known.is_none() || known == KnownSeal::from_entry(&signed.asking().sets) {
                 return Ok(Some(request));
             }

@@ -5,7 +5,7 @@ use crate::{
         error::successor::SuccessorError,
         news::{ClubNews, NewsItem, NewsKind},
         problem::{InternalProblem, Problem},
-        reader_news::ReaderNews,
+        reader_news::SuccessorNews,
         successors::Succession,
     },
     client::{Client, Result},
@@ -16,14 +16,14 @@ use crate::{
 
 impl Client {
     /// The trusted pages with a successor, without the pages in which the user takes part.
-    pub(crate) fn reader_news(&mut self) -> Result<Vec<ReaderNews>> {
+    pub(crate) fn successor_news_for_reader(&mut self) -> Result<Vec<SuccessorNews>> {
         let keys = self.readable_keys();
         self.call(calls::successors::reader_news(keys))
     }
 
     /// The same news as notices. Each strongest successor gets one notice as a split, and one notice as an offer.
-    pub(crate) fn reader_notices(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
-        let club = |news: ReaderNews| {
+    pub(crate) fn successor_notices_for_reader(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
+        let club = |news: SuccessorNews| {
             let id = news.successors.first()?.page;
             let page = news.name.clone();
             let page_id = news.page;
@@ -41,7 +41,7 @@ impl Client {
         &mut self,
         problems: &mut Vec<Problem>,
     ) -> Result<()> {
-        let page_of = |problem: &Problem| match problem.internal() {
+        let page_of = |problem: &Problem| match problem.as_internal() {
             Some(InternalProblem::ReaderNews(news)) => Some(news.page),
             _ => None,
         };
@@ -49,16 +49,16 @@ impl Client {
             return Ok(());
         }
 
-        let read: Vec<Id> = self.reader_news()?.iter().map(|news| news.page).collect();
+        let read: Vec<Id> = self.successor_news_for_reader()?.iter().map(|news| news.page).collect();
         problems.retain(|problem| page_of(problem).is_none_or(|page| read.contains(&page)));
         Ok(())
     }
 }
 
 /// Refuses a successor that is shown as a split, unless the user has agreed (T2).
-pub(crate) fn check_support(succession: &Succession, new: Id, is_accepted: bool) -> Result<()> {
+pub(crate) fn check_successor_support(succession: &Succession, new: Id, is_accepted: bool) -> Result<()> {
     match succession.successor(new) {
-        Some(successor) if !is_accepted && succession.needs_replace(successor) => {
+        Some(successor) if !is_accepted && succession.needs_replace_option(successor) => {
             Err(SuccessorError::NotOffered {
                 selector: succession.selector.clone(),
                 successor: new,

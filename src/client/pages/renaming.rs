@@ -2,7 +2,7 @@
 
 use crate::{
     client::{
-        Client, ClientError, Question, Result,
+        Client, ClientError, QuestionKind, Result,
         pages::{
             anchor::{NewAnchor, check_name},
             create, export,
@@ -40,14 +40,14 @@ impl Client {
         name: &Name,
         accept_leftovers: bool,
     ) -> Result<Vec<Rdata>> {
-        let contents = export::contents(self, &page.to_string())?;
+        let contents = export::fetch_all_records(self, &page.to_string())?;
         let old = contents.name;
         let renamed =
             renaming::rename(contents.entries, &old, name).map_err(ClientError::refused)?;
 
         if old != *name {
-            if let Some(taken) = create::taken(name) {
-                self.show(&taken);
+            if let Some(taken) = create::check_name_exists_outside(name) {
+                self.show_action_note(&taken);
             }
             if !renamed.leftovers.is_empty() {
                 let list = text::carry_over::renaming(&old, name, &renamed.leftovers);
@@ -61,10 +61,10 @@ impl Client {
 
     fn confirm_renaming(&mut self, list: &str, is_accepted: bool) -> Result<()> {
         if is_accepted {
-            self.note(list);
+            self.show_note(list);
             return Ok(());
         }
-        if !self.may_ask(Question::Consent) {
+        if !self.may_ask(QuestionKind::Consent) {
             return Err(ClientError::refused(format!(
                 "{list}\nNothing was changed. To rename the page anyway, confirm this list. The option for that is --yes"
             )));
@@ -82,7 +82,7 @@ impl Client {
     /// Without consent the founded page is removed again.
     pub(super) fn confirm_new_name(&mut self, name: &Name, page: Id, replace: bool) -> Result<()> {
         let anchor = NewAnchor { name, page, replaces: replace };
-        let consent = anchor.compare(self).and_then(|comparison| {
+        let consent = anchor.compare_with_current(self).and_then(|comparison| {
             let comparison = comparison.filter(|comparison| comparison.needs_consent);
             comparison.map_or(Ok(()), |comparison| anchor.get_consent(self, &comparison))
         });

@@ -4,18 +4,18 @@ use std::{cmp::Reverse, collections::BTreeSet};
 
 use crate::{
     api::{
-        absence::LockStep,
+        absence::LockRemedy,
         error::{action::ActionError, successor::SuccessorError},
         report::PageReport,
-        shares::Shares,
-        successors::{Detail, TruncatedList},
+        shares::PowerShares,
+        successors::{SuccessorDetailLevel, TruncatedList},
     },
     client::{
-        Client, ClientError, Page, Question, Result,
-        links::LinkRequest,
-        pages::{anchor::NewAnchor, create, parent_link::NewPage, renaming::check_new_name, stage},
+        Client, ClientError, Page, QuestionKind, Result,
+        links::LinkSubmission,
+        pages::{anchor::NewAnchor, create, parent_link::SuccessorToLink, renaming::check_new_name, stage},
         report_fields as field,
-        signing::{self, Acquaintances},
+        signing::{self, KeyNames},
     },
     clock,
     control::calls,
@@ -62,7 +62,7 @@ pub struct RenewedPage {
     /// The id of the previous page.
     pub previous: Id,
     /// How the parent page was asked to link the new page.
-    pub(crate) link: Option<LinkRequest>,
+    pub(crate) link: Option<LinkSubmission>,
 }
 
 impl Client {
@@ -75,56 +75,56 @@ impl Client {
     /// If the page needs no renewal, no participant would be left, or another page would be replaced without consent.
     pub fn renew_page(&mut self, page: &str, options: &RenewOptions) -> Result<RenewedPage> {
         let old = self.page_report(page)?;
-        let left = match left(&old, options, clock::now(), false) {
+        let left = match remaining_participants(&old, options, clock::now(), false) {
             // The daemon is asked only now, so that a daemon of 0.7 still renews for the other reasons.
-            Err(_) if self.has_stopped(&old) => left(&old, options, clock::now(), true)?,
+            Err(_) if self.has_stopped(&old) => remaining_participants(&old, options, clock::now(), true)?,
             left => left?,
         };
-        let parameters = parameters(&old)?;
+        let parameters = read_page_parameters(&old)?;
         let old_name = Name::parse(&old.summary.name).map_err(ClientError::refused)?;
         let name = options.rename.clone().unwrap_or_else(|| old_name.clone());
         // The renewed page takes the name, also from a page other than the old one.
-        let page = field::id(&old.summary.page_id)?;
+        let page = field::parse_id(&old.summary.page_id)?;
         let anchor = NewAnchor { name: &name, page, replaces: options.replace };
         if options.rename.is_some() {
             check_new_name(&old_name, &name)?;
-        } else if let Some(comparison) = anchor.compare(self)?.filter(|comparison| comparison.needs_consent) {
+        } else if let Some(comparison) = anchor.compare_with_current(self)?.filter(|comparison| comparison.needs_consent) {
             anchor.get_consent(self, &comparison)?;
         }
 
         let entries = self.successor_entries(page, &name, options.accept_leftovers)?;
-        self.confirm_left_out(page, &name, options)?;
+        self.confirm_dropped_members(page, &name, options)?;
         self.confirm_few_signers(page, &left, parameters.track2_bp, options)?;
-        let key = self.renewing_key(page, &left, options.key.as_deref())?;
+        let key = self.unlock_renewal_key(page, &left, options.key.as_deref())?;
 
-        let genesis = create::genesis(name.clone(), left, parameters)?;
-        let mut renewed = stage::found(self, Rdata(genesis.encode().into()), entries)?;
+        let genesis = create::build_genesis(name.clone(), left, parameters)?;
+        let mut renewed = stage::upload_and_found(self, Rdata(genesis.encode().into()), entries)?;
 
         // Every member gets the same advice, and two equal pages would wait for each other's members.
         if let Some(equal) =
-            self.call(calls::successors::equal(page, field::id(&renewed.page_id)?))?
+            self.call(calls::successors::equal(page, field::parse_id(&renewed.page_id)?))?
         {
             self.forget_page_unchecked(&renewed.page_id, false)?;
-            self.note("another member has founded the same renewal, so you join that page");
+            self.show_note("another member has founded the same renewal, so you join that page");
             renewed = self.page_report(&equal.to_string())?.summary;
         }
-        let id = field::id(&renewed.page_id)?;
+        let id = field::parse_id(&renewed.page_id)?;
         if options.rename.is_some() {
             self.confirm_new_name(&name, id, options.replace)?;
         }
 
         self.finish_switch(page, id, &name, key.as_ref())?;
-        self.warn_of_renewal(page, id)?;
+        self.warn_of_renewal_risks(page, id)?;
 
         let key_name = options.key.as_deref();
-        let new = NewPage { old: page, old_name: &old_name, page: id, name: &name, key_name };
-        let link = self.ask_parent_after_renewal(&new, key.as_ref());
-        Ok(RenewedPage { page: Page::of(renewed)?, previous: page, link })
+        let new = SuccessorToLink { old: page, old_name: &old_name, page: id, name: &name, key_name };
+        let link = self.request_link_after_renewal(&new, key.as_ref());
+        Ok(RenewedPage { page: Page::from_summary(renewed)?, previous: page, link })
     }
 
     /// Whether a seal is overdue, or the page lacks the votes of silent members. False if the daemon is too old to tell.
     fn has_stopped(&mut self, page: &PageReport) -> bool {
-        let Ok(id) = field::id(&page.summary.page_id) else { return false };
+        let Ok(id) = field::parse_id(&page.summary.page_id) else { return false };
 
         self.call(calls::successors::is_seal_overdue(id)).unwrap_or(false)
             || self.call_if_possible(calls::successors::is_locked_by_silence(id)).unwrap_or(false)
@@ -140,7 +140,7 @@ impl Client {
         options: &mut RenewOptions,
     ) -> Result<()> {
         let old = self.page_report(page)?;
-        let id = field::id(&old.summary.page_id)?;
+        let id = field::parse_id(&old.summary.page_id)?;
         let Some(mut inactive) = self.call(calls::successors::inactive_members(id))? else {
             return Err(ClientError::refused(
                 "this machine cannot tell yet which members are active, so nothing was changed\n\
@@ -150,7 +150,7 @@ impl Client {
 
         // A healthy page has lenders too, so leaving them out is no reason for a renewal.
         if !self.is_renewal_advised(id)? && !self.has_stopped(&old) {
-            left(&old, options, clock::now(), false)?;
+            remaining_participants(&old, options, clock::now(), false)?;
         }
 
         let own = self.readable_keys();
@@ -165,11 +165,11 @@ impl Client {
         let standing = standings.into_iter().find(|standing| standing.page_id == page);
         let warning = standing.and_then(|standing| standing.lock);
 
-        Ok(warning.is_some_and(|warning| matches!(warning.step, LockStep::Renew(_))))
+        Ok(warning.is_some_and(|warning| matches!(warning.step, LockRemedy::Renew(_))))
     }
 
     /// The members with these names or keys. Fails if a name means no member, or several.
-    pub(crate) fn members_or_keys(
+    pub(crate) fn resolve_members(
         &mut self,
         page: &str,
         names: &[String],
@@ -178,8 +178,8 @@ impl Client {
             Ok(key) => Ok(key),
             // Of several namesakes, the member whose name the user has confirmed is meant.
             Err(_) => self
-                .member_called(page, name)
-                .or_else(|error| signing::key_named(self, name).map_err(|_| error)),
+                .find_member_by_name(page, name)
+                .or_else(|error| signing::resolve_public_key(self, name).map_err(|_| error)),
         };
         names.iter().map(member).collect()
     }
@@ -187,19 +187,19 @@ impl Client {
     /// Unlocks the user's key among the remaining participants. `name` may be a key of the parent page instead.
     ///
     /// A renewal needs no key, so a key that cannot be chosen or unlocked only causes a warning.
-    fn renewing_key(
+    fn unlock_renewal_key(
         &mut self,
         page: Id,
         remaining: &[(PublicKey, u32)],
         name: Option<&str>,
     ) -> Result<Option<SecretKey>> {
         let remains = |key: &PublicKey| remaining.iter().any(|(member, _)| member == key);
-        let named = name.map(|name| signing::identity(self, Some(name))).transpose()?;
+        let named = name.map(|name| signing::signer_public_key(self, Some(name))).transpose()?;
         let mut members =
             named.filter(remains).map_or_else(|| self.readable_keys(), |key| vec![key]);
         members.retain(remains);
 
-        match self.switching_key(
+        match self.unlock_switch_key(
             page,
             &members,
             name.filter(|_| named.as_ref().is_some_and(remains)),
@@ -216,7 +216,7 @@ impl Client {
     }
 
     /// Shows the author what the other members will read about the members who are left out. A script gets only the warnings.
-    fn confirm_left_out(&mut self, page: Id, name: &Name, options: &RenewOptions) -> Result<()> {
+    fn confirm_dropped_members(&mut self, page: Id, name: &Name, options: &RenewOptions) -> Result<()> {
         // An older daemon lacks this call, so its restart is offered before any page is founded.
         let heard = self.call(calls::successors::last_heard(page, options.without.clone()))?;
         if heard.is_empty() {
@@ -229,7 +229,7 @@ impl Client {
         let left_out = TruncatedList::new(members.iter().map(|(key, _)| (**key, 0)), LEFT_OUT_NAMED_MAX);
         let heard: Vec<_> = members.iter().map(|(_, seen)| *seen).collect();
 
-        let people = Acquaintances::of(self);
+        let people = KeyNames::load(self);
         let writer =
             CardWriter { people: people.people(), now: clock::timestamp(), is_complete: true };
         let mut card = format!("A new page would take the place of {}.", bare(name));
@@ -245,7 +245,7 @@ impl Client {
                 "{card}\nNothing was changed. Keep these members, or agree to found the page anyway"
             )));
         }
-        if self.may_ask(Question::Consent) && !options.accept_leftovers {
+        if self.may_ask(QuestionKind::Consent) && !options.accept_leftovers {
             if !self.confirm(&format!("{card}\nGo on without them?"))? {
                 return Err(ClientError::refused("nothing was changed"));
             }
@@ -263,7 +263,7 @@ impl Client {
         track2_bp: u16,
         options: &RenewOptions,
     ) -> Result<()> {
-        let can_ask = self.may_ask(Question::Consent) && !options.accept_leftovers;
+        let can_ask = self.may_ask(QuestionKind::Consent) && !options.accept_leftovers;
         if !can_ask && !options.refuse_few_signers {
             return Ok(());
         }
@@ -275,7 +275,7 @@ impl Client {
         let needed = quorum(track2_bp, powers().map(u64::from).sum());
         let signers = remaining.iter().filter(|(key, _)| able.contains(key));
         let able_power = signers.map(|(_, power)| u64::from(*power)).sum();
-        let Some(warning) = lock_warning(Shares::of(powers()), able_power, needed) else {
+        let Some(warning) = lock_warning(PowerShares::of(powers()), able_power, needed) else {
             return Ok(());
         };
 
@@ -292,11 +292,11 @@ impl Client {
     }
 
     /// Warns if too few members can sign for the new page, or if it has rivals.
-    fn warn_of_renewal(&mut self, old: Id, new: Id) -> Result<()> {
-        let succession = self.succession(&old.to_string(), Detail::Summary)?;
+    fn warn_of_renewal_risks(&mut self, old: Id, new: Id) -> Result<()> {
+        let succession = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
         let stored = succession.successor(new).and_then(|successor| successor.stored.as_ref());
         if let Some(warning) = stored.and_then(too_few_signers) {
-            self.advise(warning);
+            self.warn_with_remedy(warning);
         }
 
         if let count @ 1.. = succession.successors.count.saturating_sub(1) {
@@ -307,7 +307,7 @@ impl Client {
 }
 
 /// The participants without the lost ones, with their power.
-fn left(
+fn remaining_participants(
     old: &PageReport,
     options: &RenewOptions,
     now: u64,
@@ -344,7 +344,7 @@ fn left(
     let left_out: BTreeSet<&PublicKey> = lost.iter().collect_tree();
     left.retain(|(key, _)| !left_out.contains(key));
     let power: u64 = left.iter().map(|(_, power)| u64::from(*power)).sum();
-    let track2_bp = parameters(old)?.track2_bp;
+    let track2_bp = read_page_parameters(old)?.track2_bp;
     let page = page.name.clone();
     match lost.first().copied() {
         _ if left.is_empty() => Err(ActionError::RenewalWithoutParticipants { page }.into()),
@@ -355,7 +355,7 @@ fn left(
     }
 }
 
-fn parameters(old: &PageReport) -> Result<Parameters> {
+fn read_page_parameters(old: &PageReport) -> Result<Parameters> {
     let mut parameters = Parameters::default();
     for (name, value) in &old.parameters {
         parameters.set(name, &value.to_string()).map_err(ClientError::refused)?;

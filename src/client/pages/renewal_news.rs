@@ -2,22 +2,22 @@
 
 use crate::{
     api::{
-        absence::LockStep,
+        absence::LockRemedy,
         error::successor::SuccessorError,
         news::{ClubNews, NewsItem, NewsKind},
         problem::{
             InternalProblem, OtherProblem, Problem, ProblemKind,
             renewal::{RenewalProblem, RenewalState},
         },
-        successors::{Detail, RecordDifference, TruncatedList, Succession, Successor, SuccessorEvent},
+        successors::{SuccessorDetailLevel, RecordDifference, TruncatedList, Succession, Successor, SuccessorEvent},
     },
     client::{
         Client, ProposeOptions, Result, participant,
         propose::{
             batch::ProposedBatch,
-            diff::Differing,
+            diff::EntryDiff,
             entry,
-            plan::{NameEdit, Plan},
+            plan::{NameEdit, EditPlan},
         },
     },
     control::calls,
@@ -28,9 +28,9 @@ impl Client {
     /// The pages on which a successor or a missed change waits for the user.
     pub(crate) fn waiting_successions(&mut self) -> Result<Vec<Succession>> {
         let mut waiting = Vec::new();
-        for summary in self.successions(Detail::Summary)? {
-            if summary.undecided().next().is_some() {
-                waiting.push(self.succession(&summary.page.to_string(), Detail::Card)?);
+        for summary in self.list_successions(SuccessorDetailLevel::Summary)? {
+            if summary.undecided_successors().next().is_some() {
+                waiting.push(self.fetch_succession(&summary.page.to_string(), SuccessorDetailLevel::Card)?);
             } else if summary.missed_changes > 0 || summary.missed_removals.count > 0 {
                 waiting.push(summary);
             }
@@ -49,8 +49,8 @@ impl Client {
             NewsItem { id: successor.page, kind: NewsKind::Renewal(event) }
         };
 
-        let clubs = self.successions(Detail::Summary)?.into_iter().map(|succession| ClubNews {
-            items: succession.undecided().map(item).collect(),
+        let clubs = self.list_successions(SuccessorDetailLevel::Summary)?.into_iter().map(|succession| ClubNews {
+            items: succession.undecided_successors().map(item).collect(),
             page: succession.name,
             page_id: succession.page,
         });
@@ -59,9 +59,9 @@ impl Client {
 
     /// Adds a member's problems with successors, in place of the problems whose remedies they supersede.
     pub(crate) fn add_renewal_problems(&mut self, problems: &mut Vec<Problem>) -> Result<()> {
-        let successions = self.successions(Detail::Summary)?;
-        for renewal in successions.iter().flat_map(RenewalProblem::all) {
-            problems.retain(|problem| !supersedes(&renewal, &problem.kind));
+        let successions = self.list_successions(SuccessorDetailLevel::Summary)?;
+        for renewal in successions.iter().flat_map(RenewalProblem::find_all) {
+            problems.retain(|problem| !supersedes_problem(&renewal, &problem.kind));
             problems.push(InternalProblem::Renewal(renewal).into());
         }
         Ok(())
@@ -83,10 +83,10 @@ impl Client {
     ) -> Result<ProposedBatch> {
         let nothing = || SuccessorError::NoMissedChanges { name: succession.name.clone() };
         let successor =
-            succession.chosen().filter(|_| succession.missed_changes > 0).ok_or_else(nothing)?;
+            succession.chosen_successor().filter(|_| succession.missed_changes > 0).ok_or_else(nothing)?;
         successor.stored.as_ref().ok_or_else(nothing)?;
         let page = successor.page.to_string();
-        let key = participant::signer(self, &page, key)?;
+        let key = participant::unlock_participant_key(self, &page, key)?;
 
         let mut edits = Vec::new();
         for RecordDifference { owner, old, new, .. } in self.missed_changes(succession.page)?.first
@@ -94,12 +94,12 @@ impl Client {
             if entry::linked_page(&new).is_some_and(|link| Some(link) != entry::linked_page(&old)) {
                 self.warn(SuccessorError::LinkChanged { successor: successor.page, owner });
             } else {
-                edits.push(NameEdit::of(Differing { owner, before: new, after: old }));
+                edits.push(NameEdit::from_diff(EntryDiff { owner, before: new, after: old }));
             }
         }
 
         let options = ProposeOptions { list_changes: true, ..ProposeOptions::default() };
-        Plan::with_key(self, &page, &key, &options)?.change_all(self, &edits)
+        EditPlan::with_key(self, &page, &key, &options)?.change_names(self, &edits)
     }
 
     /// Stops offering the present changes of a replaced page.
@@ -114,14 +114,14 @@ impl Client {
 }
 
 /// A second renewal would found a rival, and a member who has not switched cannot host the successor.
-fn supersedes(renewal: &RenewalProblem, other: &ProblemKind) -> bool {
+fn supersedes_problem(renewal: &RenewalProblem, other: &ProblemKind) -> bool {
     match (&renewal.state, other) {
         (RenewalState::Offered(_), ProblemKind::ParticipantsAway { page, is_stuck: true, .. }) => {
             *page == renewal.name
         }
         (RenewalState::Offered(_), ProblemKind::Other(OtherProblem(problem))) => match problem {
             InternalProblem::Absences { page, warning } => {
-                *page == renewal.name && matches!(warning.step, LockStep::Renew(_))
+                *page == renewal.name && matches!(warning.step, LockRemedy::Renew(_))
             }
             InternalProblem::SilentVoters { page, voters } => {
                 *page == renewal.name && voters.is_locked

@@ -12,15 +12,15 @@ use crate::{
 ///
 /// # Errors
 /// The node's refusal; then nothing is imported.
-pub(crate) fn carry(
+pub(crate) fn upload_and_import(
     client: &mut Client,
     genesis: Rdata,
     entries: impl IntoIterator<Item = Rdata>,
     said: impl IntoIterator<Item = (u8, Rdata)>,
 ) -> Result<Carried> {
-    contents(client, genesis, entries)?;
-    in_parts(said, |(_, bytes)| bytes.0.len() + 7, &mut |said| {
-        stage(client, None, Vec::new(), said)
+    upload_contents(client, genesis, entries)?;
+    send_in_chunks(said, |(_, bytes)| bytes.0.len() + 7, &mut |said| {
+        upload_chunk(client, None, Vec::new(), said)
     })?;
     client.call(calls::import_staged())
 }
@@ -29,27 +29,27 @@ pub(crate) fn carry(
 ///
 /// # Errors
 /// The node's refusal; then nothing is founded.
-pub(crate) fn found(
+pub(crate) fn upload_and_found(
     client: &mut Client,
     genesis: Rdata,
     entries: impl IntoIterator<Item = Rdata>,
 ) -> Result<PageSummary> {
-    contents(client, genesis, entries)?;
+    upload_contents(client, genesis, entries)?;
     client.call(calls::found_staged())
 }
 
-fn contents(
+fn upload_contents(
     client: &mut Client,
     genesis: Rdata,
     entries: impl IntoIterator<Item = Rdata>,
 ) -> Result<()> {
-    stage(client, Some(genesis), Vec::new(), Vec::new())?;
+    upload_chunk(client, Some(genesis), Vec::new(), Vec::new())?;
     // Each entry has a length prefix of at most five bytes.
     let len = |entry: &Rdata| entry.0.len() + 5;
-    in_parts(entries, len, &mut |entries| stage(client, None, entries, Vec::new()))
+    send_in_chunks(entries, len, &mut |entries| upload_chunk(client, None, entries, Vec::new()))
 }
 
-fn stage(
+fn upload_chunk(
     client: &mut Client,
     genesis: Option<Rdata>,
     entries: Vec<Rdata>,
@@ -59,7 +59,7 @@ fn stage(
 }
 
 /// Sends items in parts of at most [`CONTROL_PART_BYTES`]; a larger item is a part of its own.
-fn in_parts<T>(
+fn send_in_chunks<T>(
     items: impl IntoIterator<Item = T>,
     len: impl Fn(&T) -> usize,
     send: &mut dyn FnMut(Vec<T>) -> Result<()>,
@@ -87,7 +87,7 @@ mod tests {
         let check = |lens: &[usize], expect: &[usize]| {
             let items = lens.iter().map(|len| Rdata(vec![0; *len].into()));
             let mut parts = Vec::new();
-            in_parts(items, |item| item.0.len() + 5, &mut |part| {
+            send_in_chunks(items, |item| item.0.len() + 5, &mut |part| {
                 parts.push(part.len());
                 Ok(())
             })

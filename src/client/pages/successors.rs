@@ -3,14 +3,14 @@
 use crate::{
     api::{
         error::successor::SuccessorError,
-        successors::{Detail, Succession},
+        successors::{SuccessorDetailLevel, Succession},
     },
     client::{
         Client, HostOptions, JoinOptions, Result, TrustedPage, dht_entry,
         keys::ring::Keyring,
         pages::anchor::{NewAnchor, check_name},
         participant,
-        presence::update_node,
+        presence::update_sealing_node,
         signing,
     },
     control::calls,
@@ -32,7 +32,7 @@ pub(crate) struct SwitchOptions {
 
 /// The result of a switch.
 #[derive(Clone, Debug)]
-pub(crate) struct Switched {
+pub(crate) struct SwitchOutcome {
     /// The name of the successor.
     pub name: Name,
     /// The user's key, if it is a participant of both pages. Otherwise this machine only follows the successor.
@@ -43,29 +43,29 @@ pub(crate) struct Switched {
 
 impl Client {
     /// The successors of a page. For a page without successors that has replaced a page here, the old page is meant.
-    pub(crate) fn succession(&mut self, page: &str, detail: Detail) -> Result<Succession> {
+    pub(crate) fn fetch_succession(&mut self, page: &str, detail: SuccessorDetailLevel) -> Result<Succession> {
         let keys = self.readable_keys();
         self.call(calls::successors::show(page, keys, detail))
     }
 
     /// The user's pages that have successors.
-    pub(crate) fn successions(&mut self, detail: Detail) -> Result<Vec<Succession>> {
+    pub(crate) fn list_successions(&mut self, detail: SuccessorDetailLevel) -> Result<Vec<Succession>> {
         let keys = self.readable_keys();
         self.call(calls::successors::list(keys, detail))
     }
 
-    /// The page that the user has left for a page. [`Client::succession`] does not find it once the new page has successors too.
-    pub(crate) fn earlier_succession(&mut self, new: Id) -> Result<Option<Succession>> {
-        let all = self.successions(Detail::Summary)?.into_iter();
+    /// The page that the user has left for a page. [`Client::fetch_succession`] does not find it once the new page has successors too.
+    pub(crate) fn find_predecessor_succession(&mut self, new: Id) -> Result<Option<Succession>> {
+        let all = self.list_successions(SuccessorDetailLevel::Summary)?.into_iter();
         let left = all.filter(|old| old.switched_to == Some(new));
 
         // A rival that the user had switched to first has no endorsements of the page.
-        Ok(left.max_by_key(|old| old.chosen().map(|chosen| chosen.endorsers.count)))
+        Ok(left.max_by_key(|old| old.chosen_successor().map(|chosen| chosen.endorsers.count)))
     }
 
     /// Without readable keys the user is a member of no page.
     pub(crate) fn readable_keys(&self) -> Vec<PublicKey> {
-        let (keys, _) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
+        let (keys, _) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         keys.iter().map(|key| key.file.public()).collect()
     }
 
@@ -79,7 +79,7 @@ impl Client {
         }
 
         let has_daemon = self.daemon_runs()?;
-        dht_entry::permit(self, Some(successor), false);
+        dht_entry::permit_dht(self, Some(successor), false);
         Err(SuccessorError::NotArrived { successor, has_daemon }.into())
     }
 
@@ -94,34 +94,34 @@ impl Client {
         old: Id,
         new: Id,
         options: &SwitchOptions,
-    ) -> Result<Switched> {
+    ) -> Result<SwitchOutcome> {
         let unknown = || SuccessorError::NotEndorsed { page: old, successor: new.short() };
-        let before = self.succession(&old.to_string(), Detail::Summary)?;
+        let before = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
         before.successor(new).ok_or_else(unknown)?;
         // A refused successor of a light copy is not fetched.
-        super::reader::check_support(&before, new, options.accept_split)?;
+        super::reader::check_successor_support(&before, new, options.accept_split)?;
         self.fetch_successor(old, new)?;
 
-        let succession = self.succession(&old.to_string(), Detail::Summary)?;
+        let succession = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
         let stored =
             succession.successor(new).and_then(|successor| successor.stored.clone()).ok_or_else(unknown)?;
         let name = stored.name;
         check_name(&name)?;
-        super::reader::check_support(&succession, new, options.accept_split)?;
+        super::reader::check_successor_support(&succession, new, options.accept_split)?;
         if name != succession.name {
             super::renaming::check_new_name(&succession.name, &name)?;
-            self.confirm_takeover(&name, options.replace)?;
+            self.confirm_name_takeover(&name, options.replace)?;
         }
         if stored.displaces.is_some() {
             let anchor = NewAnchor { name: &name, page: new, replaces: options.replace };
-            if let Some(comparison) = anchor.compare(self)?.filter(|comparison| comparison.needs_consent) {
+            if let Some(comparison) = anchor.compare_with_current(self)?.filter(|comparison| comparison.needs_consent) {
                 anchor.get_consent(self, &comparison)?;
             }
         }
 
         let members: Vec<PublicKey> =
             stored.own_keys.into_iter().filter(|key| succession.own_keys.contains(key)).collect();
-        let key = self.switching_key(new, &members, options.key.as_deref())?;
+        let key = self.unlock_switch_key(new, &members, options.key.as_deref())?;
         self.finish_switch(old, new, &name, key.as_ref())?;
         if succession.is_light {
             // Without its peers a light copy answers nothing, and has no history to read.
@@ -129,7 +129,7 @@ impl Client {
         }
 
         let light_copy = succession.is_light.then_some(succession.name);
-        Ok(Switched { name, member: key.map(|key| key.public()), light_copy })
+        Ok(SwitchOutcome { name, member: key.map(|key| key.public()), light_copy })
     }
 
     /// Follows a successor that has left the user out, and asks its members to admit her under her earlier name.
@@ -139,12 +139,12 @@ impl Client {
         new: Id,
         options: &SwitchOptions,
     ) -> Result<Name> {
-        let key = participant::signer(self, &old.to_string(), options.key.as_deref())?.public();
+        let key = participant::unlock_participant_key(self, &old.to_string(), options.key.as_deref())?.public();
         let roster = self.page_report(&old.to_string())?.roster;
         let name =
             roster.into_iter().find(|seat| seat.key == key.to_string()).and_then(|seat| seat.name);
 
-        let succession = self.succession(&old.to_string(), Detail::Summary)?;
+        let succession = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
         let accept_split = options.accept_split
             || succession.successor(new).is_some_and(|successor| succession.can_rejoin(successor));
         let options = SwitchOptions { key: None, replace: options.replace, accept_split };
@@ -152,7 +152,7 @@ impl Client {
         if switched.member.is_none() {
             let options =
                 JoinOptions { key: Some(key.to_string()), name, ..JoinOptions::default() };
-            self.send_request(&switched.name, new, true, &options, None)?;
+            self.send_join_request(&switched.name, new, true, &options, None)?;
         }
         Ok(switched.name)
     }
@@ -161,7 +161,7 @@ impl Client {
     pub(super) fn finish_invited_switch(&mut self, trusted: &TrustedPage, key: Option<&str>) {
         let Some(old) = trusted.replaced else { return };
         // The replaced page may be missing, or a light copy.
-        let Ok(succession) = self.succession(&old.to_string(), Detail::Summary) else { return };
+        let Ok(succession) = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary) else { return };
 
         let stored = succession.successor(trusted.page).and_then(|successor| successor.stored.as_ref());
         let is_member = stored
@@ -176,7 +176,7 @@ impl Client {
     }
 
     /// Unlocks the key that signs for both pages. `members` are the user's keys that can.
-    pub(super) fn switching_key(
+    pub(super) fn unlock_switch_key(
         &mut self,
         page: Id,
         members: &[PublicKey],
@@ -185,9 +185,9 @@ impl Client {
         let key = match (name, members) {
             (None, []) => return Ok(None),
             (None, [only]) => {
-                participant::signer(self, &page.to_string(), Some(&only.to_string()))?
+                participant::unlock_participant_key(self, &page.to_string(), Some(&only.to_string()))?
             }
-            _ => participant::signer(self, &page.to_string(), name)?,
+            _ => participant::unlock_participant_key(self, &page.to_string(), name)?,
         };
 
         if !members.contains(&key.public()) {
@@ -205,27 +205,27 @@ impl Client {
         key: Option<&SecretKey>,
     ) -> Result<()> {
         self.call(calls::successors::switch(old, Some(new)))?;
-        self.warn_of_takeover(name);
-        dht_entry::permit(self, Some(new), key.is_some());
+        self.warn_of_name_takeover(name);
+        dht_entry::permit_dht(self, Some(new), key.is_some());
         self.carry_over_and_report(old, new);
 
         if let Some(key) = key {
-            self.endorse(old, Some(new), key)?;
+            self.endorse_successor(old, Some(new), key)?;
             self.host_successor(new, key)?;
         }
         Ok(())
     }
 
     /// Signs an endorsement on the old page, or its withdrawal.
-    fn endorse(&mut self, old: Id, successor: Option<Id>, key: &SecretKey) -> Result<()> {
+    fn endorse_successor(&mut self, old: Id, successor: Option<Id>, key: &SecretKey) -> Result<()> {
         let page = old.to_string();
-        let draft = signing::draft(self, &page, &key.public(), Vec::new(), 0)?;
+        let draft = signing::fetch_participant_draft(self, &page, &key.public(), Vec::new(), 0)?;
         if draft.presence.and_then(|presence| presence.successor()) == successor {
             return Ok(());
         }
 
         let mut is_written = false;
-        update_node(self, &page, key, &mut |_, presence| {
+        update_sealing_node(self, &page, key, &mut |_, presence| {
             presence.set_successor(successor);
             is_written = presence.successor() == successor;
             Ok(())
@@ -240,13 +240,13 @@ impl Client {
     /// Makes this machine seal the successor for a member. If another machine of the member seals already, it continues to.
     fn host_successor(&mut self, new: Id, key: &SecretKey) -> Result<()> {
         let page = new.to_string();
-        let draft = signing::draft(self, &page, &key.public(), Vec::new(), 0)?;
+        let draft = signing::fetch_participant_draft(self, &page, &key.public(), Vec::new(), 0)?;
 
         match draft.presence.as_ref().and_then(|presence| presence.node.first()) {
             Some(node) if draft.node == Some(*node) => Ok(()),
-            Some(_) => self.add_this_machine_with(&page, None, key).map(drop),
-            None if self.keep_sealer(new, key)? => Ok(()),
-            None => self.host_with(&page, &HostOptions::default(), key).map(drop),
+            Some(_) => self.add_this_machine_with_key(&page, None, key).map(drop),
+            None if self.reuse_sealing_machine(new, key)? => Ok(()),
+            None => self.host_with_key(&page, &HostOptions::default(), key).map(drop),
         }
     }
 
@@ -254,15 +254,15 @@ impl Client {
     ///
     /// # Errors
     /// If the user has neither switched nor endorsed, or the key cannot be unlocked.
-    pub(crate) fn switch_back(&mut self, succession: &Succession, key: Option<&str>) -> Result<()> {
+    pub(crate) fn switch_back_to_old_page(&mut self, succession: &Succession, key: Option<&str>) -> Result<()> {
         let old = succession.page;
         let has_endorsed = succession.successors.first.iter().any(|successor| successor.is_endorsed_by_user);
         if succession.switched_to.is_none() && !has_endorsed {
             return Err(SuccessorError::NotSwitched { name: succession.name.clone() }.into());
         }
 
-        if has_endorsed && let Some(key) = self.switching_key(old, &succession.own_keys, key)? {
-            self.endorse(old, None, &key)?;
+        if has_endorsed && let Some(key) = self.unlock_switch_key(old, &succession.own_keys, key)? {
+            self.endorse_successor(old, None, &key)?;
         }
         self.call(calls::successors::switch(old, None))?;
         if let Some(new) = succession.switched_to {

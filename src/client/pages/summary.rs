@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        excerpt::{Excerpt, ExcerptOf},
+        excerpt::{PageExcerpt, ExcerptQuery},
         report::{self, PageReport, PageSummary},
     },
     client::{Client, Result, report_fields as field},
@@ -44,10 +44,10 @@ pub struct Page {
 }
 
 impl Page {
-    pub(crate) fn of(report: PageSummary) -> Result<Page> {
+    pub(crate) fn from_summary(report: PageSummary) -> Result<Page> {
         Ok(Page {
-            name: field::name(&report.name)?,
-            id: field::id(&report.page_id)?,
+            name: field::parse_name(&report.name)?,
+            id: field::parse_id(&report.page_id)?,
             height: report.height,
             entries: report.entries,
             soft_entries: report.soft_entries,
@@ -89,19 +89,19 @@ pub struct PageDetails {
 }
 
 impl PageDetails {
-    pub(crate) fn of(report: PageReport) -> Result<PageDetails> {
+    pub(crate) fn from_report(report: PageReport) -> Result<PageDetails> {
         let mut parameters = Parameters::default();
         for (name, value) in &report.parameters {
             // A newer daemon may report a parameter that this version does not know.
             let _ = parameters.set(name, &value.to_string());
         }
         Ok(PageDetails {
-            summary: Page::of(report.summary)?,
+            summary: Page::from_summary(report.summary)?,
             created: report.created,
-            seal: field::id(&report.seal)?,
+            seal: field::parse_id(&report.seal)?,
             sealed: report.sealed,
             parameters,
-            participants: report.roster.iter().map(Participant::of).collect::<Result<_>>()?,
+            participants: report.roster.iter().map(Participant::from_report).collect::<Result<_>>()?,
             total_power: report.total_power,
             quorum: report.quorum,
             own_power: report.own_seats,
@@ -133,11 +133,11 @@ pub struct Participant {
 }
 
 impl Participant {
-    fn of(report: &report::Participant) -> Result<Participant> {
-        let node = |key: &Option<String>| key.as_deref().and_then(|key| field::key(key).ok());
-        let delegates = report.away.iter().map(|(key, share)| Ok((field::key(key)?, *share)));
+    fn from_report(report: &report::Participant) -> Result<Participant> {
+        let node = |key: &Option<String>| key.as_deref().and_then(|key| field::parse_key(key).ok());
+        let delegates = report.away.iter().map(|(key, share)| Ok((field::parse_key(key)?, *share)));
         Ok(Participant {
-            key: field::key(&report.key)?,
+            key: field::parse_key(&report.key)?,
             name: report.name.clone(),
             power: report.power,
             node: node(&report.node),
@@ -155,7 +155,7 @@ impl Client {
     /// # Errors
     /// If the data directory does not exist or cannot be opened.
     pub fn pages(&mut self) -> Result<Vec<Page>> {
-        self.call(calls::pages())?.into_iter().map(Page::of).collect()
+        self.call(calls::pages())?.into_iter().map(Page::from_summary).collect()
     }
 
     /// Returns a page with its participants. `page` is the page's name, or at least six digits of its id.
@@ -163,11 +163,11 @@ impl Client {
     /// # Errors
     /// If no page on this machine matches, or several do.
     pub fn page(&mut self, page: &str) -> Result<PageDetails> {
-        PageDetails::of(self.page_report(page)?)
+        PageDetails::from_report(self.page_report(page)?)
     }
 
     /// A part of a page, whose size does not depend on the size of the page.
-    pub(crate) fn excerpt(&mut self, of: ExcerptOf) -> Result<Box<Excerpt>> {
+    pub(crate) fn fetch_page_excerpt(&mut self, of: ExcerptQuery) -> Result<Box<PageExcerpt>> {
         self.call(calls::excerpt(of))
     }
 
@@ -190,8 +190,8 @@ mod tests {
     #[test]
     fn a_page_without_a_readable_name_is_listed() {
         let report = PageSummary { page_id: "0".repeat(64), ..PageSummary::example(UNKNOWN_NAME) };
-        let page = Page::of(report).unwrap();
+        let page = Page::from_summary(report).unwrap();
         assert_eq!((page.name.to_string().as_str(), page.id), ("?.", Id::ZERO));
-        assert!(Page::of(PageSummary::example("ct.")).is_err(), "the example's id is cut off");
+        assert!(Page::from_summary(PageSummary::example("ct.")).is_err(), "the example's id is cut off");
     }
 }

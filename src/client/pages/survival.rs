@@ -35,12 +35,12 @@ pub struct Tolerance {
 }
 
 impl Survival {
-    pub(crate) fn of(mut powers: Vec<u32>, parameters: &Parameters) -> Survival {
+    pub(crate) fn from_powers(mut powers: Vec<u32>, parameters: &Parameters) -> Survival {
         powers.order_by(|a, b| b.cmp(a));
-        let absent = |bp| losses(&powers, bp, parameters);
+        let absent = |bp| count_tolerated_losses(&powers, bp, parameters);
 
         // Whether so many participants with this power together can ratify a change of a name (G8).
-        let total = total(&powers);
+        let total = total_power(&powers);
         let voters = voters_needed(parameters, powers.len());
         let decides = |together: u64, count: usize| {
             reaches(together.into(), parameters.track1_bp, total.into()) && count >= voters
@@ -52,30 +52,30 @@ impl Survival {
         Survival {
             track1: Tolerance {
                 absent: absent(parameters.track1_bp),
-                dishonest: dishonest(&powers, |together, count| !decides(together, count)),
+                dishonest: count_tolerated_dishonest(&powers, |together, count| !decides(together, count)),
             },
             track2: Tolerance {
                 absent: absent(parameters.track2_bp),
-                dishonest: dishonest(&powers, |together, _| together < overlap),
+                dishonest: count_tolerated_dishonest(&powers, |together, _| together < overlap),
             },
         }
     }
 
     /// The lines that `page create` prints.
-    pub(crate) fn sentence(self) -> String {
+    pub(crate) fn describe(self) -> String {
         let Survival { track1, track2 } = self;
         [
-            format!("Name changes {}.", track1.after_losses()),
-            format!("Participant changes and seals {}.", track2.after_losses()),
-            format!("{} can change names without further votes.", track1.least_harmful()),
-            format!("{} can fork the page", track2.least_harmful()),
+            format!("Name changes {}.", track1.describe_key_loss()),
+            format!("Participant changes and seals {}.", track2.describe_key_loss()),
+            format!("{} can change names without further votes.", track1.describe_harmful_group()),
+            format!("{} can fork the page", track2.describe_harmful_group()),
         ]
         .join("\n")
     }
 }
 
 impl Tolerance {
-    fn after_losses(self) -> String {
+    fn describe_key_loss(self) -> String {
         match self.absent {
             0 => "can stop if one key is lost".to_owned(),
             lost => format!("still work with {}", counted(lost, "lost key")),
@@ -83,14 +83,14 @@ impl Tolerance {
     }
 
     /// The smallest group that the page does not tolerate.
-    fn least_harmful(self) -> String {
+    fn describe_harmful_group(self) -> String {
         counted(self.dishonest + 1, "dishonest participant")
     }
 }
 
 /// A warning for a page that one lost key locks, with remedies; `None` for other pages.
-pub(crate) fn warning(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
-    let total = total(powers);
+pub(crate) fn check_lock_risk(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
+    let total = total_power(powers);
     let needed = quorum(parameters.track2_bp, total);
     let mut locking: Vec<u32> =
         powers.iter().copied().filter(|power| total - u64::from(*power) < needed).collect();
@@ -129,11 +129,11 @@ pub(crate) fn warning(powers: &[u32], parameters: &Parameters) -> Option<Advice>
 const PRESENCE_BYTES: usize = 581;
 
 /// A warning for a page whose first seal could not hold the presences of a quorum (P5). `None` for other pages.
-pub(crate) fn too_large(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
+pub(crate) fn check_first_seal_size(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
     let mut powers = powers.to_vec();
     powers.order_by(|a, b| b.cmp(a));
 
-    let mut lacking = quorum(parameters.track2_bp, total(&powers));
+    let mut lacking = quorum(parameters.track2_bp, total_power(&powers));
     let mut signers = 0;
     for power in &powers {
         signers += usize::from(lacking > 0);
@@ -150,13 +150,13 @@ pub(crate) fn too_large(powers: &[u32], parameters: &Parameters) -> Option<Advic
     })
 }
 
-fn total(powers: &[u32]) -> u64 {
+fn total_power(powers: &[u32]) -> u64 {
     powers.iter().map(|power| u64::from(*power)).sum()
 }
 
 /// The number of the greatest powers that can be lost while the rest still reaches `bp`.
-fn losses(powers: &[u32], bp: u16, parameters: &Parameters) -> usize {
-    let total = total(powers);
+fn count_tolerated_losses(powers: &[u32], bp: u16, parameters: &Parameters) -> usize {
+    let total = total_power(powers);
     let voters = voters_needed(parameters, powers.len());
     let mut left = total;
     let mut lost = 0;
@@ -171,7 +171,7 @@ fn losses(powers: &[u32], bp: u16, parameters: &Parameters) -> usize {
 }
 
 /// The number of the greatest powers that are harmless together, by their sum and number.
-fn dishonest(powers: &[u32], is_harmless: impl Fn(u64, usize) -> bool) -> usize {
+fn count_tolerated_dishonest(powers: &[u32], is_harmless: impl Fn(u64, usize) -> bool) -> usize {
     let mut together = 0;
     let mut sums = powers.iter().enumerate().map(|(n, power)| {
         together += u64::from(*power);
@@ -192,7 +192,7 @@ mod tests {
 
     #[test]
     fn too_many_founders_get_a_warning() {
-        let is_too_large = |powers: &[u32]| too_large(powers, &Parameters::default()).is_some();
+        let is_too_large = |powers: &[u32]| check_first_seal_size(powers, &Parameters::default()).is_some();
         assert!(!is_too_large(&vec![1; 125_000]));
 
         let mut powers = vec![1; 140_000];
@@ -206,7 +206,7 @@ mod tests {
     #[test]
     fn survival_is_counted_for_the_worst_case() {
         let check = |powers: &[u32], parameters: Parameters, expect: [(usize, usize); 2]| {
-            let Survival { track1, track2 } = Survival::of(powers.to_vec(), &parameters);
+            let Survival { track1, track2 } = Survival::from_powers(powers.to_vec(), &parameters);
             let found = [track1, track2].map(|track| (track.absent, track.dishonest));
             assert_eq!(found, expect, "{powers:?}");
         };
@@ -230,16 +230,16 @@ mod tests {
     #[test]
     fn a_million_founders_are_counted() {
         let powers = vec![1; 1_000_000];
-        assert_eq!(warning(&powers, &Parameters::default()), None);
+        assert_eq!(check_lock_risk(&powers, &Parameters::default()), None);
 
-        let Tolerance { absent, dishonest } = Survival::of(powers, &Parameters::default()).track2;
+        let Tolerance { absent, dishonest } = Survival::from_powers(powers, &Parameters::default()).track2;
         assert_eq!((absent, dishonest), (300_000, 399_999));
     }
 
     #[test]
     fn survival_is_described_in_words() {
         let said =
-            |n: usize, parameters: Parameters| Survival::of(vec![1; n], &parameters).sentence();
+            |n: usize, parameters: Parameters| Survival::from_powers(vec![1; n], &parameters).describe();
         let four = "Name changes still work with 2 lost keys.\n\
              Participant changes and seals still work with 1 lost key.\n\
              2 dishonest participants can change names without further votes.\n\
@@ -255,15 +255,15 @@ mod tests {
     /// G12 accepts: a page that one lost key does not lock, without a warning.
     #[test]
     fn a_page_that_survives_a_loss_gives_no_warning() {
-        assert_eq!(warning(&[1; 4], &Parameters::default()), None);
-        assert_eq!(warning(&[1; 3], &two_thirds()), None);
+        assert_eq!(check_lock_risk(&[1; 4], &Parameters::default()), None);
+        assert_eq!(check_lock_risk(&[1; 3], &two_thirds()), None);
     }
 
     /// G12 refuses: to found a tiny page without a warning and the ways out.
     #[test]
     fn a_tiny_page_gives_a_warning_with_remedies() {
         let check = |powers: &[u32], expect: &[&str]| {
-            let said = warning(powers, &Parameters::default()).unwrap().to_string();
+            let said = check_lock_risk(powers, &Parameters::default()).unwrap().to_string();
             assert!(expect.iter().all(|words| said.contains(words)), "{said}");
         };
         check(&[1], &["70 %", "add participants"]);

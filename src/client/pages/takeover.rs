@@ -2,7 +2,7 @@
 
 use crate::{
     api::error::note::ActionNote,
-    client::{Client, ClientError, Question, Result},
+    client::{Client, ClientError, QuestionKind, Result},
     control::calls,
     id::Id,
     page::{name::Name, outside_use::OutsideUse},
@@ -15,7 +15,7 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::WouldReplacePublicNames`] without that consent.
-    pub(crate) fn confirm_takeover(&mut self, name: &Name, replace: bool) -> Result<()> {
+    pub(crate) fn confirm_name_takeover(&mut self, name: &Name, replace: bool) -> Result<()> {
         let Some(usage) = OutsideUse::of(name).filter(|_| !replace) else { return Ok(()) };
         if self.has_anchor_at_or_above(name)? {
             return Ok(());
@@ -26,7 +26,7 @@ impl Client {
             usage.fact(),
             usage.names()
         );
-        let message = if !self.may_ask(Question::Consent) {
+        let message = if !self.may_ask(QuestionKind::Consent) {
             format!(
                 "{facts}\n\
                  Nothing was changed. If the page's participants may decide where these names lead, {}",
@@ -47,11 +47,11 @@ impl Client {
             return Ok(());
         }
 
-        if self.may_ask(Question::Consent) {
+        if self.may_ask(QuestionKind::Consent) {
             let agrees = self.confirm(&root_names::question(&offered))?;
             self.call(calls::tree::root_names(root, Some(agrees)))?;
         } else {
-            self.advise(root_names::offered(&offered));
+            self.warn_with_remedy(root_names::offered(&offered));
         }
         Ok(())
     }
@@ -71,12 +71,12 @@ impl Client {
     }
 
     /// Warns if the page that is now trusted for a name takes over public or special names.
-    pub(crate) fn warn_of_takeover(&mut self, name: &Name) {
+    pub(crate) fn warn_of_name_takeover(&mut self, name: &Name) {
         let Some(usage) = OutsideUse::of(name) else { return };
         if name.parent().is_some_and(|above| self.has_anchor_at_or_above(&above).unwrap_or(false)) {
             return;
         }
-        self.show(&ActionNote::NamesTakenOver { name: name.clone(), usage });
+        self.show_action_note(&ActionNote::NamesTakenOver { name: name.clone(), usage });
     }
 
     /// Whether a trusted page other than the root page has taken over the name already.

@@ -1,7 +1,7 @@
 //! Lists the hierarchy of pages, and follows all pages below a name (N14).
 
 use crate::{
-    api::tree::{Hierarchy, Storage, TreeRequest, TreeRow},
+    api::tree::{PageHierarchy, PageStorageState, TreeRequest, TreeRow},
     client::{Client, Result},
     control::calls::tree,
     text::tree::left_out,
@@ -9,20 +9,20 @@ use crate::{
 
 impl Client {
     /// The trusted pages with the pages below them, and the followed trees.
-    pub(crate) fn hierarchy(&mut self) -> Result<Hierarchy> {
+    pub(crate) fn fetch_page_hierarchy(&mut self) -> Result<PageHierarchy> {
         self.call(tree::tree(TreeRequest::List))
     }
 
     /// Says how many linked pages a list over all pages leaves out, if there are any.
-    pub(crate) fn note_pages_left_out(&mut self) -> Result<()> {
-        let pages = self.hierarchy()?.pages;
+    pub(crate) fn report_omitted_pages(&mut self) -> Result<()> {
+        let pages = self.fetch_page_hierarchy()?.pages;
         let is_left_out = |row: &TreeRow| {
-            row.depth > 0 && matches!(row.storage, Storage::Missing | Storage::Light)
+            row.depth > 0 && matches!(row.storage, PageStorageState::Missing | PageStorageState::Light)
         };
         if let Some(first) = pages.iter().position(is_left_out)
             && let Some(top) = pages[..first].iter().rfind(|row| row.depth == 0)
         {
-            self.note(left_out(
+            self.show_note(left_out(
                 "list",
                 pages.iter().filter(|row| is_left_out(row)).count(),
                 &top.name,
@@ -32,14 +32,14 @@ impl Client {
     }
 
     /// Keeps every page below a page. `None` keeps the tree's size limit, or sets the default. 0 removes the limit.
-    pub(crate) fn follow_tree(&mut self, page: &str, max_size: Option<u64>) -> Result<Hierarchy> {
+    pub(crate) fn follow_tree(&mut self, page: &str, max_size: Option<u64>) -> Result<PageHierarchy> {
         let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
         let request = TreeRequest::Follow { page: page.to_owned(), bytes_max };
         self.call(tree::tree(request))
     }
 
     /// Stops following the tree at a page.
-    pub(crate) fn unfollow_tree(&mut self, page: &str) -> Result<Hierarchy> {
+    pub(crate) fn unfollow_tree(&mut self, page: &str) -> Result<PageHierarchy> {
         let request = TreeRequest::Unfollow { page: page.to_owned() };
         self.call(tree::tree(request))
     }

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
 use crate::{
-    api::{excerpt::HistoryOf, report::history::RowKind},
+    api::{excerpt::HistoryQuery, report::history::RowKind},
     client::{Client, Proposal, ProposalState, Result, report_fields as field},
     clock,
     control::calls,
@@ -16,10 +16,10 @@ use crate::{
 };
 
 /// The pause between two polls of a daemon (choice: fast enough for a person who waits).
-const DAEMON_PAUSE: Duration = Duration::from_millis(500);
+const DAEMON_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause without a daemon, when each poll opens the data directory (choice: other commands seldom wait for the
 /// lock).
-const DIRECT_PAUSE: Duration = Duration::from_secs(2);
+const DIRECT_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A change that [`Client::watch_page`] reports. A batch counts as one proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,7 +81,7 @@ pub enum Decision {
 
 impl Decision {
     /// `None` while the proposal is undecided.
-    fn of(state: ProposalState) -> Option<Decision> {
+    fn from_state(state: ProposalState) -> Option<Decision> {
         Some(match state {
             ProposalState::Unknown | ProposalState::Open | ProposalState::Waiting => return None,
             ProposalState::Ratified | ProposalState::Passed => Decision::Approved,
@@ -97,9 +97,9 @@ impl Decision {
     }
 
     /// A batch is decided when all its operations are.
-    fn of_batch(states: &[(ProposalState, usize)]) -> Option<Decision> {
+    fn from_batch_states(states: &[(ProposalState, usize)]) -> Option<Decision> {
         let all: Vec<Decision> =
-            states.iter().map(|(state, _)| Decision::of(*state)).collect::<Option<_>>()?;
+            states.iter().map(|(state, _)| Decision::from_state(*state)).collect::<Option<_>>()?;
         all.into_iter().reduce(|decision, other| if decision == other { decision } else { Decision::Mixed })
     }
 }
@@ -120,7 +120,7 @@ impl Client {
         // The name may later resolve to another page.
         let page = self.page_report(page)?.summary.page_id;
         let mut newest = newest_event(self, &page)?;
-        let mut known = Snapshot::read(self, &page)?;
+        let mut known = WatchedPageState::read(self, &page)?;
         let mut changes = Vec::new();
         loop {
             let has_daemon = self.daemon_runs()?;
@@ -128,11 +128,11 @@ impl Client {
             if changes.drain(..).try_for_each(&mut report).is_break() {
                 return Ok(());
             }
-            clock::pause(if has_daemon { DAEMON_PAUSE } else { DIRECT_PAUSE });
+            clock::pause(if has_daemon { DAEMON_POLL_INTERVAL } else { DIRECT_POLL_INTERVAL });
             // The daemon may have ended just now. This request only reads, so it can be repeated.
             let event = newest_event(self, &page).or_else(|_| newest_event(self, &page))?;
             if event.is_none() || event != newest {
-                let now = Snapshot::read(self, &page)?;
+                let now = WatchedPageState::read(self, &page)?;
                 changes = now.changes_since(&known);
                 (newest, known) = (event, now);
             }
@@ -145,14 +145,14 @@ impl Client {
 
 /// The kind and id of the newest event.
 fn newest_event(client: &mut Client, page: &str) -> Result<Option<(RowKind, Id)>> {
-    let of = HistoryOf { from: None, count: 1, diff: false };
+    let of = HistoryQuery { from: None, count: 1, diff: false };
     let part = client.call(calls::history_part(page, of))?;
     Ok(part.rows.first().map(|row| (row.kind, row.id)))
 }
 
 /// The newest seal and the proposals of a page at one time.
 #[derive(Clone, Default)]
-struct Snapshot {
+struct WatchedPageState {
     seal: Id,
     height: u64,
     proposals: BTreeMap<Id, ProposalStatus>,
@@ -165,30 +165,30 @@ struct ProposalStatus {
     decision: Option<Decision>,
 }
 
-impl Snapshot {
-    fn read(client: &mut Client, page: &str) -> Result<Snapshot> {
+impl WatchedPageState {
+    fn read(client: &mut Client, page: &str) -> Result<WatchedPageState> {
         let report = client.page_report(page)?;
         let mut proposals = BTreeMap::new();
         let mut after = 0;
         loop {
             // With ended proposals, so that a proposal that is made and sealed between two polls is not missed.
-            let list = client.proposals_after(page, true, after)?;
+            let list = client.list_proposals_from_offset(page, true, after)?;
             let is_last = list.more == 0 || list.proposals.is_empty();
             after += list.proposals.len();
             for batch in list.batches {
                 let summary = format!("a batch of {}", counted(batch.size(), "change"));
                 let author = Some(batch.author);
-                let decision = Decision::of_batch(&batch.states);
+                let decision = Decision::from_batch_states(&batch.states);
                 proposals.insert(batch.id, ProposalStatus { author, summary, decision });
             }
             for Proposal { id, author, summary, state, .. } in list.proposals {
                 let author = Some(author);
-                let decision = Decision::of(state);
+                let decision = Decision::from_state(state);
                 proposals.insert(id, ProposalStatus { author, summary, decision });
             }
             if is_last {
-                return Ok(Snapshot {
-                    seal: field::id(&report.seal)?,
+                return Ok(WatchedPageState {
+                    seal: field::parse_id(&report.seal)?,
                     height: report.summary.height,
                     proposals,
                 });
@@ -196,7 +196,7 @@ impl Snapshot {
         }
     }
 
-    fn changes_since(&self, before: &Snapshot) -> Vec<PageChange> {
+    fn changes_since(&self, before: &WatchedPageState) -> Vec<PageChange> {
         let mut changes = Vec::new();
         for (&id, now) in &self.proposals {
             let earlier = before.proposals.get(&id);
@@ -222,13 +222,13 @@ impl Snapshot {
 mod tests {
     use super::*;
 
-    fn with_proposal(state: ProposalState) -> Snapshot {
+    fn with_proposal(state: ProposalState) -> WatchedPageState {
         let status = ProposalStatus {
             author: None,
             summary: "set www".to_owned(),
-            decision: Decision::of(state),
+            decision: Decision::from_state(state),
         };
-        Snapshot { proposals: [(Id::ZERO, status)].into(), ..Snapshot::default() }
+        WatchedPageState { proposals: [(Id::ZERO, status)].into(), ..WatchedPageState::default() }
     }
 
     #[test]
@@ -237,11 +237,11 @@ mod tests {
         let summary = || "set www".to_owned();
         let proposed = PageChange::Proposed { id, author: None, summary: summary() };
         let decided = |decision| PageChange::Decided { id, decision, summary: summary() };
-        let empty = Snapshot::default();
+        let empty = WatchedPageState::default();
         let open = with_proposal(ProposalState::Open);
         let approved = with_proposal(ProposalState::Ratified);
         let seal = Id::from_bytes([1; 32]);
-        let sealed = Snapshot { seal, height: 1, ..with_proposal(ProposalState::Sealed) };
+        let sealed = WatchedPageState { seal, height: 1, ..with_proposal(ProposalState::Sealed) };
         let all = [proposed, decided(Decision::Final), PageChange::Sealed { seal, height: 1 }];
         assert_eq!(open.changes_since(&empty), all[..1]);
         assert_eq!(approved.changes_since(&open), [decided(Decision::Approved)]);
@@ -255,7 +255,7 @@ mod tests {
     fn a_batch_is_decided_with_its_last_operation() {
         let of = |states: &[ProposalState]| {
             let states: Vec<_> = states.iter().map(|state| (*state, 1)).collect();
-            Decision::of_batch(&states)
+            Decision::from_batch_states(&states)
         };
         assert_eq!(of(&[ProposalState::Ratified, ProposalState::Open]), None);
         assert_eq!(of(&[ProposalState::Ratified, ProposalState::Passed]), Some(Decision::Approved));

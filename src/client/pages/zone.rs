@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::file_format::{Appearance, ListFormat};
+use super::file_format::{FormatGuess, NameListFormat};
 use crate::{
     client::{
         Client, ClientError, Result,
-        input::{self, Limit},
+        input::{self, InputLimit},
     },
     limits::{MEMORY_PER_LOG_BYTE, PAGE_FILE_BYTES_MAX, PAGES_MEMORY_MAX, TOO_LARGE},
     node::memory::{self, MemoryBudget},
@@ -40,7 +40,7 @@ impl ZoneFile {
     /// # Errors
     /// If the file cannot be read, or is too large.
     pub fn read(path: &Path) -> Result<ZoneFile> {
-        Ok(ZoneFile::new(path, input::read_file(path, LIMIT)?))
+        Ok(ZoneFile::new(path, input::read_file(path, FILE_SIZE_LIMIT)?))
     }
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn initial_entries(client: &Client, file: &ZoneFile, name: &Name) -> 
     let _ = entries.try_reserve_exact(file.text.len() / 20);
     let mut keep = |entry: &[u8]| entries.push(Rdata(entry.into()));
     let rest = parse_encoded(client, &file.path, &file.text, name, &mut keep)?;
-    report_on(client, &rest, entries.len());
+    report_warnings_with_count(client, &rest, entries.len());
     Ok(entries)
 }
 
@@ -80,29 +80,29 @@ fn parse_encoded(
         check_size(file, text, max)?;
     }
     if !zonefile::fits_in_memory(text) {
-        return Err(input::out_of_memory(&file.display().to_string()));
+        return Err(input::out_of_memory_error(&file.display().to_string()));
     }
-    let mut progress = client.progress();
+    let mut progress = client.start_progress();
     let total = text.len() as u64;
     let mut update = |done| progress.update("reading", done as u64, total);
     zonefile::read_encoded(text, name, &mut update, each)
-        .map_err(|first| ClientError::refused(refusal(file, text, name, first)))
+        .map_err(|first| ClientError::refused(explain_parse_failure(file, text, name, first)))
 }
 
 /// Says why a file was refused. Syntax errors would mislead the owner of a file in another format.
-fn refusal(file: &Path, text: &[u8], name: &Name, first: ZoneError) -> String {
+fn explain_parse_failure(file: &Path, text: &[u8], name: &Name, first: ZoneError) -> String {
     let mut message = format!("{}, {first}", file.display());
     let Ok(decoded) = text_file::decode(text) else { return message };
     let content = String::from_utf8_lossy(&decoded);
 
-    if let Some(format) = ListFormat::of(&content, name) {
-        return name_lists::needs_zone_file(file, format.noun(), name);
+    if let Some(format) = NameListFormat::detect(&content, name) {
+        return name_lists::needs_zone_file(file, format.description(), name);
     }
-    match Appearance::of(&content) {
-        Appearance::Foreign => name_lists::unknown_format(file),
-        Appearance::Unclear => format!("{message}\n{}", name_lists::FORMATS),
-        Appearance::Zone => {
-            for error in further(text, name, first) {
+    match FormatGuess::guess(&content) {
+        FormatGuess::Foreign => name_lists::unknown_format(file),
+        FormatGuess::Unclear => format!("{message}\n{}", name_lists::FORMATS),
+        FormatGuess::Zone => {
+            for error in find_further_errors(text, name, first) {
                 message += &format!("\n{}, {error}", file.display());
             }
             message
@@ -119,7 +119,7 @@ fn check_size(file: &Path, text: &[u8], memory_max: u64) -> Result<()> {
 }
 
 /// The errors after the first that do not follow from it, so that a file can be corrected in one pass.
-fn further(text: &[u8], name: &Name, first: ZoneError) -> Vec<ZoneError> {
+fn find_further_errors(text: &[u8], name: &Name, first: ZoneError) -> Vec<ZoneError> {
     let mut errors = Vec::new();
     if text.len() > SEARCHED_BYTES_MAX {
         return errors;
@@ -129,7 +129,7 @@ fn further(text: &[u8], name: &Name, first: ZoneError) -> Vec<ZoneError> {
     while errors.len() < ERRORS_MAX {
         let next_is_own =
             lines.get(at).is_none_or(|next| !next.starts_with(b" ") && !next.starts_with(b"\t"));
-        let Some(line) = lines.get_mut(at - 1).filter(|line| next_is_own && is_record(line)) else {
+        let Some(line) = lines.get_mut(at - 1).filter(|line| next_is_own && is_complete_record(line)) else {
             break;
         };
         *line = b"";
@@ -145,7 +145,7 @@ fn further(text: &[u8], name: &Name, first: ZoneError) -> Vec<ZoneError> {
 }
 
 /// Whether a line is one whole record, without which the lines after it mean the same.
-fn is_record(line: &[u8]) -> bool {
+fn is_complete_record(line: &[u8]) -> bool {
     !line.starts_with(b"$") && !line.iter().any(|octet| b"()\"".contains(octet))
 }
 
@@ -155,11 +155,11 @@ const ERRORS_MAX: usize = 9;
 const SEARCHED_BYTES_MAX: usize = 4 << 20;
 
 /// Reports the warnings of a zone file, and the record types that were ignored.
-pub(crate) fn report(client: &Client, contents: &ZoneContents) {
-    report_on(client, contents, contents.entries.len());
+pub(crate) fn report_warnings(client: &Client, contents: &ZoneContents) {
+    report_warnings_with_count(client, contents, contents.entries.len());
 }
 
-fn report_on(client: &Client, contents: &ZoneContents, entries: usize) {
+fn report_warnings_with_count(client: &Client, contents: &ZoneContents, entries: usize) {
     for warning in &contents.warnings {
         client.warn(warning);
     }
@@ -172,20 +172,20 @@ fn report_on(client: &Client, contents: &ZoneContents, entries: usize) {
     let counts = contents.left_aside.iter().map(|(rtype, count)| format!("{count} {rtype}"));
     let counts = counts.collect::<Vec<_>>().join(", ");
     if !counts.is_empty() {
-        client.note(format!(
+        client.show_note(format!(
             "ignored records: {counts}\nA page generates these records itself, or uses its own signatures instead"
         ));
     }
 }
 
 /// The size limit for zone files and bundles.
-pub(crate) const LIMIT: Limit<'static> = match PAGES_MEMORY_MAX {
-    None => Limit {
+pub(crate) const FILE_SIZE_LIMIT: InputLimit<'static> = match PAGES_MEMORY_MAX {
+    None => InputLimit {
         bytes: PAGE_FILE_BYTES_MAX,
         of: "a zone file or a bundle",
         remedy: "Split a zone into subpages. For a bundle, export without the history: `--format snapshot`",
     },
-    Some(max) => Limit {
+    Some(max) => InputLimit {
         bytes: max / MEMORY_PER_LOG_BYTE,
         of: "a zone file or a bundle on a 32-bit machine",
         remedy: "Use a 64-bit system. For a bundle, export without the history: `--format snapshot`",

@@ -14,9 +14,9 @@ use crate::{
         Change, Client, ClientError, NewRecord, Result,
         pages::zone,
         propose::{
-            entry::{self, Sets},
-            plan::Plan,
-            typed::{self, Typist},
+            entry::{self, EntryRecordSets},
+            plan::EditPlan,
+            typed::{self, RecordInputSource},
         },
     },
     governance::{
@@ -34,7 +34,7 @@ use crate::{
 
 /// One of the changes in a request.
 #[derive(Clone, Debug)]
-pub(crate) enum Requested {
+pub(crate) enum RequestedChange {
     /// `Set`, `Add`, `Delete`, `Link`, `Relink` or `Unlink`. Records of one name and type that a request sets add up.
     Change(Change),
     /// Deletes one record.
@@ -46,7 +46,7 @@ pub(crate) enum Requested {
 }
 
 /// A change of one entry, with its arguments parsed.
-pub(super) enum Step {
+pub(super) enum EntryEditStep {
     Set(RecordType, Option<u32>, Rdata),
     Add(RecordType, Option<u32>, Rdata),
     Remove(RecordType, Rdata),
@@ -54,21 +54,21 @@ pub(super) enum Step {
     Link(PageLink),
     /// Replaces or removes a link.
     Relink(Option<PageLink>),
-    Replace(Sets),
+    Replace(EntryRecordSets),
     /// At the record of an owner: the new owner.
     Owner(Option<PublicKey>),
 }
 
 /// The steps for each name, in the order of the changes. A name comes before the names below it.
-pub(super) fn steps(
+pub(super) fn group_steps_by_name(
     client: &mut Client,
     draft: &RequestDraft,
-    changes: &[Requested],
-) -> Result<Vec<(Owner, Vec<Step>)>> {
-    let mut names: Vec<(Owner, Vec<Step>)> = Vec::new();
+    changes: &[RequestedChange],
+) -> Result<Vec<(Owner, Vec<EntryEditStep>)>> {
+    let mut names: Vec<(Owner, Vec<EntryEditStep>)> = Vec::new();
     let mut places: HashMap<Owner, usize> = HashMap::new();
     for change in changes {
-        for (owner, step) in parse(client, draft, change)? {
+        for (owner, step) in parse_change(client, draft, change)? {
             let place = *places.entry(owner.clone()).or_insert(names.len());
             match names.get_mut(place) {
                 Some((_, steps)) => steps.push(step),
@@ -83,13 +83,13 @@ pub(super) fn steps(
 /// Refuses typed records that could never answer. A request that also deletes may remove the obstacle, and is not checked.
 pub(super) fn check_records(
     client: &mut Client,
-    plan: &Plan,
-    names: &[(Owner, Vec<Step>)],
+    plan: &EditPlan,
+    names: &[(Owner, Vec<EntryEditStep>)],
 ) -> Result<()> {
     let mut records = Vec::new();
     for (owner, steps) in names {
         for step in steps {
-            let (Step::Set(rtype, _, data) | Step::Add(rtype, _, data)) = step else {
+            let (EntryEditStep::Set(rtype, _, data) | EntryEditStep::Add(rtype, _, data)) = step else {
                 return Ok(());
             };
             records.push((owner, *rtype, data));
@@ -97,54 +97,54 @@ pub(super) fn check_records(
     }
 
     for (owner, rtype, data) in records {
-        typed::check(client, plan, owner, rtype, data, Typist::of(client))?;
+        typed::check_record_can_answer(client, plan, owner, rtype, data, RecordInputSource::for_client(client))?;
     }
     Ok(())
 }
 
-fn parse(
+fn parse_change(
     client: &mut Client,
     draft: &RequestDraft,
-    change: &Requested,
-) -> Result<Vec<(Owner, Step)>> {
+    change: &RequestedChange,
+) -> Result<Vec<(Owner, EntryEditStep)>> {
     let page = &draft.name;
-    let data = |record: &NewRecord| typed::noted_data(client, record.rtype, &record.data, page);
+    let data = |record: &NewRecord| typed::parse_rdata_with_hints(client, record.rtype, &record.data, page);
     let (name, step) = match change {
-        Requested::Change(Change::Set(record)) => {
-            (&record.name, Step::Set(record.rtype, record.ttl, data(record)?))
+        RequestedChange::Change(Change::Set(record)) => {
+            (&record.name, EntryEditStep::Set(record.rtype, record.ttl, data(record)?))
         }
-        Requested::Change(Change::Add(record)) => {
-            (&record.name, Step::Add(record.rtype, record.ttl, data(record)?))
+        RequestedChange::Change(Change::Add(record)) => {
+            (&record.name, EntryEditStep::Add(record.rtype, record.ttl, data(record)?))
         }
-        Requested::Remove(record) => (&record.name, Step::Remove(record.rtype, data(record)?)),
-        Requested::Change(Change::Delete { name, rtype }) => (name, Step::Delete(*rtype)),
-        Requested::Change(
+        RequestedChange::Remove(record) => (&record.name, EntryEditStep::Remove(record.rtype, data(record)?)),
+        RequestedChange::Change(Change::Delete { name, rtype }) => (name, EntryEditStep::Delete(*rtype)),
+        RequestedChange::Change(
             change @ (Change::Link { label, subpage } | Change::Relink { label, subpage }),
         ) => {
-            let label = entry::owner(client, page, label)?;
+            let label = entry::parse_owner_with_hint(client, page, label)?;
             let name = label.at(page).map_err(ClientError::invalid)?;
-            let link = client.new_link(&draft.page.to_string(), name, subpage)?;
+            let link = client.build_link(&draft.page.to_string(), name, subpage)?;
             let step = match change {
-                Change::Link { .. } => Step::Link(link.into()),
-                _ => Step::Relink(Some(link.into())),
+                Change::Link { .. } => EntryEditStep::Link(link.into()),
+                _ => EntryEditStep::Relink(Some(link.into())),
             };
             return Ok(vec![(label, step)]);
         }
-        Requested::Change(Change::Unlink { label }) => (label, Step::Relink(None)),
-        Requested::Change(_) => {
+        RequestedChange::Change(Change::Unlink { label }) => (label, EntryEditStep::Relink(None)),
+        RequestedChange::Change(_) => {
             return Err(ClientError::invalid(
                 "a request can only set, add or delete records, or link a subpage",
             ));
         }
-        Requested::Owner { name, heir } => {
-            let name = entry::owner(client, page, name)?;
+        RequestedChange::Owner { name, heir } => {
+            let name = entry::parse_owner_with_hint(client, page, name)?;
             let record =
                 owner_record_name(&name, page).ok_or(OwnerError::NotOwner { name, owner: None })?;
-            return Ok(vec![(record, Step::Owner(*heir))]);
+            return Ok(vec![(record, EntryEditStep::Owner(*heir))]);
         }
-        Requested::Zone { file, text } => {
+        RequestedChange::Zone { file, text } => {
             let contents = zone::parse(client, file, text, page)?;
-            zone::report(client, &contents);
+            zone::report_warnings(client, &contents);
             if contents.entries.is_empty() {
                 let file = file.display();
                 return Err(ClientError::refused(format!(
@@ -153,55 +153,55 @@ fn parse(
             }
             let entries = contents.entries.into_iter();
             return Ok(entries
-                .map(|(owner, sets)| (owner, Step::Replace(sets.into_vec())))
+                .map(|(owner, sets)| (owner, EntryEditStep::Replace(sets.into_vec())))
                 .collect());
         }
     };
-    Ok(vec![(entry::owner(client, page, name)?, step)])
+    Ok(vec![(entry::parse_owner_with_hint(client, page, name)?, step)])
 }
 
 /// Applies the steps for one name. `served` are its records without the author's undecided requests.
-pub(super) fn apply(
-    sets: &mut Sets,
+pub(super) fn apply_steps(
+    sets: &mut EntryRecordSets,
     author: &PublicKey,
     owner: &Owner,
-    served: &Sets,
-    steps: &[Step],
+    served: &EntryRecordSets,
+    steps: &[EntryEditStep],
 ) -> Result<()> {
     let mut replaced = BTreeSet::new();
     for step in steps {
         match step {
-            Step::Set(rtype, ttl, data) if replaced.insert(*rtype) => {
-                entry::set(sets, *rtype, *ttl, data.clone())?;
+            EntryEditStep::Set(rtype, ttl, data) if replaced.insert(*rtype) => {
+                entry::set_record(sets, *rtype, *ttl, data.clone())?;
             }
-            Step::Set(rtype, ttl, data) | Step::Add(rtype, ttl, data) => {
-                entry::add(sets, *rtype, *ttl, data.clone())?;
+            EntryEditStep::Set(rtype, ttl, data) | EntryEditStep::Add(rtype, ttl, data) => {
+                entry::add_record(sets, *rtype, *ttl, data.clone())?;
             }
-            Step::Remove(rtype, data) => remove(sets, owner, *rtype, data)?,
-            Step::Delete(rtype) => entry::delete(sets, *rtype)?,
+            EntryEditStep::Remove(rtype, data) => remove_record(sets, owner, *rtype, data)?,
+            EntryEditStep::Delete(rtype) => entry::delete_records(sets, *rtype)?,
             // A link that is only requested gives way to another link.
-            Step::Link(link)
+            EntryEditStep::Link(link)
                 if entry::linked_page(served).is_none() && entry::linked_page(sets).is_some() =>
             {
-                entry::set_link(sets, link)?;
+                entry::replace_page_record(sets, link)?;
             }
-            Step::Link(link) => entry::link_to(sets, link)?,
-            Step::Relink(link) if entry::linked_page(served).is_none() => {
-                relink_requested(sets, owner, served, link.as_ref())?;
+            EntryEditStep::Link(link) => entry::link_subpage(sets, link)?,
+            EntryEditStep::Relink(link) if entry::linked_page(served).is_none() => {
+                change_pending_link(sets, owner, served, link.as_ref())?;
             }
-            Step::Relink(_) => return Err(LinkError::ChangeNotAlone.into()),
-            Step::Replace(new) => sets.clone_from(new),
-            Step::Owner(heir) => *sets = handed_over(owner, served, author, *heir)?,
+            EntryEditStep::Relink(_) => return Err(LinkError::ChangeNotAlone.into()),
+            EntryEditStep::Replace(new) => sets.clone_from(new),
+            EntryEditStep::Owner(heir) => *sets = build_handover_records(owner, served, author, *heir)?,
         }
     }
     Ok(())
 }
 
 /// Replaces or removes a link that is only requested.
-fn relink_requested(
-    sets: &mut Sets,
+fn change_pending_link(
+    sets: &mut EntryRecordSets,
     name: &Owner,
-    served: &Sets,
+    served: &EntryRecordSets,
     link: Option<&PageLink>,
 ) -> Result<()> {
     if entry::linked_page(sets).is_none() {
@@ -211,24 +211,24 @@ fn relink_requested(
     }
 
     sets.clone_from(served);
-    link.map_or(Ok(()), |link| entry::link_to(sets, link))
+    link.map_or(Ok(()), |link| entry::link_subpage(sets, link))
 }
 
 /// The petition's content if `step`, as the only step of a request, replaces or removes a served link. Otherwise `None`.
 ///
 /// `record` is the record of the name's owner. From the owner, a link at a linked name asks for a replacement.
-pub(super) fn changed_link(
+pub(super) fn build_link_change(
     author: &PublicKey,
     name: &Owner,
-    seen: &Sets,
-    record: &Sets,
-    step: &Step,
+    seen: &EntryRecordSets,
+    record: &EntryRecordSets,
+    step: &EntryEditStep,
 ) -> Result<Option<RequestedEntry>> {
     let owner = OwnerRecord::from_record_sets(record).map(|record| record.key);
     let present = entry::linked_page(seen);
     let new = match step {
-        Step::Link(link) if present.is_some() && owner == Some(*author) => Some(link),
-        Step::Relink(link) => link.as_ref(),
+        EntryEditStep::Link(link) if present.is_some() && owner == Some(*author) => Some(link),
+        EntryEditStep::Relink(link) => link.as_ref(),
         _ => return Ok(None),
     };
 
@@ -242,20 +242,20 @@ pub(super) fn changed_link(
         return Err(OwnerError::NotOwner { name: name.clone(), owner }.into());
     }
 
-    let mut sets = Sets::new();
+    let mut sets = EntryRecordSets::new();
     if let Some(link) = new {
-        entry::link_to(&mut sets, link)?;
+        entry::link_subpage(&mut sets, link)?;
     }
     Ok(Some(RequestedEntry { owner: name.clone(), edit: Edit::from_diff(seen, &sets, false), sets }))
 }
 
 /// The record of an owner with which the author hands a name over, or gives it up.
-fn handed_over(
+fn build_handover_records(
     record: &Owner,
-    seen: &Sets,
+    seen: &EntryRecordSets,
     author: &PublicKey,
     heir: Option<PublicKey>,
-) -> Result<Sets> {
+) -> Result<EntryRecordSets> {
     let name = owned_name_for_record(record).unwrap_or_default();
     let owner = OwnerRecord::from_record_sets(seen).map(|record| record.key);
     if owner != Some(*author) {
@@ -267,7 +267,7 @@ fn handed_over(
     Ok(heir.map_or(Vec::new(), |heir| OwnerRecord::from_key(heir).to_record_sets()))
 }
 
-fn remove(sets: &mut Sets, owner: &Owner, rtype: RecordType, data: &Rdata) -> Result<()> {
+fn remove_record(sets: &mut EntryRecordSets, owner: &Owner, rtype: RecordType, data: &Rdata) -> Result<()> {
     let set = sets.iter_mut().find(|set| set.rtype == rtype && set.rdata.contains(data));
     let set = set.ok_or_else(|| {
         ClientError::not_found(format!("`{owner}` has no {rtype} record with this data to delete"))

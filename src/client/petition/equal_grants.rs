@@ -4,7 +4,7 @@
 //! Otherwise the equal proposal stays in the member's inbox.
 
 use crate::{
-    api::{error::request::RequestNote, plan::EqualGrant},
+    api::{error::request::RequestNote, plan::DuplicateProposal},
     client::{Client, Result, keys::ring::Keyring, signing},
     control::calls,
     governance::{ballot::Choice, corrections::REPLACED_REASON},
@@ -12,8 +12,8 @@ use crate::{
 };
 
 /// Approves each proposal that equals the user's own grant of the same request. After a failure, the next call tries again.
-pub(crate) fn add_up(client: &mut Client) {
-    let (stored, _) = Keyring::open(client).and_then(|ring| ring.all()).unwrap_or_default();
+pub(crate) fn approve_duplicate_proposals(client: &mut Client) {
+    let (stored, _) = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
     let keys: Vec<SecretKey> = stored.iter().filter_map(|key| key.file.secret()).collect();
     if keys.is_empty() {
         return;
@@ -27,15 +27,15 @@ pub(crate) fn add_up(client: &mut Client) {
         if !client.wait_for_sync(grant.page) {
             continue;
         }
-        if let Err(error) = approve(client, key, &grant) {
+        if let Err(error) = approve_duplicate(client, key, &grant) {
             tracing::debug!(%error, request = %grant.request, "cannot approve an equal proposal");
         }
     }
 }
 
-fn approve(client: &mut Client, key: &SecretKey, grant: &EqualGrant) -> Result<()> {
+fn approve_duplicate(client: &mut Client, key: &SecretKey, grant: &DuplicateProposal) -> Result<()> {
     let page = grant.page.to_string();
-    let mut draft = signing::drafted(client, &page, &grant.voter, Vec::new(), 0)?;
+    let mut draft = signing::fetch_draft_unchecked(client, &page, &grant.voter, Vec::new(), 0)?;
 
     // The sync may have brought further votes.
     if !client.call(calls::plan::equal_grants(vec![grant.voter]))?.contains(grant) {
@@ -43,16 +43,16 @@ fn approve(client: &mut Client, key: &SecretKey, grant: &EqualGrant) -> Result<(
     }
 
     let equal = grant.operations.clone();
-    let mut ballots = signing::ballots(&draft, key, equal, Choice::Approve, &grant.reason)?;
+    let mut ballots = signing::sign_ballots(&draft, key, equal, Choice::Approve, &grant.reason)?;
     if let Some(last) = ballots.last().and_then(|ballot| ballot.as_ballot()) {
         draft.sequence = last.sequence.saturating_add(1);
     }
     let own = grant.replaces.clone();
-    ballots.extend(signing::ballots(&draft, key, own, Choice::Withdraw, REPLACED_REASON)?);
-    signing::submit(client, &ballots)?;
+    ballots.extend(signing::sign_ballots(&draft, key, own, Choice::Withdraw, REPLACED_REASON)?);
+    signing::submit_statements(client, &ballots)?;
 
     if let Some(proposal) = grant.operations.first() {
-        client.note(RequestNote::ApprovalAdded { request: grant.request, proposal: *proposal });
+        client.show_note(RequestNote::ApprovalAdded { request: grant.request, proposal: *proposal });
     }
     Ok(())
 }

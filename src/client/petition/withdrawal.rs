@@ -1,7 +1,7 @@
 //! Withdraws a request: its author signs a refusal of each part (G13).
 
 use crate::{
-    api::petition::Origin,
+    api::petition::PetitionOrigin,
     client::{Client, ClientError, Petition, PetitionState, Result, keys::ring::Keyring, signing},
     control::calls,
     governance::petition::{Refusal, Refusing},
@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The words of a withdrawal, for readers that show it as a refusal.
-const WORDS: &str = "withdrawn by the requester";
+const WITHDRAWAL_MESSAGE: &str = "withdrawn by the requester";
 
 impl Client {
     /// Withdraws a request with the key that made it. `key` is only needed for a key that is not stored, as in the demonstration.
@@ -19,7 +19,7 @@ impl Client {
         if request.is_withdrawn() {
             return Ok(request);
         }
-        check_open(&request)?;
+        check_withdrawable(&request)?;
 
         let not_author = || {
             ClientError::refused(format!(
@@ -28,19 +28,19 @@ impl Client {
                 request.author
             ))
         };
-        if key.is_none() && Keyring::open(self)?.of(&request.author)?.is_none() {
+        if key.is_none() && Keyring::open(self)?.find_by_public_key(&request.author)?.is_none() {
             return Err(not_author());
         }
         let author = request.author.to_string();
-        let key = signing::signer(self, Some(key.unwrap_or(&author)))?;
+        let key = signing::unlock_signer(self, Some(key.unwrap_or(&author)))?;
         if key.public() != request.author {
             return Err(not_author());
         }
-        self.withdraw_request_with(&request, &key, WORDS)
+        self.withdraw_request_with_key(&request, &key, WITHDRAWAL_MESSAGE)
     }
 
     /// Withdraws a request with an unlocked key. `words` say whether a later change replaces it.
-    pub(crate) fn withdraw_request_with(
+    pub(crate) fn withdraw_request_with_key(
         &mut self,
         request: &Petition,
         key: &SecretKey,
@@ -56,14 +56,14 @@ impl Client {
         }
         let request = self.call(calls::withdraw_request(withdrawals))?;
 
-        if request.origin == Origin::Sent && !self.daemon_runs()? {
+        if request.origin == PetitionOrigin::Sent && !self.daemon_runs()? {
             self.warn("the page's hosts learn of the withdrawal only when the daemon runs");
         }
         Ok(request)
     }
 }
 
-fn check_open(request: &Petition) -> Result<()> {
+fn check_withdrawable(request: &Petition) -> Result<()> {
     if request.can_be_withdrawn() {
         return Ok(());
     }

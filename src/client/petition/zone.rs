@@ -7,8 +7,8 @@ use crate::{
     api::error::request::{Objector, RequestError},
     client::{
         Client, Petition, PetitionState, ProposalState, ProposeOptions, Result,
-        propose::{apply::Import, diff::Differing, hosts::Ending, plan::Plan},
-        signing::{self, Acquaintances},
+        propose::{apply::FileImport, diff::EntryDiff, hosts::SuffixPolicy, plan::EditPlan},
+        signing::{self, KeyNames},
     },
     clock,
     control::calls,
@@ -35,14 +35,14 @@ pub(crate) fn request_zone(
     text: &[u8],
     options: &RequestOptions,
 ) -> Result<Option<Petition>> {
-    let key = signing::signer(client, options.key.as_deref())?;
+    let key = signing::unlock_signer(client, options.key.as_deref())?;
     client.draft_request(page, &key, Vec::new())?;
-    let plan = Plan::with_key(client, page, &key, &ProposeOptions::default())?;
+    let plan = EditPlan::with_key(client, page, &key, &ProposeOptions::default())?;
 
     let mut wanted = Vec::new();
-    for Differing { owner, before, after } in
-        (Import { file, text, prune: false, ending: Ending::LeaveOut })
-            .compare(client, &plan)?
+    for EntryDiff { owner, before, after } in
+        (FileImport { file, text, prune: false, ending: SuffixPolicy::LeaveOut })
+            .diff_with_page(client, &plan)?
             .entries
     {
         if before != after {
@@ -58,7 +58,7 @@ pub(crate) fn request_zone(
     });
 
     // An outdated request must not be granted, also if this file cannot be requested.
-    let equal = withdraw_earlier(client, &earlier, &key, &wanted)?;
+    let equal = withdraw_earlier_requests(client, &earlier, &key, &wanted)?;
     if wanted.is_empty() {
         return Ok(None);
     }
@@ -73,17 +73,17 @@ pub(crate) fn request_zone(
     check_refusals(client, &earlier, &wanted)?;
 
     // The draft of exactly these names has the dates of their owners' records.
-    let draft = client.draft_request(page, &key, names(&wanted))?;
+    let draft = client.draft_request(page, &key, requested_names(&wanted))?;
     let message = format!("{ZONE_FILE_MARK} {}", options.message);
-    client.send_wanted(&draft, &key, message.trim_end(), &wanted).map(Some)
+    client.sign_and_submit_request(&draft, &key, message.trim_end(), &wanted).map(Some)
 }
 
-fn names(wanted: &[RequestedEntry]) -> Vec<Owner> {
+fn requested_names(wanted: &[RequestedEntry]) -> Vec<Owner> {
     wanted.iter().map(|part| part.owner.clone()).collect()
 }
 
 /// Withdraws the undecided requests for earlier files. Returns the request that asks for `wanted` already.
-fn withdraw_earlier(
+fn withdraw_earlier_requests(
     client: &mut Client,
     earlier: &[Petition],
     key: &SecretKey,
@@ -94,11 +94,11 @@ fn withdraw_earlier(
         // A defeated proposal stays open, and its voters may change their minds.
         let is_lost =
             request.has_failed() && request.proposal_state != Some(ProposalState::Defeated);
-        if equal.is_none() && !is_lost && asks_for(client, request, wanted) {
+        if equal.is_none() && !is_lost && requests_same_changes(client, request, wanted) {
             equal = Some(request.clone());
         } else {
-            client.withdraw_request_with(request, key, REPLACED_REASON)?;
-            client.note(format!("withdrew the request {} for an earlier file", request.id.short()));
+            client.withdraw_request_with_key(request, key, REPLACED_REASON)?;
+            client.show_note(format!("withdrew the request {} for an earlier file", request.id.short()));
         }
     }
     Ok(equal)
@@ -107,22 +107,22 @@ fn withdraw_earlier(
 /// Fails while a defeated proposal has one of the changes. A commit is requested whole or not at all.
 fn check_rejections(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     key: &SecretKey,
     wanted: &[RequestedEntry],
 ) -> Result<()> {
-    let registry = client.call(calls::owners::registry(plan.page.id, names(wanted)))?;
+    let registry = client.call(calls::owners::registry(plan.page.id, requested_names(wanted)))?;
 
     for RequestedEntry { owner, sets, .. } in wanted {
         let Some(proposal) = registry.find_defeated_grant(owner, sets, &key.public()) else { continue };
         let page = plan.page.selector.clone();
-        let votes = client.proposal(&page, proposal)?.votes;
-        let known = Acquaintances::of(client);
+        let votes = client.fetch_proposal(&page, proposal)?.votes;
+        let known = KeyNames::load(client);
 
         let mut objectors = Vec::new();
         for vote in votes.iter().filter(|vote| vote.choice == Choice::Reject) {
             let reason = RequestCitation::strip_from_reason(&vote.reason).to_owned();
-            objectors.push(Objector { name: known.person(&vote.voter), reason });
+            objectors.push(Objector { name: known.display_name(&vote.voter), reason });
         }
         return Err(
             RequestError::Rejected { page, name: owner.clone(), proposal, objectors }.into()
@@ -137,9 +137,9 @@ fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[Requested
         let Some(by) = request.refused_by.filter(|_| !request.is_withdrawn()) else { continue };
         if request.state == PetitionState::Refused
             && clock::timestamp() < request.expires_at
-            && asks_for(client, request, wanted)
+            && requests_same_changes(client, request, wanted)
         {
-            let name = Acquaintances::of(client).person(&by);
+            let name = KeyNames::load(client).display_name(&by);
             let objector = Objector { name, reason: request.reason.clone() };
             return Err(RequestError::Refused { request: request.id, objector }.into());
         }
@@ -147,8 +147,8 @@ fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[Requested
     Ok(())
 }
 
-fn asks_for(client: &mut Client, request: &Petition, wanted: &[RequestedEntry]) -> bool {
-    let Ok((_, parts)) = client.signed_request(&request.id.to_string()) else { return false };
+fn requests_same_changes(client: &mut Client, request: &Petition, wanted: &[RequestedEntry]) -> bool {
+    let Ok((_, parts)) = client.fetch_verified_request(&request.id.to_string()) else { return false };
 
     parts.len() == wanted.len()
         && parts.iter().zip(wanted).all(|(part, wanted)| {

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{drop_gone, name_node, update_node};
+use super::{drop_departed_delegates, assign_sealing_node, update_sealing_node};
 use crate::{
     api::{request::Draft, user_files::UserFile},
     client::{Client, Result, gone_machines, keys::ring::Keyring, signing},
@@ -21,18 +21,18 @@ use crate::{
 };
 
 /// The most presences that are remembered (choice: people are in a few clubs).
-const ROWS_MAX: usize = 32;
+const PRESENCES_MAX: usize = 32;
 
 /// The settings of a participant, as one node knows them.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-struct Row {
+struct RememberedPresence {
     page: Id,
     node: Option<RawKey>,
     presence: Presence,
 }
 
-impl Row {
-    fn is_about(&self, draft: &Draft, presence: &Presence) -> bool {
+impl RememberedPresence {
+    fn matches(&self, draft: &Draft, presence: &Presence) -> bool {
         (self.page, self.node, self.presence.participant)
             == (draft.page, draft.node, presence.participant)
     }
@@ -48,7 +48,7 @@ impl Client {
     /// # Errors
     /// If a key cannot be read, or the node refuses the merged settings.
     pub fn merge_machines(&mut self, may_ask: bool) -> Result<Vec<Name>> {
-        gone_machines::replace(self, may_ask)?;
+        gone_machines::replace_gone_machines(self, may_ask)?;
 
         let rows = self.known_presences();
         if rows.is_empty() {
@@ -64,21 +64,21 @@ impl Client {
             // The page may have been forgotten, or belong to another data directory.
             let Ok(draft) = draft else { continue };
             let Some(newest) = &draft.presence else { continue };
-            if !draft.takes_part || !row.is_about(&draft, newest) {
+            if !draft.takes_part || !row.matches(&draft, newest) {
                 continue;
             }
             if self.merged_presence(&draft, newest)?.has_same_settings(newest) {
                 self.remember_presence(&draft, newest);
-                self.return_due_seat(&draft, member)?;
+                self.reclaim_seat_if_loan_ended(&draft, member)?;
                 continue;
             }
-            let Some(stored) = Keyring::open(self)?.of(&member)? else { continue };
+            let Some(stored) = Keyring::open(self)?.find_by_public_key(&member)? else { continue };
             if stored.file.secret().is_none() && !may_ask {
                 locked.push(draft.name);
                 continue;
             }
-            let key = signing::signer(self, Some(&stored.name))?;
-            update_node(self, &page, &key, &mut |_, _| Ok(()))?;
+            let key = signing::unlock_signer(self, Some(&stored.name))?;
+            update_sealing_node(self, &page, &key, &mut |_, _| Ok(()))?;
         }
         Ok(locked)
     }
@@ -104,19 +104,19 @@ impl Client {
     /// The newest presence with all changes of this machine that can be signed now.
     pub(super) fn merged_presence(&mut self, draft: &Draft, newest: &Presence) -> Result<Presence> {
         let rows = self.known_presences();
-        let known = rows.iter().find(|row| row.is_about(draft, newest));
-        let mut merged = merge(known.map(|row| &row.presence), newest);
-        keep_one_voter(draft, newest, &mut merged);
+        let known = rows.iter().find(|row| row.matches(draft, newest));
+        let mut merged = merge_presences(known.map(|row| &row.presence), newest);
+        defer_unsafe_node_change(draft, newest, &mut merged);
         if merged.away != newest.away {
             let mut gone = Vec::new();
             for (delegate, _) in &merged.away {
                 let Ok(key) = PublicKey::admit(*delegate) else { continue };
-                if !signing::drafted(self, &draft.page.to_string(), &key, Vec::new(), 0)?.takes_part
+                if !signing::fetch_draft_unchecked(self, &draft.page.to_string(), &key, Vec::new(), 0)?.takes_part
                 {
                     gone.push(*delegate);
                 }
             }
-            drop_gone(&mut merged, &gone);
+            drop_departed_delegates(&mut merged, &gone);
         }
         Ok(merged)
     }
@@ -124,55 +124,55 @@ impl Client {
     /// Adds the newest presence to what this machine knows.
     pub(super) fn remember_presence(&self, draft: &Draft, newest: &Presence) {
         // Most calls change nothing, and need no lock.
-        if self.presences_with(draft, newest).is_some()
+        if self.encode_presences_with(draft, newest).is_some()
             && let Some(_lock) = self.try_to_lock_user_files()
-            && let Some(bytes) = self.presences_with(draft, newest)
+            && let Some(bytes) = self.encode_presences_with(draft, newest)
         {
             self.try_to_write_user_file(UserFile::Presences, &bytes);
         }
     }
 
     /// The file with this presence, or `None` if it adds nothing.
-    fn presences_with(&self, draft: &Draft, newest: &Presence) -> Option<Vec<u8>> {
+    fn encode_presences_with(&self, draft: &Draft, newest: &Presence) -> Option<Vec<u8>> {
         let mut rows = self.known_presences();
-        let at = rows.iter().position(|row| row.is_about(draft, newest));
+        let at = rows.iter().position(|row| row.matches(draft, newest));
         let known = at.map(|at| rows.remove(at).presence);
         // A node that is behind gets the known presence from its peers.
         if known.as_ref().is_some_and(|known| known.sequence > newest.sequence) {
             return None;
         }
-        let presence = merge(known.as_ref(), newest);
+        let presence = merge_presences(known.as_ref(), newest);
         if known.as_ref() == Some(&presence) {
             return None;
         }
-        rows.insert(0, Row { page: draft.page, node: draft.node, presence });
-        rows.truncate(ROWS_MAX);
+        rows.insert(0, RememberedPresence { page: draft.page, node: draft.node, presence });
+        rows.truncate(PRESENCES_MAX);
         Some(codec::encode(&rows))
     }
 
     /// The rows of the file, newest first. A damaged file has none.
-    fn known_presences(&self) -> Vec<Row> {
+    fn known_presences(&self) -> Vec<RememberedPresence> {
         let bytes = self.read_user_file(UserFile::Presences);
-        let mut rows: Vec<Row> = codec::reader::from_slice(&bytes).unwrap_or_default();
+        let mut rows: Vec<RememberedPresence> = codec::reader::from_slice(&bytes).unwrap_or_default();
         rows.retain(|row| row.presence.check().is_ok());
         rows
     }
 }
 
 /// Whether the bytes are a whole file.
-pub(crate) fn is_intact(bytes: &[u8]) -> bool {
-    codec::reader::from_slice::<Vec<Row>>(bytes).is_ok()
+pub(crate) fn is_file_intact(bytes: &[u8]) -> bool {
+    codec::reader::from_slice::<Vec<RememberedPresence>>(bytes).is_ok()
 }
 
 /// Merges the known presence into the newest. A participant that has joined again starts afresh.
-fn merge(known: Option<&Presence>, newest: &Presence) -> Presence {
+fn merge_presences(known: Option<&Presence>, newest: &Presence) -> Presence {
     let known = known
         .filter(|known| known.sequence <= newest.sequence && known.joined_by == newest.joined_by);
     known.map_or_else(|| newest.clone(), |known| newest.merge_with_older(known))
 }
 
 /// Postpones a merged change of the sealing node while two nodes might vote for the participant (S2).
-fn keep_one_voter(draft: &Draft, newest: &Presence, merged: &mut Presence) {
+fn defer_unsafe_node_change(draft: &Draft, newest: &Presence, merged: &mut Presence) {
     if merged.node == newest.node {
         return;
     }
@@ -186,7 +186,7 @@ fn keep_one_voter(draft: &Draft, newest: &Presence, merged: &mut Presence) {
             let is_lost = merged.replaces_lost_node()
                 && replaced.peek().is_some()
                 && replaced.all(|old| list.is_removed(&old));
-            name_node(draft, merged, node, is_lost).is_ok()
+            assign_sealing_node(draft, merged, node, is_lost).is_ok()
         }
     };
     if !is_safe {
@@ -198,7 +198,7 @@ fn keep_one_voter(draft: &Draft, newest: &Presence, merged: &mut Presence) {
 mod tests {
     use super::*;
     use crate::{
-        client::machine_list::unlist_machine, governance::speakers::OLD_NODE_LOST, key::SecretKey,
+        client::machine_list::remove_machine, governance::speakers::OLD_NODE_LOST, key::SecretKey,
     };
 
     /// S2: a merge lets no second node vote, unless the user has called the first node lost.
@@ -215,8 +215,8 @@ mod tests {
                 beacons: vec![OLD_NODE_LOST.to_owned()],
                 ..newest.clone()
             };
-            unlist_machine(&mut merged, &key(lost));
-            keep_one_voter(&draft, &newest, &mut merged);
+            remove_machine(&mut merged, &key(lost));
+            defer_unsafe_node_change(&draft, &newest, &mut merged);
             assert_eq!((merged.node[0], merged.replaces_lost_node()), (key(expect.0), expect.1));
         };
         check(Some(1), None, 1, (2, true));

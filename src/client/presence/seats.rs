@@ -4,19 +4,19 @@ pub(crate) mod planned;
 
 use std::cmp::Reverse;
 
-use super::name_node;
+use super::assign_sealing_node;
 use crate::{
     api::{
         problem::{InternalProblem, Problem},
         request::Draft,
-        seats::{Departure, Loss, NodePower, SeatOverview, SeatPreview, SeatProblem},
+        seats::{DepartureForecast, DepartureKind, NodePower, SeatOverview, SeatLoanPreview, SeatProblem},
     },
     client::{
-        Client, ClientError, Question, Result, Silent, gone_machines,
+        Client, ClientError, QuestionKind, Result, Silent, gone_machines,
         keys::ring::Keyring,
-        machine_list::{list_this_machine, own_node},
+        machine_list::{add_this_machine, own_node_key},
         participant,
-        signing::{self, Acquaintances},
+        signing::{self, KeyNames},
     },
     control::calls,
     governance::presence::Presence,
@@ -34,8 +34,8 @@ pub(super) struct SeatLoan {
 impl SeatLoan {
     /// Names the delegate's node in a presence. This machine stays one of the lender's machines.
     pub(crate) fn apply(&self, draft: &Draft, presence: &mut Presence) -> Result<()> {
-        list_this_machine(draft, presence);
-        name_node(draft, presence, self.target.node.raw(), false)?;
+        add_this_machine(draft, presence);
+        assign_sealing_node(draft, presence, self.target.node.raw(), false)?;
         presence.set_seat_lent_to(Some(self.delegate.raw()));
         presence.drop_surplus_addresses();
 
@@ -71,7 +71,7 @@ impl SeatControl {
 
 /// The member who is to leave, as the user has named her.
 #[derive(Clone, Copy)]
-pub(crate) enum Leaver<'a> {
+pub(crate) enum LeavingMember<'a> {
     /// By the name in the page.
     Member(&'a str),
     Key(&'a str),
@@ -82,7 +82,7 @@ pub(crate) enum Leaver<'a> {
 }
 
 /// The delegate who gets the seat, which is whole: the first with the largest share.
-pub(crate) fn seat_delegate(to: &[(PublicKey, u16)]) -> Option<PublicKey> {
+pub(crate) fn pick_seat_delegate(to: &[(PublicKey, u16)]) -> Option<PublicKey> {
     to.iter().min_by_key(|(_, share)| Reverse(*share)).map(|(delegate, _)| *delegate)
 }
 
@@ -92,10 +92,10 @@ pub(super) fn take_seat_back(draft: &Draft, presence: &mut Presence) -> Result<b
         return Ok(false);
     }
 
-    let node = own_node(draft)?;
+    let node = own_node_key(draft)?;
     presence.set_seat_lent_to(None);
-    list_this_machine(draft, presence);
-    name_node(draft, presence, node, false)?;
+    add_this_machine(draft, presence);
+    assign_sealing_node(draft, presence, node, false)?;
     Ok(true)
 }
 
@@ -106,21 +106,21 @@ impl Client {
         page: &str,
         lender: PublicKey,
         delegate: PublicKey,
-    ) -> Result<SeatPreview> {
+    ) -> Result<SeatLoanPreview> {
         self.call(calls::seats::preview(page, lender, delegate))
     }
 
     /// Where the seats of a page are, with the user's loans.
     pub(crate) fn seat_overview(&mut self, page: &str) -> Result<SeatOverview> {
-        let (keys, _) = Keyring::open(self).and_then(|ring| ring.all()).unwrap_or_default();
+        let (keys, _) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = keys.iter().map(|key| key.file.public()).collect();
         self.call(calls::seats::overview(page, own))
     }
 
     /// The user's seats that need attention. This sends no request for a user who has lent no seat and lost no machine.
     pub(crate) fn seat_problems(&mut self) -> Vec<Problem> {
-        let mut problems = self.failed_plans();
-        problems.extend(gone_machines::problems(self));
+        let mut problems = self.failed_loan_problems();
+        problems.extend(gone_machines::find_seat_problems(self));
 
         for page in self.pages_with_lent_seat() {
             // The page may have been forgotten.
@@ -135,23 +135,23 @@ impl Client {
     }
 
     /// What would remain if a member left, or lent to these delegates. `None` if nothing is lent to her.
-    pub(crate) fn departure(
+    pub(crate) fn forecast_departure(
         &mut self,
         page: &str,
         member: PublicKey,
         lends_to: Option<&[(PublicKey, u16)]>,
-    ) -> Result<Option<Box<Departure>>> {
+    ) -> Result<Option<Box<DepartureForecast>>> {
         self.call(calls::seats::departure(
             page,
             vec![member],
             lends_to.map(<[_]>::to_vec),
-            Loss::Members,
+            DepartureKind::Members,
         ))
     }
 
     /// The preview of a member's new key, or without a member of this machine's end. Errors are left to the action.
-    pub(crate) fn preview_loss(&mut self, page: &str, member: Option<PublicKey>) -> Option<String> {
-        let loss = if member.is_some() { Loss::Keys } else { Loss::Machine };
+    pub(crate) fn preview_key_or_machine_loss(&mut self, page: &str, member: Option<PublicKey>) -> Option<String> {
+        let loss = if member.is_some() { DepartureKind::Keys } else { DepartureKind::Machine };
         let departure =
             self.call(calls::seats::departure(page, Vec::from_iter(member), None, loss)).ok()??;
         // A daemon of version 0.5 knows only departures.
@@ -159,14 +159,14 @@ impl Client {
             return None;
         }
         Some(
-            crate::text::seats::departure(&departure, Acquaintances::of(self).people()).to_string(),
+            crate::text::seats::departure(&departure, KeyNames::load(self).people()).to_string(),
         )
     }
 
     /// Asks whether to go on after a preview. A script, and a user who has said yes already, get a warning.
     pub(crate) fn confirm_preview(&mut self, preview: Option<String>, asks: bool) -> Result<()> {
         let Some(preview) = preview else { return Ok(()) };
-        if !asks || !self.may_ask(Question::Consent) {
+        if !asks || !self.may_ask(QuestionKind::Consent) {
             self.warn(preview);
         } else if !self.confirm(&format!("{preview}\nContinue?"))? {
             return Err(ClientError::refused("nothing was changed"));
@@ -177,41 +177,41 @@ impl Client {
     /// The previews of a new key in all clubs: for the named key, or else for all keys of the user.
     pub(crate) fn preview_new_key(&mut self, name: Option<&str>) -> Option<String> {
         let keys = match name {
-            Some(_) => vec![signing::identity(self, name).ok()?],
+            Some(_) => vec![signing::signer_public_key(self, name).ok()?],
             None => self.keys().ok()?.iter().map(|identity| identity.key).collect(),
         };
 
         let mut previews = Vec::new();
         for (_, page) in self.own_clubs().ok()? {
             for key in &keys {
-                previews.extend(self.preview_loss(&page, Some(*key)));
+                previews.extend(self.preview_key_or_machine_loss(&page, Some(*key)));
             }
         }
         (!previews.is_empty()).then(|| previews.join("\n"))
     }
 
-    /// [`Client::departure`] before a removal. Errors are left to the removal, which meets them too.
-    pub(crate) fn departure_before(
+    /// [`Client::forecast_departure`] before a removal. Errors are left to the removal, which meets them too.
+    pub(crate) fn forecast_removal(
         &mut self,
         page: &str,
-        leaver: Leaver<'_>,
-    ) -> Option<Box<Departure>> {
-        let mut client = self.sharing_link().with_ui(Silent);
+        leaver: LeavingMember<'_>,
+    ) -> Option<Box<DepartureForecast>> {
+        let mut client = self.new_sharing_connection().with_ui(Silent);
         let member = match leaver {
-            Leaver::Several(members) => {
+            LeavingMember::Several(members) => {
                 return client
-                    .call(calls::seats::departure(page, members.to_vec(), None, Loss::Members))
+                    .call(calls::seats::departure(page, members.to_vec(), None, DepartureKind::Members))
                     .ok()?;
             }
-            Leaver::Member(name) => client.member_called(page, name).ok()?,
-            Leaver::Key(key) => signing::public_key(&mut client, key).ok()?,
-            Leaver::User(None) => match &participant::members(&mut client, page).ok()?[..] {
+            LeavingMember::Member(name) => client.find_member_by_name(page, name).ok()?,
+            LeavingMember::Key(key) => signing::resolve_key_with_demo_note(&mut client, key).ok()?,
+            LeavingMember::User(None) => match &participant::own_participant_keys(&mut client, page).ok()?[..] {
                 [only] => only.file.public(),
                 _ => return None,
             },
-            Leaver::User(key) => signing::identity(&mut client, key).ok()?,
+            LeavingMember::User(key) => signing::signer_public_key(&mut client, key).ok()?,
         };
-        client.departure(page, member, None).ok()?
+        client.forecast_departure(page, member, None).ok()?
     }
 
     /// Warns a delegate if seats are lent to a node that she has just given up.
@@ -220,7 +220,7 @@ impl Client {
 
         let seats = overview.lenders.iter().filter(|(_, signer)| *signer == node.raw()).count();
         if seats > 0 {
-            self.advise(text::left_behind(seats, &overview.page, is_lost));
+            self.warn_with_remedy(text::left_behind(seats, &overview.page, is_lost));
         }
     }
 
@@ -233,14 +233,14 @@ impl Client {
         has_consent: bool,
     ) -> Result<SeatLoan> {
         let preview = self.preview_seat_loan(page, lender, delegate)?;
-        let known = Acquaintances::of(self);
+        let known = KeyNames::load(self);
         let Ok(target) = preview.target.clone() else {
             return Err(ClientError::refused(text::preview(&preview, known.people())));
         };
 
         if preview.needs_consent && !has_consent {
             let question = text::consent_question(&preview, known.people());
-            if !(self.may_ask(Question::Consent) && self.confirm(&question)?) {
+            if !(self.may_ask(QuestionKind::Consent) && self.confirm(&question)?) {
                 return Err(ClientError::refused(text::consent_needed(&preview, known.people())));
             }
         }
@@ -248,7 +248,7 @@ impl Client {
     }
 
     /// Takes a lent seat back to this machine once the loan of the vote has ended. With a locked key, `status` asks for that.
-    pub(super) fn return_due_seat(&mut self, draft: &Draft, member: PublicKey) -> Result<()> {
+    pub(super) fn reclaim_seat_if_loan_ended(&mut self, draft: &Draft, member: PublicKey) -> Result<()> {
         let is_due = draft.presence.as_ref().is_some_and(|presence| {
             presence.is_seat_lent()
                 && presence.has_loan_ended(draft.seal_time)
@@ -257,19 +257,19 @@ impl Client {
 
         if is_due
             && draft.unsealed_node.is_none()
-            && let Some(key) = Keyring::open(self)?.of(&member)?.and_then(|own| own.file.secret())
+            && let Some(key) = Keyring::open(self)?.find_by_public_key(&member)?.and_then(|own| own.file.secret())
         {
-            self.take_back(&draft.page.to_string(), &key)?;
+            self.take_back_vote(&draft.page.to_string(), &key)?;
         }
         Ok(())
     }
 
     /// Says where a seat goes, and when the lender's machine may go off.
-    pub(super) fn note_seat_loan(&mut self, loan: &SeatLoan, has_end: bool) {
-        let known = Acquaintances::of(self);
-        self.note(text::lent(&loan.target, has_end, known.people()));
+    pub(super) fn report_seat_loan(&mut self, loan: &SeatLoan, has_end: bool) {
+        let known = KeyNames::load(self);
+        self.show_note(text::lent(&loan.target, has_end, known.people()));
         if self.has_peer_before_0_5() {
-            self.note(text::OLD_NODES_IGNORE_MARK);
+            self.show_note(text::OLD_NODES_IGNORE_MARK);
         }
     }
 }
@@ -288,8 +288,8 @@ mod tests {
     #[test]
     fn the_first_largest_share_gets_the_seat() {
         let to = [(key(1), 2000), (key(2), 4000), (key(3), 4000)];
-        assert_eq!(seat_delegate(&to), Some(key(2)));
-        assert_eq!(seat_delegate(&[]), None);
+        assert_eq!(pick_seat_delegate(&to), Some(key(2)));
+        assert_eq!(pick_seat_delegate(&[]), None);
     }
 
     /// S2: the delegate's node and the lender's node never both vote for the seat on one seal.

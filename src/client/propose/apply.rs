@@ -3,18 +3,18 @@
 use std::path::Path;
 
 use super::{
-    batch::{ProposedBatch, first_names},
-    diff::{self, Difference, Differing, Present, Scope},
+    batch::{ProposedBatch, format_first_names},
+    diff::{self, ZoneFileDiff, EntryDiff, CurrentEntries, DeletionPolicy},
     entry,
-    hosts::{self, Ending},
-    plan::{NameEdit, Plan},
+    hosts::{self, SuffixPolicy},
+    plan::{NameEdit, EditPlan},
 };
 use crate::{
     api::{error::plan::PlanError, timeline::ProposedEntry},
     client::{
-        Client, ClientError, ProposeOptions, Question, Result,
+        Client, ClientError, ProposeOptions, QuestionKind, Result,
         pages::{export, zone},
-        timeline::OlderCopy,
+        timeline::PossiblyStaleInput,
     },
     governance::corrections::import_reason,
     page::{delta::set_of, entry::RecordSets, name::Owner, zonefile},
@@ -53,22 +53,22 @@ impl Client {
         zone: &[u8],
         options: &ApplyOptions,
     ) -> Result<ProposedBatch> {
-        let ending = Ending::of(None, options.yes);
-        Import { file, text: zone, prune: false, ending }.apply(self, page, options)
+        let ending = SuffixPolicy::from_options(None, options.yes);
+        FileImport { file, text: zone, prune: false, ending }.apply(self, page, options)
     }
 }
 
 /// A zone file or a hosts file for a page.
-pub(crate) struct Import<'a> {
+pub(crate) struct FileImport<'a> {
     /// The file's name in messages.
     pub file: &'a Path,
     pub text: &'a [u8],
     /// Whether a zone file speaks for all records, as an export does.
     pub prune: bool,
-    pub ending: Ending,
+    pub ending: SuffixPolicy,
 }
 
-impl Import<'_> {
+impl FileImport<'_> {
     pub(crate) fn apply(
         &self,
         client: &mut Client,
@@ -76,15 +76,15 @@ impl Import<'_> {
         options: &ApplyOptions,
     ) -> Result<ProposedBatch> {
         let mut plan = match options.dry_run {
-            true => Plan::dry_run(client, page, &options.propose)?,
-            false => Plan::on_page(client, page, &options.propose)?,
+            true => EditPlan::dry_run(client, page, &options.propose)?,
+            false => EditPlan::for_page(client, page, &options.propose)?,
         };
-        let difference = self.compare(client, &plan)?;
+        let difference = self.diff_with_page(client, &plan)?;
 
         if !options.dry_run
             && !options.yes
-            && client.may_ask(Question::Consent)
-            && let Some(question) = question(&plan, &difference)
+            && client.may_ask(QuestionKind::Consent)
+            && let Some(question) = deletion_prompt(&plan, &difference)
             && !client.confirm(&question)?
         {
             return Err(ClientError::refused("nothing was proposed"));
@@ -97,9 +97,9 @@ impl Import<'_> {
 
         let mut edits = Vec::new();
         for entry in difference.entries {
-            edits.push(NameEdit { is_whole: !difference.only_adds, ..NameEdit::of(entry) });
+            edits.push(NameEdit { is_whole: !difference.only_adds, ..NameEdit::from_diff(entry) });
         }
-        let batch = plan.change_all(client, &edits)?;
+        let batch = plan.change_names(client, &edits)?;
 
         let has_signed =
             !options.dry_run && (!batch.proposals.is_empty() || !batch.withdrawn.is_empty());
@@ -110,16 +110,16 @@ impl Import<'_> {
     }
 
     /// Compares the file with the page as the plan's author left it.
-    pub(crate) fn compare(&self, client: &mut Client, plan: &Plan) -> Result<Difference> {
+    pub(crate) fn diff_with_page(&self, client: &mut Client, plan: &EditPlan) -> Result<ZoneFileDiff> {
         let page = &plan.page.name;
-        let hosts = hosts::to_zone(client, self.file, self.text, page, &self.ending)?;
+        let hosts = hosts::convert_to_zone_file(client, self.file, self.text, page, &self.ending)?;
         let contents = zone::parse(
             client,
             self.file,
             hosts.as_ref().map_or(self.text, String::as_bytes),
             page,
         )?;
-        zone::report(client, &contents);
+        zone::report_warnings(client, &contents);
 
         if contents.entries.is_empty() {
             return Err(ClientError::refused(format!(
@@ -128,23 +128,23 @@ impl Import<'_> {
             )));
         }
         if hosts.is_some() {
-            let difference = additions(client, plan, contents.entries)?;
+            let difference = diff_hosts_additions(client, plan, contents.entries)?;
             warn_of_undone_work(client, plan, &difference);
             return Ok(difference);
         }
 
         let scope = match self.prune || zonefile::is_export(self.text) {
-            true => Scope::Everything,
-            false => Scope::Ordinary { requester: plan.author().filter(|_| plan.needs_request()) },
+            true => DeletionPolicy::Everything,
+            false => DeletionPolicy::Ordinary { requester: plan.author().filter(|_| plan.needs_request()) },
         };
-        let present = present(client, plan, &contents.entries, scope)?;
+        let present = load_current_entries(client, plan, &contents.entries, scope)?;
         let difference =
-            diff::compare(page, present, contents.entries, scope).map_err(ClientError::refused)?;
+            diff::diff_page_with_zone(page, present, contents.entries, scope).map_err(ClientError::refused)?;
 
         if !difference.spared.is_empty() {
-            let names = first_names(texts(&difference.spared).iter().map(String::as_str));
+            let names = format_first_names(texts(&difference.spared).iter().map(String::as_str));
             let remedy = if plan.needs_request() { "" } else { "\nTo delete them, add --prune" };
-            client.note(format!("sites, services, music and granted names stay, although the file lacks them: {names}{remedy}"));
+            client.show_note(format!("sites, services, music and granted names stay, although the file lacks them: {names}{remedy}"));
         }
         warn_of_undone_work(client, plan, &difference);
         Ok(difference)
@@ -152,15 +152,15 @@ impl Import<'_> {
 }
 
 /// All entries of the page, with the open changes of the author that a zone file replaces.
-fn present(
+fn load_current_entries(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     zone: &[(Owner, RecordSets)],
-    scope: Scope,
-) -> Result<Present> {
-    let entries = export::contents(client, &plan.page.selector)?.entries.into_iter().collect();
-    let mut present = Present { entries, open: Vec::new() };
-    let open = plan.open_names(client)?;
+    scope: DeletionPolicy,
+) -> Result<CurrentEntries> {
+    let entries = export::fetch_all_records(client, &plan.page.selector)?.entries.into_iter().collect();
+    let mut present = CurrentEntries { entries, open: Vec::new() };
+    let open = plan.names_with_open_changes(client)?;
 
     let mut in_file = vec![&[][..]; open.len()];
     for (owner, sets) in zone {
@@ -169,7 +169,7 @@ fn present(
         }
     }
 
-    for ((owner, draft), in_file) in open.iter().zip(plan.drafts(client, &open)?).zip(in_file) {
+    for ((owner, draft), in_file) in open.iter().zip(plan.fetch_entry_drafts(client, &open)?).zip(in_file) {
         // An export has only the served records, so such a name says nothing about her other proposals.
         if !draft.is_imported && scope.leaves_unchanged(&draft.ratified, in_file) {
             continue;
@@ -185,33 +185,33 @@ fn present(
 }
 
 /// Adds the records of a hosts file to the present records.
-fn additions(
+fn diff_hosts_additions(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     hosts: Vec<(Owner, RecordSets)>,
-) -> Result<Difference> {
+) -> Result<ZoneFileDiff> {
     let owners: Vec<Owner> = hosts.iter().map(|(owner, _)| owner.clone()).collect();
-    let mut difference = Difference { only_adds: true, ..Difference::default() };
+    let mut difference = ZoneFileDiff { only_adds: true, ..ZoneFileDiff::default() };
     let mut conflicts = Vec::new();
     let mut widened = Vec::new();
 
-    for ((owner, added), before) in hosts.into_iter().zip(plan.records(client, &owners)?) {
+    for ((owner, added), before) in hosts.into_iter().zip(plan.fetch_records(client, &owners)?) {
         let mut after = before.clone();
         for set in added.iter() {
             let ttl = set_of(&before, set.rtype).map_or(set.ttl, |present| present.ttl);
             for data in &set.rdata {
-                entry::add(&mut after, set.rtype, Some(ttl), data.clone())?;
+                entry::add_record(&mut after, set.rtype, Some(ttl), data.clone())?;
             }
         }
 
-        let Ok(after) = entry::checked(&plan.page.name, &owner, &before, after) else {
+        let Ok(after) = entry::validate_records(&plan.page.name, &owner, &before, after) else {
             conflicts.push(owner.to_string());
             continue;
         };
         if before.iter().any(|set| !after.contains(set)) {
             widened.push(owner.to_string());
         }
-        difference.entries.push(Differing { owner, before, after });
+        difference.entries.push(EntryDiff { owner, before, after });
     }
 
     for (names, warning) in [
@@ -222,14 +222,14 @@ fn additions(
         ),
     ] {
         if !names.is_empty() {
-            client.warn(format!("{warning}: {}", first_names(names.iter().map(String::as_str))));
+            client.warn(format!("{warning}: {}", format_first_names(names.iter().map(String::as_str))));
         }
     }
     Ok(difference)
 }
 
 /// Names the work of other members that is missing from the file.
-fn warn_of_undone_work(client: &mut Client, plan: &Plan, difference: &Difference) {
+fn warn_of_undone_work(client: &mut Client, plan: &EditPlan, difference: &ZoneFileDiff) {
     if plan.page.is_claimed {
         return;
     }
@@ -237,18 +237,18 @@ fn warn_of_undone_work(client: &mut Client, plan: &Plan, difference: &Difference
     let remedy = undone_work::file_remedy(&plan.page.selector);
     let page = plan.page.id;
     let name = &plan.page.name;
-    let copy = OlderCopy { subject: "this file", remedy, page, name, author: plan.author() };
+    let copy = PossiblyStaleInput { subject: "this file", remedy, page, name, author: plan.author() };
 
-    let proposed = |entry: &Differing| ProposedEntry {
+    let proposed = |entry: &EntryDiff| ProposedEntry {
         owner: entry.owner.clone(),
         sets: entry.after.clone(),
         files: None,
     };
-    copy.warn(client, difference.entries.iter().map(proposed));
+    copy.warn_of_undone_work(client, difference.entries.iter().map(proposed));
 }
 
 /// The question before names are deleted.
-fn question(plan: &Plan, difference: &Difference) -> Option<String> {
+fn deletion_prompt(plan: &EditPlan, difference: &ZoneFileDiff) -> Option<String> {
     let gone = difference
         .entries
         .iter()
@@ -264,7 +264,7 @@ fn question(plan: &Plan, difference: &Difference) -> Option<String> {
         difference.names,
         plan.page.name,
         agree(gone.len(), "is", "are"),
-        first_names(gone.iter().map(String::as_str)),
+        format_first_names(gone.iter().map(String::as_str)),
         agree(gone.len(), "it", "them"),
     ))
 }

@@ -1,7 +1,7 @@
 //! Causes a seal before a proposal, so that the proposal gets its 30 days or a free slot (S6, P5).
 
 use crate::{
-    api::{plan::NextSeal, request::Draft},
+    api::{plan::NextSealEffects, request::Draft},
     client::{Client, Result, signing},
     clock,
     control::calls,
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Causes a seal if the newest seal is old. Returns whether the draft is outdated now.
-pub(super) fn renew(
+pub(super) fn seal_if_base_is_old(
     client: &mut Client,
     key: &SecretKey,
     draft: &Draft,
@@ -31,33 +31,33 @@ pub(super) fn renew(
         return Ok(false);
     }
 
-    cause_seal(client, key, draft, &next)?;
+    trigger_seal(client, key, draft, &next)?;
     Ok(true)
 }
 
 /// Causes a seal if that frees the slots of withdrawn operations.
-pub(super) fn free_slots(client: &mut Client, key: &SecretKey, draft: &Draft) -> Result<()> {
+pub(super) fn seal_to_free_slots(client: &mut Client, key: &SecretKey, draft: &Draft) -> Result<()> {
     let next = client.call(calls::plan::next_seal(draft.page, key.public()))?;
-    if next.frees_slots && !cause_seal(client, key, draft, &next)? {
+    if next.frees_slots && !trigger_seal(client, key, draft, &next)? {
         client
-            .hint("the next seal frees the slots of your withdrawn changes. Propose the rest then");
+            .show_hint("the next seal frees the slots of your withdrawn changes. Propose the rest then");
     }
     Ok(())
 }
 
 /// Returns whether the seal has come.
-fn cause_seal(
+fn trigger_seal(
     client: &mut Client,
     key: &SecretKey,
     draft: &Draft,
-    next: &NextSeal,
+    next: &NextSealEffects,
 ) -> Result<bool> {
     let mut waits = next.is_near && client.daemon_runs()?;
     if next.needs_presence {
-        let Some(presence) = same_presence(key, draft) else { return Ok(false) };
+        let Some(presence) = sign_unchanged_presence(key, draft) else { return Ok(false) };
 
         // The proposal is possible without a new seal, so a failure does not stop it.
-        if let Err(error) = signing::submit(client, &[presence]) {
+        if let Err(error) = signing::submit_statements(client, &[presence]) {
             tracing::debug!("the presence that should cause a seal was refused: {error}");
             waits = false;
         }
@@ -66,7 +66,7 @@ fn cause_seal(
     let page = draft.page.to_string();
     let deadline = clock::tick() + BASE_SEAL_TIMEOUT;
     loop {
-        if signing::drafted(client, &page, &key.public(), Vec::new(), 0)?.seal != draft.seal {
+        if signing::fetch_draft_unchecked(client, &page, &key.public(), Vec::new(), 0)?.seal != draft.seal {
             return Ok(true);
         }
         if !waits || clock::tick() >= deadline {
@@ -77,7 +77,7 @@ fn cause_seal(
 }
 
 /// The author's presence with a new sequence.
-fn same_presence(key: &SecretKey, draft: &Draft) -> Option<Statement> {
+fn sign_unchanged_presence(key: &SecretKey, draft: &Draft) -> Option<Statement> {
     let mut presence = draft.presence.clone()?;
 
     // Without stamps, the new sequence would count as a change of every setting (G6).

@@ -1,10 +1,10 @@
 //! The result of changing many names together (G5b).
 
-use super::diff::Differing;
-use crate::{api::change::Line, id::Id, page::name::Name, util::plural::texts};
+use super::diff::EntryDiff;
+use crate::{api::change::DiffLine, id::Id, page::name::Name, util::plural::texts};
 
 /// Names that are listed in a message (choice: two lines).
-const NOTED_OWNERS: usize = 10;
+const LISTED_NAMES_MAX: usize = 10;
 
 /// The result of proposing many changes of names together.
 #[derive(Clone, Debug)]
@@ -61,19 +61,19 @@ pub struct NameChange {
     pub name: String,
     /// Removed records with `-`, then added records with `+`.
     pub diff: Vec<String>,
-    pub(crate) lines: Vec<Line>,
+    pub(crate) lines: Vec<DiffLine>,
 }
 
 impl NameChange {
-    pub(super) fn of(entry: &Differing) -> NameChange {
-        let lines = entry.lines();
+    pub(super) fn from_diff(entry: &EntryDiff) -> NameChange {
+        let lines = entry.to_diff_lines();
         NameChange { name: entry.owner.to_string(), diff: texts(&lines), lines }
     }
 }
 
 /// The first of these names, and how many more there are.
-pub(crate) fn first_names<'n>(mut names: impl ExactSizeIterator<Item = &'n str>) -> String {
-    let mut first: Vec<&str> = names.by_ref().take(NOTED_OWNERS).collect();
+pub(crate) fn format_first_names<'n>(mut names: impl ExactSizeIterator<Item = &'n str>) -> String {
+    let mut first: Vec<&str> = names.by_ref().take(LISTED_NAMES_MAX).collect();
     let more = format!("{} more", names.len());
     if names.len() > 0 {
         first.push(&more);

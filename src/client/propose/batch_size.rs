@@ -39,7 +39,7 @@ impl Client {
         key: Option<&str>,
         spared: &[PublicKey],
     ) -> Result<Option<Pruning>> {
-        let (own, _) = Keyring::open(self)?.all()?;
+        let (own, _) = Keyring::open(self)?.load_all()?;
         let is_other = |member: &PublicKey| own.iter().all(|key| key.file.public() != *member);
 
         // This answer needs no key.
@@ -96,13 +96,13 @@ impl Client {
         let open = open.min(ROSTER_BATCH_MAX);
         let wanted = new.min(ROSTER_BATCH_MAX - open);
 
-        let draft = signing::drafted(self, page, author, Vec::new(), wanted + 1)?;
+        let draft = signing::fetch_draft_unchecked(self, page, author, Vec::new(), wanted + 1)?;
         signing::require_participant(self, page, author, &draft)?;
-        let mut room = signing::usable(&draft);
+        let mut room = signing::count_usable_slots(&draft);
 
         // The proposer causes the seal that frees the slots of withdrawn operations. Her vote may reopen some of them.
         let withdrawn =
-            draft.occupied.iter().find(|(state, _)| state == ProposalState::Withdrawn.word());
+            draft.occupied.iter().find(|(state, _)| state == ProposalState::Withdrawn.as_str());
         if let Some((_, withdrawn)) = withdrawn
             && self.call(calls::plan::next_seal(draft.page, *author))?.frees_slots
         {
@@ -111,7 +111,7 @@ impl Client {
 
         let new = wanted.min(room);
         if all > 0 && open + new == 0 {
-            return Err(signing::full(self, page, &draft)?);
+            return Err(signing::no_free_slot_error(self, page, &draft)?);
         }
 
         let more_slots = (new < wanted).then(|| slots_for_batch(page, &draft, wanted));
@@ -120,7 +120,7 @@ impl Client {
             open,
             new,
             waiting: (left > 0).then(|| member_batch::waiting(left, more_slots.as_ref())),
-            seal_interval: signing::parameter(&draft, "seal_interval"),
+            seal_interval: signing::page_parameter(&draft, "seal_interval"),
         })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry;
 use crate::{
-    api::{change::Line, error::action::ActionError},
+    api::{change::DiffLine, error::action::ActionError},
     governance::owners::{OwnerRecord, owned_name_for_record},
     key::PublicKey,
     page::{
@@ -19,7 +19,7 @@ use crate::{
 
 /// One entry, before and after.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Differing {
+pub(crate) struct EntryDiff {
     pub owner: Owner,
     pub before: Vec<RecordSet>,
     /// Valid for the owner and the page (P8); empty when the entry is deleted.
@@ -28,9 +28,9 @@ pub(crate) struct Differing {
 
 /// The differences between a page and a zone file.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Difference {
-    /// Sorted by owner. An entry of [`Present::open`] is listed even if it equals the file.
-    pub entries: Vec<Differing>,
+pub(crate) struct ZoneFileDiff {
+    /// Sorted by owner. An entry of [`CurrentEntries::open`] is listed even if it equals the file.
+    pub entries: Vec<EntryDiff>,
     /// Links to subpages that are missing from the zone file. They stay.
     pub kept: Vec<Owner>,
     /// The other names with records that are missing from the file, and stay.
@@ -42,7 +42,7 @@ pub(crate) struct Difference {
 }
 
 /// A page with the open changes of an author that a zone file replaces.
-pub(crate) struct Present {
+pub(crate) struct CurrentEntries {
     pub entries: BTreeMap<Owner, Vec<RecordSet>>,
     /// The names of these changes, sorted.
     pub open: Vec<Owner>,
@@ -50,7 +50,7 @@ pub(crate) struct Present {
 
 /// The records that a zone file deletes by lacking them. Links always stay.
 #[derive(Clone, Copy)]
-pub(crate) enum Scope {
+pub(crate) enum DeletionPolicy {
     Everything,
     /// Neither djdns's own types, nor the names that another key than `requester` owns (G15).
     Ordinary {
@@ -58,16 +58,16 @@ pub(crate) enum Scope {
     },
 }
 
-impl Scope {
+impl DeletionPolicy {
     /// Whether a record set stays although the file lacks it.
-    fn spares(self, set: &RecordSet) -> bool {
-        matches!(self, Scope::Ordinary { .. }) && set.rtype.is_private()
+    fn keeps_missing_set(self, set: &RecordSet) -> bool {
+        matches!(self, DeletionPolicy::Ordinary { .. }) && set.rtype.is_private()
     }
 
     /// Whether a file with these records of a name agrees with the served records.
     pub(crate) fn leaves_unchanged(self, served: &[RecordSet], in_file: &[RecordSet]) -> bool {
         let stays = |set: &RecordSet| {
-            in_file.contains(set) || self.spares(set) || set.rtype == RecordType::PAGE
+            in_file.contains(set) || self.keeps_missing_set(set) || set.rtype == RecordType::PAGE
         };
         in_file.iter().all(|set| served.contains(set)) && served.iter().all(stays)
     }
@@ -77,25 +77,25 @@ impl Scope {
 ///
 /// # Errors
 /// If the file needs a change of a link, or of records outside its scope.
-pub(crate) fn compare(
+pub(crate) fn diff_page_with_zone(
     page: &Name,
-    present: Present,
+    present: CurrentEntries,
     zone: Vec<(Owner, RecordSets)>,
-    scope: Scope,
-) -> Result<Difference, ActionError> {
-    let Present { mut entries, open } = present;
-    let granted = granted_names(&entries, scope);
-    let is_everything = matches!(scope, Scope::Everything);
+    scope: DeletionPolicy,
+) -> Result<ZoneFileDiff, ActionError> {
+    let CurrentEntries { mut entries, open } = present;
+    let granted = names_with_owner(&entries, scope);
+    let is_everything = matches!(scope, DeletionPolicy::Everything);
     let deletes_owners =
         is_everything && zone.iter().any(|(owner, _)| owned_name_for_record(owner).is_some());
 
     let names = entries.values().filter(|sets| !sets.is_empty()).count();
-    let mut difference = Difference { names, ..Difference::default() };
+    let mut difference = ZoneFileDiff { names, ..ZoneFileDiff::default() };
     for (owner, after) in zone {
         let before = entries.remove(&owner).unwrap_or_default();
-        let mut after = keep_link(page, &owner, &before, after.into_vec(), &mut difference.kept)?;
+        let mut after = preserve_subpage_link(page, &owner, &before, after.into_vec(), &mut difference.kept)?;
 
-        for set in before.iter().filter(|set| scope.spares(set)) {
+        for set in before.iter().filter(|set| scope.keeps_missing_set(set)) {
             let Err(place) = after.binary_search_by_key(&set.rtype, |other| other.rtype) else {
                 continue;
             };
@@ -107,7 +107,7 @@ pub(crate) fn compare(
         }
 
         if before != after || open.binary_search(&owner).is_ok() {
-            difference.entries.push(Differing { owner, before, after });
+            difference.entries.push(EntryDiff { owner, before, after });
         }
     }
 
@@ -123,12 +123,12 @@ pub(crate) fn compare(
         let is_granted = std::iter::successors(Some(owner.clone()), Owner::parent)
             .any(|above| granted.contains(&above));
         let mut after = before.clone();
-        after.retain(|set| is_granted || scope.spares(set));
+        after.retain(|set| is_granted || scope.keeps_missing_set(set));
         if !after.is_empty() {
             difference.spared.push(owner.clone());
         }
         if before != after || before.is_empty() {
-            difference.entries.push(Differing { owner, before, after });
+            difference.entries.push(EntryDiff { owner, before, after });
         }
     }
 
@@ -140,9 +140,9 @@ pub(crate) fn compare(
 }
 
 /// The names that stay with the names below them, because they have an owner.
-fn granted_names(entries: &BTreeMap<Owner, Vec<RecordSet>>, scope: Scope) -> BTreeSet<Owner> {
+fn names_with_owner(entries: &BTreeMap<Owner, Vec<RecordSet>>, scope: DeletionPolicy) -> BTreeSet<Owner> {
     let mut granted = BTreeSet::new();
-    let Scope::Ordinary { requester } = scope else { return granted };
+    let DeletionPolicy::Ordinary { requester } = scope else { return granted };
 
     for (owner, sets) in entries {
         if let Some(name) = owned_name_for_record(owner)
@@ -155,7 +155,7 @@ fn granted_names(entries: &BTreeMap<Owner, Vec<RecordSet>>, scope: Scope) -> BTr
 }
 
 /// The record sets of a zone file for one owner, with the page's link to a subpage kept.
-fn keep_link(
+fn preserve_subpage_link(
     page: &Name,
     owner: &Owner,
     before: &[RecordSet],
@@ -176,18 +176,18 @@ fn keep_link(
         .map_err(|_| ActionError::ZoneFileFillsLink { owner: owner.clone() })
 }
 
-impl Differing {
+impl EntryDiff {
     /// Removed records, then added records.
-    pub(crate) fn lines(&self) -> Vec<Line> {
-        let before = record_lines(&self.owner, &self.before);
-        let after = record_lines(&self.owner, &self.after);
-        let line = |kind, text: &String| Line { kind: Some(kind), text: text.clone() };
+    pub(crate) fn to_diff_lines(&self) -> Vec<DiffLine> {
+        let before = format_record_lines(&self.owner, &self.before);
+        let after = format_record_lines(&self.owner, &self.after);
+        let line = |kind, text: &String| DiffLine { kind: Some(kind), text: text.clone() };
         let gone = before.difference(&after).map(|text| line(ChangeKind::Removed, text));
         gone.chain(after.difference(&before).map(|text| line(ChangeKind::Added, text))).collect()
     }
 }
 
-fn record_lines(owner: &Owner, sets: &[RecordSet]) -> BTreeSet<String> {
+fn format_record_lines(owner: &Owner, sets: &[RecordSet]) -> BTreeSet<String> {
     record_texts(owner, sets).into_iter().map(|(_, text)| text).collect()
 }
 
@@ -200,9 +200,9 @@ mod tests {
         page: &Name,
         entries: Vec<(Owner, Vec<RecordSet>)>,
         zone: Vec<(Owner, RecordSets)>,
-    ) -> Result<Difference, ActionError> {
-        let present = Present { entries: entries.into_iter().collect(), open: Vec::new() };
-        super::compare(page, present, zone, Scope::Ordinary { requester: None })
+    ) -> Result<ZoneFileDiff, ActionError> {
+        let present = CurrentEntries { entries: entries.into_iter().collect(), open: Vec::new() };
+        super::diff_page_with_zone(page, present, zone, DeletionPolicy::Ordinary { requester: None })
     }
 
     fn ct() -> Name {
@@ -219,7 +219,7 @@ mod tests {
         let mut entries: Vec<_> =
             zone(text).into_iter().map(|(owner, sets)| (owner, sets.into_vec())).collect();
         let mut link = Vec::new();
-        entry::link(&mut link, Id::hash(&[b"ff"])).unwrap();
+        entry::link_page_id(&mut link, Id::hash(&[b"ff"])).unwrap();
         entries.push((Owner::parse("ff", &ct()).unwrap(), link));
         entries
     }
@@ -227,7 +227,7 @@ mod tests {
     fn check(before: &str, after: &str, expect: &[&str]) {
         let difference = compare(&ct(), page(before), zone(after)).unwrap();
         let lines =
-            crate::util::plural::texts(difference.entries.iter().flat_map(Differing::lines));
+            crate::util::plural::texts(difference.entries.iter().flat_map(EntryDiff::to_diff_lines));
         assert_eq!(lines, expect);
         assert_eq!(difference.kept, [Owner::parse("ff", &ct()).unwrap()]);
     }
@@ -263,7 +263,7 @@ mod tests {
         let same = format!("ff 3600 TYPE65280 \\# 32 {}\n", Id::hash(&[b"ff"]));
         assert_eq!(
             compare(&ct(), page(""), zone(&same)),
-            Ok(Difference { names: 1, ..Difference::default() })
+            Ok(ZoneFileDiff { names: 1, ..ZoneFileDiff::default() })
         );
     }
 }

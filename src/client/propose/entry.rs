@@ -17,35 +17,35 @@ use crate::{
 };
 
 /// The record sets at one owner.
-pub(crate) type Sets = Vec<RecordSet>;
+pub(crate) type EntryRecordSets = Vec<RecordSet>;
 
 /// The whole entry after an edit.
 ///
 /// # Errors
-/// The refusal of the edit, or as [`checked`].
-pub(crate) fn edited(
+/// The refusal of the edit, or as [`validate_records`].
+pub(crate) fn apply_edit(
     page: &Name,
     owner: &Owner,
     before: &[RecordSet],
-    edit: &dyn Fn(&mut Sets) -> Result<()>,
-) -> Result<Sets> {
+    edit: &dyn Fn(&mut EntryRecordSets) -> Result<()>,
+) -> Result<EntryRecordSets> {
     let mut sets = before.to_vec();
     edit(&mut sets)?;
-    checked(page, owner, before, sets)
+    validate_records(page, owner, before, sets)
 }
 
 /// Checks the records that are to replace `before`.
 ///
 /// # Errors
 /// When they change a link, or are not valid (P8).
-pub(crate) fn checked(
+pub(crate) fn validate_records(
     page: &Name,
     owner: &Owner,
     before: &[RecordSet],
-    sets: Sets,
-) -> Result<Sets> {
+    sets: EntryRecordSets,
+) -> Result<EntryRecordSets> {
     if let Some(present) = linked_page(before).filter(|present| linked_page(&sets) != Some(*present)) {
-        return Err(taken(&present));
+        return Err(name_is_linked_error(&present));
     }
     let sets = RecordSets::admit(sets, owner, page).map_err(|cause| ActionError::InvalidEntry {
         name: page.clone(),
@@ -59,15 +59,15 @@ pub(crate) fn checked(
 ///
 /// # Errors
 /// A usage error.
-pub(crate) fn owner(client: &Client, page: &Name, text: &str) -> Result<Owner> {
+pub(crate) fn parse_owner_with_hint(client: &Client, page: &Name, text: &str) -> Result<Owner> {
     let (owner, is_whole) = parse_owner(page, text)?;
     let doubt = Some(text).filter(|text| !is_whole && !text.ends_with('.'));
     let doubt = doubt.and_then(|text| rdata::of_owner(text, page));
-    doubt.iter().for_each(|doubt| client.hint(doubt));
+    doubt.iter().for_each(|doubt| client.show_hint(doubt));
     Ok(owner)
 }
 
-/// [`owner`] without its hint. Also returns whether the text is a whole name.
+/// [`parse_owner_with_hint`] without its hint. Also returns whether the text is a whole name.
 pub(crate) fn parse_owner(page: &Name, text: &str) -> Result<(Owner, bool)> {
     if text.is_empty() {
         // Probably an unset shell variable.
@@ -75,14 +75,14 @@ pub(crate) fn parse_owner(page: &Name, text: &str) -> Result<(Owner, bool)> {
     }
     let refused = |refusal| ClientError::invalid(format!("the name `{text}`: {refusal}"));
     let ascii = to_ascii(text).map_err(refused)?;
-    match of_whole_name(&ascii, page) {
+    match owner_from_full_name(&ascii, page) {
         Some(owner) => Ok((owner, true)),
         None => Ok((Owner::parse(&ascii, page).map_err(refused)?, false)),
     }
 }
 
 /// The owner that a user means who types a whole name without its final dot: `www.ff.ct` for the page ff.ct.
-fn of_whole_name(text: &str, page: &Name) -> Option<Owner> {
+fn owner_from_full_name(text: &str, page: &Name) -> Option<Owner> {
     let name = Name::parse(text).ok().filter(|_| !page.is_root())?;
     name.relative_to(page).ok()
 }
@@ -91,7 +91,7 @@ fn of_whole_name(text: &str, page: &Name) -> Option<Owner> {
 ///
 /// # Errors
 /// A usage error.
-pub(crate) fn data(rtype: RecordType, words: &[String], page: &Name) -> Result<Rdata> {
+pub(crate) fn parse_rdata(rtype: RecordType, words: &[String], page: &Name) -> Result<Rdata> {
     rdata::parse_words(rtype, words, page)
         .map(|data| Rdata(data.into()))
         .map_err(|refusal| ClientError::invalid(format!("invalid {rtype} data: {refusal}")))
@@ -100,7 +100,7 @@ pub(crate) fn data(rtype: RecordType, words: &[String], page: &Name) -> Result<R
 /// Warns of texts in BEACON and PAGE records that are not beacons.
 ///
 /// Any text is allowed there (P7), but only a beacon leads to a node.
-pub(crate) fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
+pub(crate) fn warn_of_invalid_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
     let texts = match rtype {
         RecordType::BEACON => texts_of_record(&data.0),
         RecordType::PAGE => {
@@ -119,16 +119,16 @@ pub(crate) fn check_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
 }
 
 /// Replaces the records of one type.
-pub(crate) fn set(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
-    let set = at(sets, rtype);
+pub(crate) fn set_record(sets: &mut EntryRecordSets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
+    let set = record_set_or_insert(sets, rtype);
     set.ttl = ttl.unwrap_or(set.ttl);
     set.rdata = vec![data];
     Ok(())
 }
 
 /// Adds a record to those of its type.
-pub(crate) fn add(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
-    let set = at(sets, rtype);
+pub(crate) fn add_record(sets: &mut EntryRecordSets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
+    let set = record_set_or_insert(sets, rtype);
     set.ttl = ttl.unwrap_or(set.ttl);
     if let Err(place) = set.rdata.binary_search(&data) {
         set.rdata.insert(place, data);
@@ -137,7 +137,7 @@ pub(crate) fn add(sets: &mut Sets, rtype: RecordType, ttl: Option<u32>, data: Rd
 }
 
 /// Deletes the records of one type, or all.
-pub(crate) fn delete(sets: &mut Sets, rtype: Option<RecordType>) -> Result<()> {
+pub(crate) fn delete_records(sets: &mut EntryRecordSets, rtype: Option<RecordType>) -> Result<()> {
     let gone = |set: &RecordSet| rtype.is_none_or(|rtype| set.rtype == rtype);
     if !sets.iter().any(gone) {
         let what = rtype.map_or("record".to_owned(), |rtype| format!("{rtype} record"));
@@ -150,17 +150,17 @@ pub(crate) fn delete(sets: &mut Sets, rtype: Option<RecordType>) -> Result<()> {
     Ok(())
 }
 
-/// [`link_to`] without beacons.
-pub(crate) fn link(sets: &mut Sets, subpage: Id) -> Result<()> {
-    link_to(sets, &PageLink { page: subpage, beacons: Vec::new() })
+/// [`link_subpage`] without beacons.
+pub(crate) fn link_page_id(sets: &mut EntryRecordSets, subpage: Id) -> Result<()> {
+    link_subpage(sets, &PageLink { page: subpage, beacons: Vec::new() })
 }
 
 /// Links a subpage. BEACON records at the name stay. The link takes the place of a delegation, so the name never stops answering.
-pub(crate) fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
+pub(crate) fn link_subpage(sets: &mut EntryRecordSets, link: &PageLink) -> Result<()> {
     if let Some(present) = linked_page(sets) {
         return Err(ClientError::refused(match present == link.page {
             true => "this subpage is already linked here".to_owned(),
-            false => return Err(taken(&present)),
+            false => return Err(name_is_linked_error(&present)),
         }));
     }
     if sets.iter().any(|set| set.rtype == RecordType::NS) {
@@ -175,17 +175,17 @@ pub(crate) fn link_to(sets: &mut Sets, link: &PageLink) -> Result<()> {
             in_the_way.join(", ")
         )));
     }
-    set_link(sets, link)
+    replace_page_record(sets, link)
 }
 
 /// Replaces the PAGE record.
-pub(crate) fn set_link(sets: &mut Sets, link: &PageLink) -> Result<()> {
+pub(crate) fn replace_page_record(sets: &mut EntryRecordSets, link: &PageLink) -> Result<()> {
     let data = link.to_rdata().ok_or(ClientError::UnexpectedResponse)?;
-    set(sets, RecordType::PAGE, None, Rdata(data.into()))
+    set_record(sets, RecordType::PAGE, None, Rdata(data.into()))
 }
 
 /// The refusal to change a linked name by a Track 1 operation (G3).
-fn taken(present: &Id) -> ClientError {
+fn name_is_linked_error(present: &Id) -> ClientError {
     ClientError::refused(format!(
         "the subpage {present} is linked here\nLink another subpage with `relink`, or remove the link with \
          `unlink`; both need more votes"
@@ -193,7 +193,7 @@ fn taken(present: &Id) -> ClientError {
 }
 
 /// The record set of this type; an empty one is added if there is none.
-fn at(sets: &mut Sets, rtype: RecordType) -> &mut RecordSet {
+fn record_set_or_insert(sets: &mut EntryRecordSets, rtype: RecordType) -> &mut RecordSet {
     let place = sets.binary_search_by_key(&rtype, |set| set.rtype).unwrap_or_else(|place| {
         sets.insert(place, RecordSet { rtype, ttl: TTL_DEFAULT, rdata: Vec::new() });
         place
@@ -211,7 +211,7 @@ mod tests {
     }
 
     /// Two addresses and a text.
-    fn sets() -> Sets {
+    fn sets() -> EntryRecordSets {
         vec![
             RecordSet {
                 rtype: RecordType::A,
@@ -222,38 +222,38 @@ mod tests {
         ]
     }
 
-    fn edited(edit: impl Fn(&mut Sets) -> Result<()>) -> Result<Sets> {
+    fn edited(edit: impl Fn(&mut EntryRecordSets) -> Result<()>) -> Result<EntryRecordSets> {
         let page = Name::parse("ct").unwrap();
-        super::edited(&page, &Owner::parse("www", &page).unwrap(), &sets(), &edit)
+        super::apply_edit(&page, &Owner::parse("www", &page).unwrap(), &sets(), &edit)
     }
 
     #[test]
     fn a_whole_name_needs_no_final_dot() {
         let page = Name::parse("ff.ct").unwrap();
-        let of = |text| of_whole_name(text, &page).map(|owner| owner.to_string());
+        let of = |text| owner_from_full_name(text, &page).map(|owner| owner.to_string());
         assert_eq!(of("www.FF.ct").as_deref(), Some("www"));
         assert_eq!(of("ff.ct").as_deref(), Some("@"));
         assert_eq!((of("www"), of("xff.ct"), of("@")), (None, None, None));
-        assert_eq!(of_whole_name("www", &Name::root()), None);
+        assert_eq!(owner_from_full_name("www", &Name::root()), None);
     }
 
     #[test]
     fn set_replaces_one_type_and_keeps_its_ttl() {
         let one = || rdata(&[10, 0, 0, 1]);
-        let after = edited(|sets| set(sets, RecordType::A, None, one())).unwrap();
+        let after = edited(|sets| set_record(sets, RecordType::A, None, one())).unwrap();
         assert_eq!((after[0].ttl, &after[0].rdata[..], after.len()), (60, &[one()][..], 2));
-        let after = edited(|sets| set(sets, RecordType::A, Some(5), one())).unwrap();
+        let after = edited(|sets| set_record(sets, RecordType::A, Some(5), one())).unwrap();
         assert_eq!(after[0].ttl, 5);
-        let after = edited(|sets| set(sets, RecordType::AAAA, None, rdata(&[0; 16]))).unwrap();
+        let after = edited(|sets| set_record(sets, RecordType::AAAA, None, rdata(&[0; 16]))).unwrap();
         assert_eq!((after[2].rtype, after[2].ttl), (RecordType::AAAA, TTL_DEFAULT));
     }
 
     #[test]
     fn add_keeps_records_sorted_and_once() {
         let add_a = |last: u8| {
-            edited(move |sets| add(sets, RecordType::A, None, rdata(&[192, 0, 2, last])))
+            edited(move |sets| add_record(sets, RecordType::A, None, rdata(&[192, 0, 2, last])))
         };
-        let lasts = |sets: Sets| sets[0].rdata.iter().map(|r| r.0[3]).collect::<Vec<_>>();
+        let lasts = |sets: EntryRecordSets| sets[0].rdata.iter().map(|r| r.0[3]).collect::<Vec<_>>();
         assert_eq!(lasts(add_a(2).unwrap()), [1, 2, 3]);
         assert_eq!(lasts(add_a(4).unwrap()), [1, 3, 4]);
         assert_eq!(add_a(3).unwrap(), sets());
@@ -261,10 +261,10 @@ mod tests {
 
     #[test]
     fn delete_removes_one_type_or_all() {
-        assert_eq!(edited(|sets| delete(sets, Some(RecordType::A))).unwrap().len(), 1);
-        assert_eq!(edited(|sets| delete(sets, None)).unwrap().len(), 0);
+        assert_eq!(edited(|sets| delete_records(sets, Some(RecordType::A))).unwrap().len(), 1);
+        assert_eq!(edited(|sets| delete_records(sets, None)).unwrap().len(), 0);
         assert_eq!(
-            edited(|sets| delete(sets, Some(RecordType::MX))).unwrap_err().kind(),
+            edited(|sets| delete_records(sets, Some(RecordType::MX))).unwrap_err().kind(),
             ErrorKind::NotFound
         );
     }
@@ -274,12 +274,12 @@ mod tests {
         let one = Id::hash(&[b"1"]);
         let other = Id::hash(&[b"2"]);
         let mut sets = Vec::new();
-        link(&mut sets, one).unwrap();
+        link_page_id(&mut sets, one).unwrap();
         assert_eq!(linked_page(&sets), Some(one));
-        assert!(link(&mut sets, one).is_err());
-        assert!(link(&mut sets, other).is_err());
-        assert!(delete(&mut sets, None).is_err());
-        assert!(edited(|sets| link(sets, one)).is_err());
+        assert!(link_page_id(&mut sets, one).is_err());
+        assert!(link_page_id(&mut sets, other).is_err());
+        assert!(delete_records(&mut sets, None).is_err());
+        assert!(edited(|sets| link_page_id(sets, one)).is_err());
     }
 
     #[test]
@@ -287,10 +287,10 @@ mod tests {
         let one = Id::hash(&[b"1"]);
         let other = Id::hash(&[b"2"]);
         let mut present = Vec::new();
-        link(&mut present, one).unwrap();
-        let check = |edit: &dyn Fn(&mut Sets), expect: bool| {
+        link_page_id(&mut present, one).unwrap();
+        let check = |edit: &dyn Fn(&mut EntryRecordSets), expect: bool| {
             let owner = Owner::parse("sub", &Name::parse("ct").unwrap()).unwrap();
-            let done = super::edited(&Name::parse("ct").unwrap(), &owner, &present, &|sets| {
+            let done = super::apply_edit(&Name::parse("ct").unwrap(), &owner, &present, &|sets| {
                 edit(sets);
                 Ok(())
             });
@@ -299,9 +299,9 @@ mod tests {
         };
         let page =
             |id: Id| Rdata(PageLink { page: id, beacons: vec![] }.to_rdata().unwrap().into());
-        let said = check(&|sets| set(sets, RecordType::PAGE, None, page(other)).unwrap(), false);
+        let said = check(&|sets| set_record(sets, RecordType::PAGE, None, page(other)).unwrap(), false);
         assert!(said.contains("relink"), "{said}");
         check(&|sets| sets.clear(), false);
-        check(&|sets| set(sets, RecordType::PAGE, Some(5), page(one)).unwrap(), true);
+        check(&|sets| set_record(sets, RecordType::PAGE, Some(5), page(one)).unwrap(), true);
     }
 }

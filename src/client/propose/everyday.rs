@@ -4,11 +4,11 @@ use std::net::IpAddr;
 
 use super::{
     entry,
-    plan::{Plan, Submitted},
-    typed::{self, Typist},
+    plan::{EditPlan, Submitted},
+    typed::{self, RecordInputSource},
 };
 use crate::{
-    api::plan::Place,
+    api::plan::PageToChange,
     client::{Client, ClientError, ProposeOptions, Result},
     control::calls,
     demo,
@@ -20,10 +20,10 @@ use crate::{
     text::{change::diff::data_text, record_kinds::text_data},
 };
 
-type Record = (RecordType, Rdata);
+type TypeAndData = (RecordType, Rdata);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Verb {
+enum EditAction {
     Set,
     Add,
     Delete,
@@ -64,7 +64,7 @@ impl Client {
     /// If the name is in none of this machine's pages, if the value is invalid or could never be served, or if the page refuses
     /// the change.
     pub fn set(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
-        self.change_name(name, Verb::Set, value, options.ttl, &options.propose)
+        self.change_name(name, EditAction::Set, value, options.ttl, &options.propose)
     }
 
     /// Adds a value to a name and keeps the name's other values, as `djdns add` does. See [`Client::set`] for `value`.
@@ -72,7 +72,7 @@ impl Client {
     /// # Errors
     /// As [`Client::set`].
     pub fn add(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
-        self.change_name(name, Verb::Add, value, options.ttl, &options.propose)
+        self.change_name(name, EditAction::Add, value, options.ttl, &options.propose)
     }
 
     /// Deletes a value of a name, as `djdns delete` does. The names below the name stay.
@@ -88,11 +88,11 @@ impl Client {
         value: &[&str],
         options: &ProposeOptions,
     ) -> Result<Submitted> {
-        self.change_name(name, Verb::Delete, value, None, options)
+        self.change_name(name, EditAction::Delete, value, None, options)
     }
 
     /// The name that the user means. A single label that only the demonstration's root could have is in the user's only club.
-    pub(crate) fn name_in_club(&mut self, name: &Name) -> Name {
+    pub(crate) fn qualify_with_club(&mut self, name: &Name) -> Name {
         let mut in_club = || {
             if name.labels().count() != 1
                 || self
@@ -101,19 +101,19 @@ impl Client {
             {
                 return None;
             }
-            let club = self.club(None).ok()?;
+            let club = self.resolve_club(None).ok()?;
             name.relative_to(&Name::root()).ok()?.at(&self.page_name(&club).ok()?).ok()
         };
         in_club().unwrap_or_else(|| name.clone())
     }
 
     /// The page that answers for a name, and the name within that page.
-    pub(crate) fn place_of(
+    pub(crate) fn find_page_for_name(
         &mut self,
         name: &Name,
         options: &ProposeOptions,
-    ) -> Result<(Place, Owner)> {
-        let name = self.name_in_club(name);
+    ) -> Result<(PageToChange, Owner)> {
+        let name = self.qualify_with_club(name);
         let page = self.call(calls::plan::page_of(name.clone()))?;
         if demo::is_root(&page.id) && options.key.is_none() {
             return Err(ClientError::not_found(crate::text::record_kinds::in_no_page(&name)));
@@ -127,43 +127,43 @@ impl Client {
     fn change_name(
         &mut self,
         name: &Name,
-        verb: Verb,
+        verb: EditAction,
         words: &[&str],
         ttl: Option<u32>,
         options: &ProposeOptions,
     ) -> Result<Submitted> {
-        let (page, owner) = self.place_of(name, options)?;
+        let (page, owner) = self.find_page_for_name(name, options)?;
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
 
         let only_type =
             words.first().filter(|_| words.len() == 1).and_then(|word| word.parse().ok());
-        if verb == Verb::Delete && (words.is_empty() || only_type.is_some()) {
-            return Plan::on_page(self, &page.selector, options)?
-                .submit(self, &owner, &|sets| entry::delete(sets, only_type));
+        if verb == EditAction::Delete && (words.is_empty() || only_type.is_some()) {
+            return EditPlan::for_page(self, &page.selector, options)?
+                .propose_or_request(self, &owner, &|sets| entry::delete_records(sets, only_type));
         }
 
-        let records = parse(self, &words, &page.name)?;
-        let mut plan = Plan::on_page(self, &page.selector, options)?;
-        if verb == Verb::Add {
+        let records = parse_values(self, &words, &page.name)?;
+        let mut plan = EditPlan::for_page(self, &page.selector, options)?;
+        if verb == EditAction::Add {
             plan.added_types = records.iter().map(|(rtype, _)| *rtype).collect();
         }
 
-        for (rtype, data) in records.iter().filter(|_| verb != Verb::Delete) {
-            typed::check(self, &plan, &owner, *rtype, data, Typist::Person)?;
+        for (rtype, data) in records.iter().filter(|_| verb != EditAction::Delete) {
+            typed::check_record_can_answer(self, &plan, &owner, *rtype, data, RecordInputSource::Person)?;
         }
-        plan.submit(self, &owner, &|sets| apply(sets, verb, &records, ttl))
+        plan.propose_or_request(self, &owner, &|sets| apply_edit_action(sets, verb, &records, ttl))
     }
 }
 
-fn parse(client: &Client, words: &[String], page: &Name) -> Result<Vec<Record>> {
-    let record = |rtype: RecordType, data: &[String]| -> Result<Record> {
-        let data = typed::with_whole_targets(rtype, data, page, Typist::Person)
+fn parse_values(client: &Client, words: &[String], page: &Name) -> Result<Vec<TypeAndData>> {
+    let record = |rtype: RecordType, data: &[String]| -> Result<TypeAndData> {
+        let data = typed::qualify_targets(rtype, data, page, RecordInputSource::Person)
             .map_err(ClientError::invalid)?;
         if typed::is_text(rtype, &data) {
             return Ok((rtype, typed::noted_text(client, rtype, &data)?));
         }
         typed::warn_of_lost_backslash(client, rtype, &data);
-        Ok((rtype, entry::data(rtype, &data, page)?))
+        Ok((rtype, entry::parse_rdata(rtype, &data, page)?))
     };
 
     if let [first, data @ ..] = words
@@ -217,23 +217,23 @@ fn parse(client: &Client, words: &[String], page: &Name) -> Result<Vec<Record>> 
     Ok(records)
 }
 
-fn apply(
+fn apply_edit_action(
     sets: &mut Vec<RecordSet>,
-    verb: Verb,
-    records: &[Record],
+    verb: EditAction,
+    records: &[TypeAndData],
     ttl: Option<u32>,
 ) -> Result<()> {
-    if verb == Verb::Set {
+    if verb == EditAction::Set {
         for set in
-            sets.iter_mut().filter(|set| records.iter().any(|(new, _)| replaces(*new, set.rtype)))
+            sets.iter_mut().filter(|set| records.iter().any(|(new, _)| displaces_type(*new, set.rtype)))
         {
             set.rdata.clear();
         }
     }
 
     for (rtype, data) in records {
-        if verb != Verb::Delete {
-            entry::add(sets, *rtype, ttl, data.clone())?;
+        if verb != EditAction::Delete {
+            entry::add_record(sets, *rtype, ttl, data.clone())?;
         } else if let Some(set) =
             sets.iter_mut().find(|set| set.rtype == *rtype && set.rdata.contains(data))
         {
@@ -250,7 +250,7 @@ fn apply(
 }
 
 /// An alias takes the place of addresses, and an address takes the place of an alias.
-fn replaces(new: RecordType, old: RecordType) -> bool {
+fn displaces_type(new: RecordType, old: RecordType) -> bool {
     let is_address = |rtype| matches!(rtype, RecordType::A | RecordType::AAAA);
     new == old
         || new == RecordType::CNAME && is_address(old)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     batch::{NameChange, ProposedBatch},
-    diff::Differing,
+    diff::EntryDiff,
     proposer::Proposer,
 };
 use crate::{
@@ -39,7 +39,7 @@ use crate::{
 };
 
 /// The result of granting requests together.
-pub(crate) struct Grants {
+pub(crate) struct ApprovalResults {
     /// `None` if at most one operation was new.
     pub batch: Option<Id>,
     /// The operations outside that batch.
@@ -50,7 +50,7 @@ pub(crate) struct Grants {
 
 /// The statements that grant some requests.
 #[derive(Default)]
-pub(crate) struct Signed {
+pub(crate) struct ApprovalStatements {
     pub statements: Vec<Statement>,
     batch: Option<Id>,
     /// The new or equal open operation for each changed entry.
@@ -58,16 +58,16 @@ pub(crate) struct Signed {
 }
 
 /// A request that is approved, with the entries that it changes.
-pub(crate) struct Cited {
+pub(crate) struct ApprovedRequest {
     citation: RequestCitation,
     names: Vec<Owner>,
 }
 
 /// Submitted requests.
-struct Proposed {
+struct SubmittedRequests {
     registry: OwnerRegistry,
     plan: GrantBatchPlan,
-    signed: Signed,
+    signed: ApprovalStatements,
 }
 
 impl Client {
@@ -81,14 +81,14 @@ impl Client {
         ids: &[Id],
         key: &SecretKey,
         approval: Option<&str>,
-    ) -> Result<Grants> {
-        let proposer = Proposer::of(self, page, key.clone(), approval.map(str::to_owned))?;
-        let draft = signing::draft(self, page, &key.public(), Vec::new(), 0)?;
+    ) -> Result<ApprovalResults> {
+        let proposer = Proposer::new(self, page, key.clone(), approval.map(str::to_owned))?;
+        let draft = signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?;
         let mut requests = Vec::new();
         let mut failures = Vec::new();
         for id in ids {
-            let parts = waiting(self, &proposer, &draft, &id.to_string());
-            match parts.and_then(|parts| verified(self, &proposer, parts)) {
+            let parts = load_pending_parts(self, &proposer, &draft, &id.to_string());
+            match parts.and_then(|parts| verify_request(self, &proposer, parts)) {
                 Ok(request) => {
                     requests.push(request);
                     failures.push(None);
@@ -97,9 +97,9 @@ impl Client {
                 Err(error) => failures.push(Some(error)),
             }
         }
-        let proposed = submit(self, &proposer, draft.page, &requests)?;
+        let proposed = submit_requests(self, &proposer, draft.page, &requests)?;
         let mut planned =
-            (0..requests.len()).map(|n| proposed.finish(self, &proposer, &requests, n));
+            (0..requests.len()).map(|n| proposed.finish_request(self, &proposer, &requests, n));
         let result = |(id, failure): (&Id, Option<ClientError>)| {
             Some((*id, failure.map(Err).or_else(|| planned.next())?))
         };
@@ -110,7 +110,7 @@ impl Client {
         let operations = results.iter().filter_map(|(_, result)| result.as_ref().ok()).flatten();
         let proposals = operations.copied().filter(|id| seen.insert(*id)).collect();
 
-        Ok(Grants { batch: proposed.signed.batch, proposals, results })
+        Ok(ApprovalResults { batch: proposed.signed.batch, proposals, results })
     }
 }
 
@@ -120,35 +120,35 @@ impl Client {
 ///
 /// # Errors
 /// When there is no such request, it is decided, or it is for another page; or the node's refusal.
-pub(super) fn propose(
+pub(super) fn propose_requested_change(
     client: &mut Client,
     proposer: Proposer,
     prefix: &str,
 ) -> Result<(Proposal, Option<ProposedBatch>)> {
-    let draft = signing::draft(client, &proposer.page, &proposer.key.public(), Vec::new(), 0)?;
-    let parts = waiting(client, &proposer, &draft, prefix)?;
+    let draft = signing::fetch_participant_draft(client, &proposer.page, &proposer.key.public(), Vec::new(), 0)?;
+    let parts = load_pending_parts(client, &proposer, &draft, prefix)?;
     if let [petition] = &parts[..]
         && let Some(joining) = petition.joining()
     {
-        return Ok((admit(client, proposer, petition, &joining)?, None));
+        return Ok((propose_admission(client, proposer, petition, &joining)?, None));
     }
-    let requests = [verified(client, &proposer, parts)?];
-    let proposed = submit(client, &proposer, draft.page, &requests)?;
-    let operations = proposed.finish(client, &proposer, &requests, 0)?;
-    let first = client.proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
+    let requests = [verify_request(client, &proposer, parts)?];
+    let proposed = submit_requests(client, &proposer, draft.page, &requests)?;
+    let operations = proposed.finish_request(client, &proposer, &requests, 0)?;
+    let first = client.fetch_proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
     let names = proposed.plan.changes.keys().filter(|name| owned_name_for_record(name).is_none()).count();
     let is_batch = names > 1 || operations.len() > 2;
-    Ok((first, is_batch.then(|| proposed.batch(&proposer, operations))))
+    Ok((first, is_batch.then(|| proposed.to_proposed_batch(&proposer, operations))))
 }
 
 /// The verified parts of a request to this page that can still be granted.
-fn waiting(
+fn load_pending_parts(
     client: &mut Client,
     proposer: &Proposer,
     draft: &Draft,
     prefix: &str,
 ) -> Result<Vec<Petition>> {
-    let (report, parts) = client.signed_request(prefix)?;
+    let (report, parts) = client.fetch_verified_request(prefix)?;
     if parts.iter().any(|part| part.page() != draft.page) {
         return Err(ActionError::PetitionOfOtherPage {
             petition: report.id,
@@ -170,7 +170,7 @@ fn waiting(
 }
 
 /// Proposes to add the author of a request to join, or to replace a lost key with the author's.
-fn admit(
+fn propose_admission(
     client: &mut Client,
     proposer: Proposer,
     petition: &Petition,
@@ -186,11 +186,11 @@ fn admit(
         Some(lost) => RosterChange::Replace(Replacement { old: lost.raw(), new: key, acceptance }),
         None => RosterChange::Add(NewParticipant { key, power: 1, acceptance }),
     };
-    proposer.change_roster(client, &change)
+    proposer.propose_roster_change(client, &change)
 }
 
 /// Finds the edit of each part, and checks the subpages that the parts link.
-fn verified(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> Result<VerifiedRequest> {
+fn verify_request(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> Result<VerifiedRequest> {
     let mut edited = Vec::new();
     for part in parts {
         if part.joining().is_some() {
@@ -217,38 +217,38 @@ fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
 }
 
 /// Plans the requests on the present page, and submits the requests that fit. Warns of foreign and outdated requests among them.
-fn submit(
+fn submit_requests(
     client: &mut Client,
     proposer: &Proposer,
     page: Id,
     requests: &[VerifiedRequest],
-) -> Result<Proposed> {
+) -> Result<SubmittedRequests> {
     let names: Vec<Owner> = requests.iter().flat_map(VerifiedRequest::names).cloned().collect();
     let registry = client.call(calls::owners::registry(page, names))?;
     let mut plan = plan::plan_batch(&registry, requests, usize::MAX);
     let key = &proposer.key;
     let wanted = plan.changes.len();
-    let mut signed = Signed::default();
+    let mut signed = ApprovalStatements::default();
     if wanted > 0 {
         if proposer.approval.is_some() {
             let equal = plan.changes.values().filter_map(|change| registry.find_equal_open_change(change));
             let kept: Vec<Id> = equal.map(|open| open.id).collect();
-            withdraw_outdated(client, key, page, &kept)?;
+            withdraw_outdated_proposals(client, key, page, &kept)?;
         }
-        proposer.prepare(client, wanted + 1, Track::One)?;
-        signing::submit_made(client, &mut |client| {
+        proposer.seal_first_if_needed(client, wanted + 1, Track::One)?;
+        signing::build_and_submit(client, &mut |client| {
             let draft =
-                signing::draft_names(client, &proposer.page, &key.public(), Vec::new(), wanted)?;
+                signing::fetch_draft_for_names(client, &proposer.page, &key.public(), Vec::new(), wanted)?;
             if draft.slots.len() < plan.changes.len() {
                 plan = plan::plan_batch(&registry, requests, draft.slots.len());
             }
             let granted = requests.iter().zip(&plan.results).filter_map(|(request, result)| {
                 let granted = result.as_ref().ok()?;
-                Some(Cited::new(request, granted.standing, granted.names.clone(), false))
+                Some(ApprovedRequest::new(request, granted.standing, granted.names.clone(), false))
             });
             let cited = granted.collect();
             let approval = proposer.approval.as_deref();
-            signed = sign(&draft, key, &registry, plan.changes.values(), cited, approval)?;
+            signed = sign_approvals(&draft, key, &registry, plan.changes.values(), cited, approval)?;
             Ok(signed.statements.clone())
         })?;
     }
@@ -262,14 +262,14 @@ fn submit(
         if let Ok(granted) = result
             && !granted.names.iter().all(is_new_seal)
         {
-            warn_of_standing(client, request, granted.standing);
+            warn_of_author_relation(client, request, granted.standing);
         }
     }
-    Ok(Proposed { registry, plan, signed })
+    Ok(SubmittedRequests { registry, plan, signed })
 }
 
 /// Withdraws a participant's grants of replaced requests, which would keep her slots. She approves the operations in `kept` again.
-pub(crate) fn withdraw_outdated(
+pub(crate) fn withdraw_outdated_proposals(
     client: &mut Client,
     key: &SecretKey,
     page: Id,
@@ -283,16 +283,16 @@ pub(crate) fn withdraw_outdated(
     }
 
     let withdraw = &mut |client: &mut Client| {
-        let draft = signing::drafted(client, &page.to_string(), &author, Vec::new(), 0)?;
-        signing::ballots(&draft, key, outdated.clone(), Choice::Withdraw, REPLACED_REASON)
+        let draft = signing::fetch_draft_unchecked(client, &page.to_string(), &author, Vec::new(), 0)?;
+        signing::sign_ballots(&draft, key, outdated.clone(), Choice::Withdraw, REPLACED_REASON)
     };
-    signing::submit_made(client, withdraw).map(drop)
+    signing::build_and_submit(client, withdraw).map(drop)
 }
 
-fn warn_of_standing(client: &mut Client, request: Id, standing: AuthorRelation) {
+fn warn_of_author_relation(client: &mut Client, request: Id, standing: AuthorRelation) {
     match standing {
         AuthorRelation::NotFromOwner(owner) => {
-            client.warn(client.about_owner(&OwnerNote::NotFromOwner { request, owner }));
+            client.warn(client.format_owner_note(&OwnerNote::NotFromOwner { request, owner }));
         }
         AuthorRelation::Outdated => client.warn(OwnerNote::Outdated { request }),
         _ => {}
@@ -300,33 +300,33 @@ fn warn_of_standing(client: &mut Client, request: Id, standing: AuthorRelation) 
 }
 
 /// Proposes the change of a link by itself, with a ballot that cites the request.
-fn change_link(
+fn propose_link_change(
     client: &mut Client,
     proposer: &Proposer,
     request: &VerifiedRequest,
     change: RelinkRequest,
 ) -> Result<Id> {
-    let Cited { citation, .. } = Cited::new(request, change.standing, Vec::new(), false);
+    let ApprovedRequest { citation, .. } = ApprovedRequest::new(request, change.standing, Vec::new(), false);
     let approval = proposer.approval.as_ref().map(|own| citation.format_ballot_reason(own));
     let proposer = Proposer { approval, ..proposer.clone() };
 
-    let proposal = proposer.relink(client, change.name, Vec::from_iter(change.page))?;
-    warn_of_standing(client, request.id, change.standing);
+    let proposal = proposer.propose_relink(client, change.name, Vec::from_iter(change.page))?;
+    warn_of_author_relation(client, request.id, change.standing);
     Ok(proposal.id)
 }
 
 /// Signs an operation for each change without an equal open operation, their batch, and a ballot for each request.
 ///
 /// `draft` has a slot for each new operation. Without `approval`, there are no ballots.
-pub(crate) fn sign<'a>(
+pub(crate) fn sign_approvals<'a>(
     draft: &Draft,
     key: &SecretKey,
     registry: &OwnerRegistry,
     changes: impl Iterator<Item = &'a SetEntry>,
-    requests: Vec<Cited>,
+    requests: Vec<ApprovedRequest>,
     approval: Option<&str>,
-) -> Result<Signed> {
-    let mut signed = Signed::default();
+) -> Result<ApprovalStatements> {
+    let mut signed = ApprovalStatements::default();
     let mut slots = draft.slots.iter();
 
     for change in changes {
@@ -334,7 +334,7 @@ pub(crate) fn sign<'a>(
             open.id
         } else {
             let slot = *slots.next().ok_or(ClientError::UnexpectedResponse)?;
-            let operation = signing::operation(draft, key, slot, Change::SetEntry(change.clone()))?;
+            let operation = signing::sign_operation(draft, key, slot, Change::SetEntry(change.clone()))?;
             let id = operation.id();
             signed.statements.push(operation);
             id
@@ -344,37 +344,37 @@ pub(crate) fn sign<'a>(
     // The ballots name the operations, so a busy moderator without a slot for a batch can do without.
     if signed.statements.len() > 1 && !draft.batch_slots.is_empty() {
         let new = signed.statements.iter().map(Statement::id).collect();
-        let batches = signing::batches(draft, key, new)?;
+        let batches = signing::sign_batches(draft, key, new)?;
         signed.batch = batches.first().map(Statement::id);
         signed.statements.extend(batches);
     }
     if let Some(reason) = approval {
-        let rows = |cited: Cited| (cited.citation, signed.operations_at(&cited.names));
+        let rows = |cited: ApprovedRequest| (cited.citation, signed.operations_for_names(&cited.names));
         let rows: Vec<(RequestCitation, Vec<Id>)> = requests.into_iter().map(rows).collect();
-        signed.statements.extend(signing::citing_ballots(draft, key, &rows, reason)?);
+        signed.statements.extend(signing::sign_citing_ballots(draft, key, &rows, reason)?);
     }
     Ok(signed)
 }
 
-impl Cited {
-    pub(crate) fn new(request: &VerifiedRequest, standing: AuthorRelation, names: Vec<Owner>, by_rule: bool) -> Cited {
+impl ApprovedRequest {
+    pub(crate) fn new(request: &VerifiedRequest, standing: AuthorRelation, names: Vec<Owner>, by_rule: bool) -> ApprovedRequest {
         let from_owner = standing.is_from_owner();
-        Cited {
+        ApprovedRequest {
             citation: RequestCitation { from_owner, by_rule, ..RequestCitation::from_petition(&request.parts[0].0) },
             names,
         }
     }
 }
 
-impl Signed {
-    fn operations_at(&self, names: &[Owner]) -> Vec<Id> {
+impl ApprovalStatements {
+    fn operations_for_names(&self, names: &[Owner]) -> Vec<Id> {
         names.iter().filter_map(|name| self.operations.get(name)).copied().collect()
     }
 }
 
-impl Proposed {
+impl SubmittedRequests {
     /// The operations of the request at this position, or why it is left out. The change of a link is proposed only now.
-    fn finish(
+    fn finish_request(
         &self,
         client: &mut Client,
         proposer: &Proposer,
@@ -384,7 +384,7 @@ impl Proposed {
         if let Err(RequestSkipReason::Linked { .. }) = &self.plan.results[n]
             && let Some(change) = RelinkRequest::from_request(&requests[n], &self.registry)
         {
-            return Ok(vec![change_link(client, proposer, &requests[n], change)?]);
+            return Ok(vec![propose_link_change(client, proposer, &requests[n], change)?]);
         }
 
         let granted = self.plan.results[n].as_ref().map_err(|obstacle| OwnerError::LeftOut {
@@ -392,14 +392,14 @@ impl Proposed {
             request: requests[n].id,
             obstacle: Box::new(obstacle.clone()),
         })?;
-        Ok(self.signed.operations_at(&granted.names))
+        Ok(self.signed.operations_for_names(&granted.names))
     }
 
-    fn batch(&self, proposer: &Proposer, proposals: Vec<Id>) -> ProposedBatch {
+    fn to_proposed_batch(&self, proposer: &Proposer, proposals: Vec<Id>) -> ProposedBatch {
         let change = |change: &SetEntry| {
             let owner = change.owner.clone();
             let after = change.sets.clone();
-            NameChange::of(&Differing { before: self.registry.record_sets(&owner).to_vec(), owner, after })
+            NameChange::from_diff(&EntryDiff { before: self.registry.record_sets(&owner).to_vec(), owner, after })
         };
         let batches = Vec::from_iter(self.signed.batch);
         ProposedBatch {

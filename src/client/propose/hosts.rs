@@ -6,12 +6,12 @@ mod lines;
 use std::{collections::BTreeSet, fmt::Write, path::Path};
 
 use self::{
-    endings::{CommonEnding, Endings},
-    lines::{Field, Lines, Row},
+    endings::{CommonSuffix, SuffixMapping},
+    lines::{RdataField, ParsedNameList, NameListRecord},
 };
-use super::batch::first_names;
+use super::batch::format_first_names;
 use crate::{
-    client::{Client, ClientError, Question, Result, pages::file_format::ListFormat},
+    client::{Client, ClientError, QuestionKind, Result, pages::file_format::NameListFormat},
     limits::TTL_SECONDS_MAX,
     page::{
         name::Name,
@@ -23,8 +23,8 @@ use crate::{
 
 /// What happens to the names of a list that end in one public domain.
 #[derive(Clone, Debug)]
-pub(crate) enum Ending {
-    /// Asks, if the user can answer. Otherwise as [`Ending::Warn`].
+pub(crate) enum SuffixPolicy {
+    /// Asks, if the user can answer. Otherwise as [`SuffixPolicy::Warn`].
     Ask,
     /// Leaves the names out, and says how to replace their ending.
     Warn,
@@ -33,27 +33,27 @@ pub(crate) enum Ending {
     Replace(Name),
 }
 
-impl Ending {
+impl SuffixPolicy {
     /// The meaning of the options `--ending` and `--yes`.
-    pub(crate) fn of(chosen: Option<Name>, skips_questions: bool) -> Ending {
+    pub(crate) fn from_options(chosen: Option<Name>, skips_questions: bool) -> SuffixPolicy {
         match chosen {
-            Some(ending) => Ending::Replace(ending),
-            None if skips_questions => Ending::Warn,
-            None => Ending::Ask,
+            Some(ending) => SuffixPolicy::Replace(ending),
+            None if skips_questions => SuffixPolicy::Warn,
+            None => SuffixPolicy::Ask,
         }
     }
 }
 
 /// The text of a zone file with the same names. `None` if the file is no list of names.
-pub(crate) fn to_zone(
+pub(crate) fn convert_to_zone_file(
     client: &mut Client,
     file: &Path,
     bytes: &[u8],
     page: &Name,
-    ending: &Ending,
+    ending: &SuffixPolicy,
 ) -> Result<Option<String>> {
-    let Some(lines) = read(file, bytes, page)? else {
-        if matches!(ending, Ending::Replace(_)) {
+    let Some(lines) = parse_name_list(file, bytes, page)? else {
+        if matches!(ending, SuffixPolicy::Replace(_)) {
             client.warn("--ending has no effect on a zone file");
         }
         return Ok(None);
@@ -62,106 +62,106 @@ pub(crate) fn to_zone(
         client.warn(text::unread_options(&lines.unread));
     }
 
-    let mut endings = Endings { page, chosen: None };
+    let mut endings = SuffixMapping { page, chosen: None };
     let mut remedy = String::new();
-    if let Ending::Replace(chosen) = ending {
+    if let SuffixPolicy::Replace(chosen) = ending {
         endings.chosen = Some(chosen.clone());
-    } else if !matches!(ending, Ending::LeaveOut)
-        && let Some(common) = common_ending(&lines.rows, page)
+    } else if !matches!(ending, SuffixPolicy::LeaveOut)
+        && let Some(common) = find_common_suffix(&lines.rows, page)
     {
-        if matches!(ending, Ending::Warn) || !client.may_ask(Question::Consent) {
+        if matches!(ending, SuffixPolicy::Warn) || !client.may_ask(QuestionKind::Consent) {
             remedy = format!("\n{}", text::ending_remedy(&common.ending, page, file));
-        } else if client.confirm(&question(&common))? {
+        } else if client.confirm(&format_suffix_prompt(&common))? {
             endings.chosen = Some(common.ending);
         }
     }
 
     let left_out: Vec<String> =
-        left_out(&lines.rows, &endings).into_iter().map(Name::to_host).collect();
+        names_outside_page(&lines.rows, &endings).into_iter().map(Name::to_host).collect();
     if !left_out.is_empty() {
         client.warn(format!(
             "left out {} outside of {page}: {}{remedy}",
             counted(left_out.len(), "name"),
-            first_names(left_out.iter().map(String::as_str))
+            format_first_names(left_out.iter().map(String::as_str))
         ));
     }
-    zone_text(file, &lines.rows, &endings).map(Some)
+    format_zone_file(file, &lines.rows, &endings).map(Some)
 }
 
-/// The ending about which [`to_zone`] would ask, and the question. For a face that asks before it acts.
-pub(crate) fn ending_question(bytes: &[u8], page: &Name) -> Option<(Name, String)> {
-    let lines = read(Path::new(""), bytes, page).ok()??;
-    let common = common_ending(&lines.rows, page)?;
-    let question = question(&common);
+/// The ending about which [`convert_to_zone_file`] would ask, and the question. For a face that asks before it acts.
+pub(crate) fn find_suffix_prompt(bytes: &[u8], page: &Name) -> Option<(Name, String)> {
+    let lines = parse_name_list(Path::new(""), bytes, page).ok()??;
+    let common = find_common_suffix(&lines.rows, page)?;
+    let question = format_suffix_prompt(&common);
     Some((common.ending, question))
 }
 
-fn question(common: &CommonEnding) -> String {
+fn format_suffix_prompt(common: &CommonSuffix) -> String {
     let (before, after) = &common.example;
     text::ending_question(&common.ending, common.count, before, after)
 }
 
-fn read(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<Lines>> {
+fn parse_name_list(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<ParsedNameList>> {
     // The reader of zone files reports a wrong encoding.
     let Ok(bytes) = text_file::decode(bytes) else { return Ok(None) };
     let content = String::from_utf8_lossy(&bytes);
-    let Some(format) = ListFormat::of(&content, page) else { return Ok(None) };
+    let Some(format) = NameListFormat::detect(&content, page) else { return Ok(None) };
 
-    let lines = Lines::read(&content, format)
+    let lines = ParsedNameList::read(&content, format)
         .map_err(|error| ClientError::refused(format!("{}, {error}", file.display())))?;
 
     let options = match format {
-        ListFormat::Dnsmasq => "`address=`, `host-record=` and `cname=`",
-        ListFormat::Unbound => "`local-data:`",
-        ListFormat::Hosts | ListFormat::Pihole => return Ok(Some(lines)),
+        NameListFormat::Dnsmasq => "`address=`, `host-record=` and `cname=`",
+        NameListFormat::Unbound => "`local-data:`",
+        NameListFormat::Hosts | NameListFormat::Pihole => return Ok(Some(lines)),
     };
     if lines.rows.is_empty() {
-        let message = text::without_names(file, format.noun(), options, &lines.unread);
+        let message = text::without_names(file, format.description(), options, &lines.unread);
         return Err(ClientError::refused(message));
     }
     Ok(Some(lines))
 }
 
-fn common_ending(rows: &[Row], page: &Name) -> Option<CommonEnding> {
-    let endings = Endings { page, chosen: None };
-    let has_others = rows.iter().any(|row| endings.owner(&row.name).is_some());
+fn find_common_suffix(rows: &[NameListRecord], page: &Name) -> Option<CommonSuffix> {
+    let endings = SuffixMapping { page, chosen: None };
+    let has_others = rows.iter().any(|row| endings.map_to_page_name(&row.name).is_some());
 
     // In `10.0.0.1 nas.example.com nas`, the page gets `nas` anyway.
     let mut placed = BTreeSet::new();
     for row in rows {
-        placed.extend(endings.owner(&row.name));
+        placed.extend(endings.map_to_page_name(&row.name));
     }
-    let common = CommonEnding::of(&left_out(rows, &endings), has_others, page)?;
+    let common = CommonSuffix::find(&names_outside_page(rows, &endings), has_others, page)?;
     let is_new =
-        |row: &Row| row.name.relative_to(&common.ending).is_ok_and(|relative_name| !placed.contains(&relative_name));
+        |row: &NameListRecord| row.name.relative_to(&common.ending).is_ok_and(|relative_name| !placed.contains(&relative_name));
     rows.iter().any(is_new).then_some(common)
 }
 
 /// The names outside of the page, each once, in the order of the file.
-fn left_out<'r>(rows: &'r [Row], endings: &Endings<'_>) -> Vec<&'r Name> {
+fn names_outside_page<'r>(rows: &'r [NameListRecord], endings: &SuffixMapping<'_>) -> Vec<&'r Name> {
     let mut seen = BTreeSet::new();
     let mut names = Vec::new();
     for row in rows {
-        if endings.owner(&row.name).is_none() && seen.insert(&row.name) {
+        if endings.map_to_page_name(&row.name).is_none() && seen.insert(&row.name) {
             names.push(&row.name);
         }
     }
     names
 }
 
-fn zone_text(file: &Path, rows: &[Row], endings: &Endings<'_>) -> Result<String> {
+fn format_zone_file(file: &Path, rows: &[NameListRecord], endings: &SuffixMapping<'_>) -> Result<String> {
     let mut zone = String::new();
     let mut sources = Vec::new();
     for row in rows {
-        let Some(owner) = endings.owner(&row.name) else { continue };
+        let Some(owner) = endings.map_to_page_name(&row.name) else { continue };
         let ttl = row.ttl.unwrap_or(TTL_DEFAULT).min(TTL_SECONDS_MAX);
 
         let _ = write!(zone, "{owner} {ttl} {}", row.rtype);
         for field in &row.data {
             let _ = match field {
-                Field::Text(text) => write!(zone, " {text}"),
-                Field::Name(name) => {
-                    let renamed = endings.owner(name).and_then(|owner| owner.at(endings.page).ok());
+                RdataField::Text(text) => write!(zone, " {text}"),
+                RdataField::Name(name) => {
+                    let renamed = endings.map_to_page_name(name).and_then(|owner| owner.at(endings.page).ok());
                     write!(zone, " {}", renamed.as_ref().unwrap_or(name))
                 }
             };

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::proposer::Proposer;
 use crate::{
-    api::{error::action::MoreSlots, report::effect::fingerprint, request::Draft},
+    api::{error::action::SlotIncreaseProposal, report::effect::fingerprint, request::Draft},
     client::{Client, ClientError, ProposeOptions, Result, participant, signing},
     control::calls,
     governance::{
@@ -55,8 +55,8 @@ impl Client {
         members: &[PublicKey],
         options: &ProposeOptions,
     ) -> Result<ProposedMembers> {
-        check_count(members.len())?;
-        let key = participant::signer(self, page, options.key.as_deref())?;
+        check_batch_size(members.len())?;
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let report = self.page_report(page)?;
         let name = bare(&report.summary.name);
 
@@ -80,7 +80,7 @@ impl Client {
         }
 
         let changes = ranked.iter().map(|(_, member)| RosterChange::Remove(member.raw()).into());
-        let proposed = self.propose_members(page, changes.collect(), &key, options.approval())?;
+        let proposed = self.propose_members(page, changes.collect(), &key, options.approval_reason())?;
 
         let ids: BTreeMap<PublicKey, Id> =
             ranked.iter().map(|(_, member)| *member).zip(proposed.proposals).collect();
@@ -95,9 +95,9 @@ impl Client {
         people: Vec<NewParticipant>,
         options: &ProposeOptions,
     ) -> Result<ProposedMembers> {
-        check_count(people.len())?;
-        let key = participant::signer(self, page, options.key.as_deref())?;
-        let id = signing::draft(self, page, &key.public(), Vec::new(), 0)?.page;
+        check_batch_size(people.len())?;
+        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
+        let id = signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?.page;
         let report = self.page_report(page)?;
 
         let members: BTreeSet<&str> =
@@ -127,7 +127,7 @@ impl Client {
             )));
         }
 
-        self.propose_members(page, changes, &key, options.approval())
+        self.propose_members(page, changes, &key, options.approval_reason())
     }
 
     /// Proposes the changes in this order. An equal open operation is approved in place of a new operation.
@@ -140,7 +140,7 @@ impl Client {
         key: &SecretKey,
         approval: Option<String>,
     ) -> Result<ProposedMembers> {
-        let proposer = Proposer::of(self, page, key.clone(), approval)?;
+        let proposer = Proposer::new(self, page, key.clone(), approval)?;
         proposer.change_members(self, &changes)
     }
 }
@@ -151,7 +151,7 @@ impl Proposer {
         client: &mut Client,
         changes: &[MemberChange],
     ) -> Result<ProposedMembers> {
-        check_count(changes.len())?;
+        check_batch_size(changes.len())?;
 
         let fingerprints = changes.iter().map(|member| roster_fingerprint(member.change.clone()));
         let mut open = client.call(calls::open_already(&self.page, fingerprints.collect()))?;
@@ -166,15 +166,15 @@ impl Proposer {
             None => open.operations.iter().flatten().copied().collect(),
         };
         if let Some(reason) = self.approval.as_ref().filter(|_| !vote_on.is_empty()) {
-            client.approve(&self.page, &vote_on, reason, &self.key)?;
+            client.approve_by_ids(&self.page, &vote_on, reason, &self.key)?;
         }
 
         let new = changes.iter().zip(&open.operations).filter(|(_, id)| id.is_none());
         let new: Vec<&MemberChange> = new.map(|(member, _)| member).collect();
         let mut made = Vec::new();
         if !new.is_empty() {
-            self.prepare(client, new.len(), Track::Two)?;
-            made = signing::submit_made(client, &mut |client| self.sign_chain(client, &new))?;
+            self.seal_first_if_needed(client, new.len(), Track::Two)?;
+            made = signing::build_and_submit(client, &mut |client| self.sign_member_changes(client, &new))?;
         }
 
         let batch = made.iter().find(|statement| statement.as_batch().is_some()).map(Statement::id);
@@ -191,11 +191,11 @@ impl Proposer {
     }
 
     /// Signs the operations in order, then their batch, and then the proposer's ballots.
-    fn sign_chain(&self, client: &mut Client, changes: &[&MemberChange]) -> Result<Vec<Statement>> {
+    fn sign_member_changes(&self, client: &mut Client, changes: &[&MemberChange]) -> Result<Vec<Statement>> {
         let Some(first) = changes.first() else { return Ok(Vec::new()) };
         let author = self.key.public();
 
-        let draft = signing::draft(client, &self.page, &author, Vec::new(), changes.len())?;
+        let draft = signing::fetch_participant_draft(client, &self.page, &author, Vec::new(), changes.len())?;
         if draft.slots.len() < changes.len() {
             return Err(ClientError::refused(format!(
                 "you can open only {} more proposals, and each of the {} people takes one\n\
@@ -215,14 +215,14 @@ impl Proposer {
         let mut statements = Vec::new();
         for (member, slot) in changes.iter().zip(&draft.slots) {
             let change = Change::SetRoster(SetRoster { parent, change: member.change.clone() });
-            let operation = signing::operation(&draft, &self.key, *slot, change)?;
+            let operation = signing::sign_operation(&draft, &self.key, *slot, change)?;
             parent = operation.id();
             statements.push(operation);
         }
 
         let ids: Vec<Id> = statements.iter().map(Statement::id).collect();
         if ids.len() > 1 {
-            statements.extend(signing::batches(&draft, &self.key, ids.clone())?);
+            statements.extend(signing::sign_batches(&draft, &self.key, ids.clone())?);
         }
 
         let Some(reason) = &self.approval else { return Ok(statements) };
@@ -235,7 +235,7 @@ impl Proposer {
         let ballots = ballots.iter().flat_map(|(reason, ids)| {
             ids.chunks(BALLOT_ROWS_MAX).map(move |part| (part.to_vec(), reason.clone()))
         });
-        statements.extend(signing::ballots_in_sequence(
+        statements.extend(signing::sign_ballot_sequence(
             &draft,
             &self.key,
             Choice::Approve,
@@ -246,10 +246,10 @@ impl Proposer {
 }
 
 /// The proposal of enough slots for a batch of so many people, and for the slot that stays free.
-pub(super) fn slots_for_batch(page: &str, draft: &Draft, people: usize) -> MoreSlots {
+pub(super) fn slots_for_batch(page: &str, draft: &Draft, people: usize) -> SlotIncreaseProposal {
     let needed = (people.min(ROSTER_BATCH_MAX) as u32 + 1).next_power_of_two();
-    let doubled = signing::parameter(draft, "open_operations_max").saturating_mul(2);
-    signing::more_slots(page, draft, needed.max(doubled))
+    let doubled = signing::page_parameter(draft, "open_operations_max").saturating_mul(2);
+    signing::suggest_slot_increase(page, draft, needed.max(doubled))
 }
 
 /// The [`fingerprint`] of every operation that makes this change.
@@ -257,7 +257,7 @@ pub(super) fn roster_fingerprint(change: RosterChange) -> Id {
     fingerprint(&Change::SetRoster(SetRoster { parent: Id::ZERO, change }))
 }
 
-fn check_count(people: usize) -> Result<()> {
+fn check_batch_size(people: usize) -> Result<()> {
     match people {
         0 => Err(ClientError::invalid("no person is named")),
         1..=ROSTER_BATCH_MAX => Ok(()),

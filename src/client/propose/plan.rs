@@ -10,16 +10,16 @@ mod proposal;
 mod request;
 mod steps;
 
-use self::{proposal::Form, request::Requesting, steps::Step};
-pub(crate) use self::{proposal::free_slots, request::RequestEdit, steps::NameEdit};
+use self::{proposal::SingleOrBatch, request::PendingRequests, steps::EntryPlanStep};
+pub(crate) use self::{proposal::count_free_slots, request::RequestEdit, steps::NameEdit};
 use super::{
     batch::{NameChange, ProposedBatch},
-    entry::Sets,
+    entry::EntryRecordSets,
 };
 use crate::{
     api::{
         error::plan::PlanError,
-        plan::{EntryDraft, Place},
+        plan::{EntryDraft, PageToChange},
     },
     client::{
         Client, ClientError, NoteKind, Petition, Proposal, ProposeOptions, Result, participant,
@@ -38,21 +38,21 @@ use crate::{
 };
 
 /// Entries in one draft request (choice: the response stays well below the limit of a message, unless entries are unusually large).
-const DRAFT_OWNERS: usize = 512;
+const NAMES_PER_DRAFT_MAX: usize = 512;
 
 /// Changes the records of one name. It may run several times.
-pub(crate) type EditFn<'e> = &'e dyn Fn(&mut Sets) -> Result<()>;
+pub(crate) type EditFn<'e> = &'e dyn Fn(&mut EntryRecordSets) -> Result<()>;
 
 /// A page, and the way in which this user changes it.
-pub(crate) struct Plan {
-    pub page: Place,
+pub(crate) struct EditPlan {
+    pub page: PageToChange,
     pub options: ProposeOptions,
     /// The types to which the change adds records, as `add` does. It replaces the records of any other type.
     pub added_types: Vec<RecordType>,
-    way: Way,
+    way: SubmissionMethod,
 }
 
-enum Way {
+enum SubmissionMethod {
     /// This machine has claimed the name, and needs no vote.
     NameKey,
     Proposal(SecretKey),
@@ -72,9 +72,9 @@ pub enum Submitted {
     Petition(Box<Petition>),
 }
 
-impl Plan {
-    fn new(page: Place, options: &ProposeOptions, way: Way) -> Plan {
-        Plan { page, options: options.clone(), added_types: Vec::new(), way }
+impl EditPlan {
+    fn new(page: PageToChange, options: &ProposeOptions, way: SubmissionMethod) -> EditPlan {
+        EditPlan { page, options: options.clone(), added_types: Vec::new(), way }
     }
 
     /// For a whole name, in the page that answers for it.
@@ -82,92 +82,92 @@ impl Plan {
         client: &mut Client,
         name: &Name,
         options: &ProposeOptions,
-    ) -> Result<(Plan, Owner)> {
+    ) -> Result<(EditPlan, Owner)> {
         let page = client.call(calls::plan::page_of(name.clone()))?;
         let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
-        Ok((Plan::choose_way(client, page, options)?, owner))
+        Ok((EditPlan::choose_submission_method(client, page, options)?, owner))
     }
 
     /// For a page that the user has named. No other page is changed.
-    pub(crate) fn on_page(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Plan> {
+    pub(crate) fn for_page(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<EditPlan> {
         let page = client.call(calls::plan::page(page, None))?;
         if page.is_claimed && options.no_vote {
             return Err(ClientError::refused(
                 "nothing was changed, because a claimed name has no votes to wait for\nLeave out --no-vote to change it at once",
             ));
         }
-        Plan::choose_way(client, page, options)
+        EditPlan::choose_submission_method(client, page, options)
     }
 
-    /// [`Plan::on_page`] with exactly this key. It never uses the name key.
+    /// [`EditPlan::for_page`] with exactly this key. It never uses the name key.
     pub(crate) fn with_key(
         client: &mut Client,
         page: &str,
         key: &SecretKey,
         options: &ProposeOptions,
-    ) -> Result<Plan> {
+    ) -> Result<EditPlan> {
         let page = client.call(calls::plan::page(page, Some(key.public())))?;
         let way =
-            if page.takes_part { Way::Proposal(key.clone()) } else { Way::Request(key.clone()) };
-        Ok(Plan::new(page, options, way))
+            if page.takes_part { SubmissionMethod::Proposal(key.clone()) } else { SubmissionMethod::Request(key.clone()) };
+        Ok(EditPlan::new(page, options, way))
     }
 
-    /// [`Plan::on_page`] for a plan that only compares. No key is unlocked.
-    pub(crate) fn dry_run(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<Plan> {
+    /// [`EditPlan::for_page`] for a plan that only compares. No key is unlocked.
+    pub(crate) fn dry_run(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<EditPlan> {
         let author = match options.key.as_deref() {
-            None => match &participant::members(client, page).unwrap_or_default()[..] {
+            None => match &participant::own_participant_keys(client, page).unwrap_or_default()[..] {
                 [only] => Some(only.file.public()),
                 _ => None,
             },
-            named => Some(signing::identity(client, named)?),
+            named => Some(signing::signer_public_key(client, named)?),
         };
 
         let page = client.call(calls::plan::page(page, author))?;
-        Ok(Plan::new(page, options, Way::DryRun(author)))
+        Ok(EditPlan::new(page, options, SubmissionMethod::DryRun(author)))
     }
 
-    fn choose_way(client: &mut Client, page: Place, options: &ProposeOptions) -> Result<Plan> {
+    fn choose_submission_method(client: &mut Client, page: PageToChange, options: &ProposeOptions) -> Result<EditPlan> {
         if page.is_claimed {
-            return Ok(Plan::new(page, options, Way::NameKey));
+            return Ok(EditPlan::new(page, options, SubmissionMethod::NameKey));
         }
 
-        let key = participant::signer(client, &page.selector, options.key.as_deref())?;
-        client.finish_with_unlocked(&key);
-        Plan::with_key(client, &page.selector, &key, options)
+        let key = participant::unlock_participant_key(client, &page.selector, options.key.as_deref())?;
+        client.finish_admissions_with_key(&key);
+        EditPlan::with_key(client, &page.selector, &key, options)
     }
 
     /// `None` for the name key, and in a dry run without a key.
     pub(crate) fn author(&self) -> Option<PublicKey> {
         match &self.way {
-            Way::NameKey => None,
-            Way::Proposal(key) | Way::Request(key) => Some(key.public()),
-            Way::DryRun(author) => *author,
+            SubmissionMethod::NameKey => None,
+            SubmissionMethod::Proposal(key) | SubmissionMethod::Request(key) => Some(key.public()),
+            SubmissionMethod::DryRun(author) => *author,
         }
     }
 
     /// The unlocked key of the author.
     pub(crate) fn key(&self) -> Option<&SecretKey> {
         match &self.way {
-            Way::Proposal(key) | Way::Request(key) => Some(key),
-            Way::NameKey | Way::DryRun(_) => None,
+            SubmissionMethod::Proposal(key) | SubmissionMethod::Request(key) => Some(key),
+            SubmissionMethod::NameKey | SubmissionMethod::DryRun(_) => None,
         }
     }
 
     /// Whether the user can only request changes of this page.
     pub(crate) fn needs_request(&self) -> bool {
-        matches!(self.way, Way::Request(_))
+        matches!(self.way, SubmissionMethod::Request(_))
     }
 
     /// Fails if the user can only request changes of this page.
     pub(crate) fn require_vote(&self, client: &mut Client) -> Result<()> {
-        if let Way::Request(key) = &self.way {
-            signing::draft(client, &self.page.selector, &key.public(), Vec::new(), 0)?;
+        if let SubmissionMethod::Request(key) = &self.way {
+            signing::fetch_participant_draft(client, &self.page.selector, &key.public(), Vec::new(), 0)?;
         }
         Ok(())
     }
 
     /// The names with open changes that the author approves, sorted.
-    pub(crate) fn open_names(&self, client: &mut Client) -> Result<Vec<Owner>> {
+    pub(crate) fn names_with_open_changes(&self, client: &mut Client) -> Result<Vec<Owner>> {
         match self.author() {
             Some(author) => client.call(calls::plan::open_names(self.page.id, author)),
             None => Ok(Vec::new()),
@@ -175,9 +175,9 @@ impl Plan {
     }
 
     /// A draft of each of these entries.
-    pub(crate) fn drafts(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryDraft>> {
+    pub(crate) fn fetch_entry_drafts(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryDraft>> {
         let mut drafts = Vec::with_capacity(owners.len());
-        for part in owners.chunks(DRAFT_OWNERS) {
+        for part in owners.chunks(NAMES_PER_DRAFT_MAX) {
             drafts.extend(client.call(calls::plan::entries(
                 self.page.id,
                 self.author(),
@@ -188,8 +188,8 @@ impl Plan {
     }
 
     /// The records of these entries, with the author's open proposals. For a request, a light copy is enough.
-    pub(crate) fn records(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<Sets>> {
-        if let Way::Request(key) = &self.way {
+    pub(crate) fn fetch_records(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryRecordSets>> {
+        if let SubmissionMethod::Request(key) = &self.way {
             let mut records = Vec::new();
             for part in owners.chunks(PARTS_MAX) {
                 records
@@ -197,11 +197,11 @@ impl Plan {
             }
             return Ok(records);
         }
-        Ok(self.drafts(client, owners)?.iter().map(|draft| draft.records().to_vec()).collect())
+        Ok(self.fetch_entry_drafts(client, owners)?.iter().map(|draft| draft.records().to_vec()).collect())
     }
 
     /// The reason why a record of this type at `owner` would never answer.
-    pub(crate) fn obstacle(
+    pub(crate) fn find_record_obstacle(
         &self,
         client: &mut Client,
         owner: &Owner,
@@ -209,7 +209,7 @@ impl Plan {
     ) -> Result<Option<PlanError>> {
         let path: Vec<Owner> = std::iter::successors(Some(owner.clone()), Owner::parent).collect();
 
-        for (above, sets) in path.iter().zip(self.records(client, &path)?).rev() {
+        for (above, sets) in path.iter().zip(self.fetch_records(client, &path)?).rev() {
             if let Some(by) = hiding_type(above, &sets, owner, rtype)
                 && self.is_served(client, above, by)?
             {
@@ -221,45 +221,45 @@ impl Plan {
         Ok(None)
     }
 
-    /// Whether a record of [`Plan::records`] is ratified. A record that is only proposed hides nothing yet.
+    /// Whether a record of [`EditPlan::fetch_records`] is ratified. A record that is only proposed hides nothing yet.
     fn is_served(&self, client: &mut Client, owner: &Owner, rtype: RecordType) -> Result<bool> {
         if self.needs_request() {
             return Ok(true);
         }
-        let drafts = self.drafts(client, std::slice::from_ref(owner))?;
+        let drafts = self.fetch_entry_drafts(client, std::slice::from_ref(owner))?;
         Ok(drafts.iter().any(|draft| set_of(&draft.ratified, rtype).is_some()))
     }
 
     /// Changes one name, and sends a request if the user has no vote.
-    pub(crate) fn submit(
+    pub(crate) fn propose_or_request(
         &self,
         client: &mut Client,
         owner: &Owner,
         edit: EditFn<'_>,
     ) -> Result<Submitted> {
         if !self.needs_request() {
-            return Ok(Submitted::Proposal(Box::new(self.change(client, owner, edit)?)));
+            return Ok(Submitted::Proposal(Box::new(self.change_name(client, owner, edit)?)));
         }
 
         let edits = [RequestEdit { owner: owner.clone(), edit, adds: false }];
-        Ok(Submitted::Petition(Box::new(self.request(client, &edits)?)))
+        Ok(Submitted::Petition(Box::new(self.send_request(client, &edits)?)))
     }
 
     /// Sends one request for changes of several names. If they only take earlier requests back, returns a withdrawn request.
-    pub(crate) fn request(&self, client: &mut Client, edits: &[RequestEdit<'_>]) -> Result<Petition> {
+    pub(crate) fn send_request(&self, client: &mut Client, edits: &[RequestEdit<'_>]) -> Result<Petition> {
         let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
-        self.requesting(client, &owners)?.change(client, edits, self.message())
+        self.load_pending_requests(client, &owners)?.request_edits(client, edits, self.message())
     }
 
     /// Sends a request that replaces or removes a link.
     pub(crate) fn request_link_change(&self, client: &mut Client, wanted: RequestedEntry) -> Result<Petition> {
-        let requesting = self.requesting(client, std::slice::from_ref(&wanted.owner))?;
-        requesting.change_link(client, wanted, self.message())
+        let requesting = self.load_pending_requests(client, std::slice::from_ref(&wanted.owner))?;
+        requesting.request_link_change(client, wanted, self.message())
     }
 
-    fn requesting(&self, client: &mut Client, owners: &[Owner]) -> Result<Requesting<'_>> {
+    fn load_pending_requests(&self, client: &mut Client, owners: &[Owner]) -> Result<PendingRequests<'_>> {
         let key = self.key().ok_or(ClientError::UnexpectedResponse)?;
-        Requesting::load(client, self, key, owners)
+        PendingRequests::load(client, self, key, owners)
     }
 
     fn message(&self) -> &str {
@@ -267,47 +267,47 @@ impl Plan {
     }
 
     /// Changes one name, and never sends a request. If the edit only takes an open change back, returns that withdrawn proposal.
-    pub(crate) fn change(&self, client: &mut Client, owner: &Owner, edit: EditFn<'_>) -> Result<Proposal> {
-        let batch = self.carry_out(client, &[NameEdit::new(owner.clone(), edit)], Form::Single)?;
+    pub(crate) fn change_name(&self, client: &mut Client, owner: &Owner, edit: EditFn<'_>) -> Result<Proposal> {
+        let batch = self.execute_edits(client, &[NameEdit::new(owner.clone(), edit)], SingleOrBatch::Single)?;
 
         match batch.proposals.first().or(batch.withdrawn.first()) {
-            Some(id) => client.proposal(&self.page.selector, *id),
+            Some(id) => client.fetch_proposal(&self.page.selector, *id),
             None => Err(ClientError::Unchanged { name: owner.to_string() }),
         }
     }
 
     /// Changes many names as one batch, as far as the author has slots. It never sends a request.
-    pub(crate) fn change_all(&self, client: &mut Client, edits: &[NameEdit<'_>]) -> Result<ProposedBatch> {
-        self.carry_out(client, edits, Form::Batch)
+    pub(crate) fn change_names(&self, client: &mut Client, edits: &[NameEdit<'_>]) -> Result<ProposedBatch> {
+        self.execute_edits(client, edits, SingleOrBatch::Batch)
     }
 
-    fn carry_out(
+    fn execute_edits(
         &self,
         client: &mut Client,
         edits: &[NameEdit<'_>],
-        form: Form,
+        form: SingleOrBatch,
     ) -> Result<ProposedBatch> {
         match &self.way {
-            Way::NameKey => self.write(client, edits, form),
-            Way::Proposal(key) | Way::Request(key) => {
+            SubmissionMethod::NameKey => self.write_with_name_key(client, edits, form),
+            SubmissionMethod::Proposal(key) | SubmissionMethod::Request(key) => {
                 proposal::propose(client, self, key, edits, form)
             }
-            Way::DryRun(_) => proposal::dry_run(client, self, edits),
+            SubmissionMethod::DryRun(_) => proposal::dry_run(client, self, edits),
         }
     }
 
-    fn write(
+    fn write_with_name_key(
         &self,
         client: &mut Client,
         edits: &[NameEdit<'_>],
-        form: Form,
+        form: SingleOrBatch,
     ) -> Result<ProposedBatch> {
         let mut batch = ProposedBatch::empty(self.page.name.clone(), true);
-        let steps = steps::of(client, self, edits)?;
+        let steps = steps::build_steps(client, self, edits)?;
 
         let mut changes = Vec::new();
-        for Step { change, .. } in &steps {
-            batch.changes.push(NameChange::of(change));
+        for EntryPlanStep { change, .. } in &steps {
+            batch.changes.push(NameChange::from_diff(change));
             changes.push((change.owner.clone(), Delta::new(&change.before, &change.after)));
         }
         if changes.is_empty() {
@@ -316,15 +316,15 @@ impl Plan {
 
         batch.groups = changes.len();
         batch.proposals = client.call(calls::plan::write(self.page.id, changes))?;
-        if form == Form::Batch {
+        if form == SingleOrBatch::Batch {
             let names = counted(batch.groups, "name");
-            client.note_of_kind(
+            client.show_note_of_kind(
                 NoteKind::Result,
                 format!("changed {names}. A claimed name needs no vote"),
             );
         }
 
-        dead_targets::warn(
+        dead_targets::warn_of_dangling_references(
             client,
             self,
             &steps.iter().map(|step| &step.change).collect::<Vec<_>>(),
@@ -334,19 +334,19 @@ impl Plan {
 }
 
 /// The records of a whole name with the user's open changes. No key is unlocked.
-pub(crate) fn intended_records(
+pub(crate) fn records_with_open_changes(
     client: &mut Client,
     name: &Name,
     options: &ProposeOptions,
-) -> Result<Sets> {
+) -> Result<EntryRecordSets> {
     let page = client.call(calls::plan::page_of(name.clone()))?;
     let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
 
-    let plan = Plan::dry_run(client, &page.selector, options)?;
-    Ok(plan.records(client, &[owner])?.pop().unwrap_or_default())
+    let plan = EditPlan::dry_run(client, &page.selector, options)?;
+    Ok(plan.fetch_records(client, &[owner])?.pop().unwrap_or_default())
 }
 
 /// Whether this machine changes a page with its name key.
-pub(crate) fn is_claimed(client: &mut Client, page: &str) -> bool {
+pub(crate) fn is_claimed_page(client: &mut Client, page: &str) -> bool {
     client.call(calls::plan::page(page, None)).is_ok_and(|page| page.is_claimed)
 }

@@ -1,6 +1,6 @@
 //! Signs and submits one change of participants, parameters or links (Track 2), with the proposer's approval.
 
-use super::{base, entry, open_already, plan::Plan, track2};
+use super::{base, entry, open_already, plan::EditPlan, track2};
 use crate::{
     api::{
         report::effect::fingerprint,
@@ -35,7 +35,7 @@ pub(crate) struct Proposer {
 
 impl Proposer {
     /// The author of a plan.
-    pub(crate) fn of_plan(plan: &Plan) -> Result<Proposer> {
+    pub(crate) fn from_plan(plan: &EditPlan) -> Result<Proposer> {
         let key = plan.key().ok_or_else(|| {
             ClientError::refused(
                 "a claimed name has only records, and no members or rules to change",
@@ -45,19 +45,19 @@ impl Proposer {
             page: plan.page.selector.clone(),
             name: plan.page.name.clone(),
             key: key.clone(),
-            approval: plan.options.approval(),
+            approval: plan.options.approval_reason(),
             petition: None,
             is_independent: false,
         })
     }
 
-    pub(crate) fn of(
+    pub(crate) fn new(
         client: &mut Client,
         page: &str,
         key: SecretKey,
         approval: Option<String>,
     ) -> Result<Proposer> {
-        let name = signing::draft(client, page, &key.public(), Vec::new(), 0)?.name;
+        let name = signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 0)?.name;
         Ok(Proposer {
             page: page.to_owned(),
             name,
@@ -69,10 +69,10 @@ impl Proposer {
     }
 
     /// Proposes another subpage, or none, for a linked name.
-    pub(crate) fn relink(&self, client: &mut Client, owner: Owner, subpage: Vec<Id>) -> Result<Proposal> {
+    pub(crate) fn propose_relink(&self, client: &mut Client, owner: Owner, subpage: Vec<Id>) -> Result<Proposal> {
         let owners = vec![owner.clone()];
         let proposal = self.propose_track2(client, &owners, &|draft| {
-            track2::relink(draft, owner.clone(), subpage.clone())
+            track2::build_relink_change(draft, owner.clone(), subpage.clone())
         })?;
 
         // Until the seal, a withdrawn vote can still keep the link.
@@ -90,36 +90,36 @@ impl Proposer {
     fn delete_owner_record(&self, client: &mut Client, name: &Owner) -> Result<()> {
         let Some(record) = owner_record_name(name, &self.name) else { return Ok(()) };
 
-        let clear = |sets: &mut entry::Sets| {
+        let clear = |sets: &mut entry::EntryRecordSets| {
             sets.clear();
             Ok(())
         };
-        match self.plan(client)?.change(client, &record, &clear) {
+        match self.to_edit_plan(client)?.change_name(client, &record, &clear) {
             Ok(_) | Err(ClientError::Unchanged { .. }) => Ok(()),
             Err(error) => Err(error),
         }
     }
 
     /// Proposes a change of participants, on top of the changes that are expected to become final before it.
-    pub(crate) fn change_roster(&self, client: &mut Client, change: &RosterChange) -> Result<Proposal> {
-        self.propose_track2(client, &[], &|draft| Ok(track2::roster(draft, change.clone())))
+    pub(crate) fn propose_roster_change(&self, client: &mut Client, change: &RosterChange) -> Result<Proposal> {
+        self.propose_track2(client, &[], &|draft| Ok(track2::build_roster_change(draft, change.clone())))
     }
 
     /// The plan for changes of names with the same key and vote.
-    pub(crate) fn plan(&self, client: &mut Client) -> Result<Plan> {
+    pub(crate) fn to_edit_plan(&self, client: &mut Client) -> Result<EditPlan> {
         let options = ProposeOptions {
             reason: self.approval.clone(),
             no_vote: self.approval.is_none(),
             ..ProposeOptions::default()
         };
-        Plan::with_key(client, &self.page, &self.key, &options)
+        EditPlan::with_key(client, &self.page, &self.key, &options)
     }
 
     /// Causes a seal first if the newest seal is old, or if withdrawn operations have the wanted slots.
-    pub(super) fn prepare(&self, client: &mut Client, slots: usize, track: Track) -> Result<()> {
-        let draft = signing::drafted(client, &self.page, &self.key.public(), Vec::new(), slots)?;
-        if !base::renew(client, &self.key, &draft, track)? && draft.slots.len() < slots {
-            base::free_slots(client, &self.key, &draft)?;
+    pub(super) fn seal_first_if_needed(&self, client: &mut Client, slots: usize, track: Track) -> Result<()> {
+        let draft = signing::fetch_draft_unchecked(client, &self.page, &self.key.public(), Vec::new(), slots)?;
+        if !base::seal_if_base_is_old(client, &self.key, &draft, track)? && draft.slots.len() < slots {
+            base::seal_to_free_slots(client, &self.key, &draft)?;
         }
         Ok(())
     }
@@ -135,18 +135,18 @@ impl Proposer {
 
         // A petition needs an operation of its own, so that its author can follow the result.
         if self.petition.is_none() && !self.is_independent {
-            let change = build(&signing::draft(client, &self.page, &author, owners.to_vec(), 0)?)?;
+            let change = build(&signing::fetch_participant_draft(client, &self.page, &author, owners.to_vec(), 0)?)?;
             let equal = client.call(calls::open_already(&self.page, vec![fingerprint(&change)]))?;
             if let [Some(id)] = equal.operations[..] {
                 let approval = self.approval.as_deref();
-                open_already::approve(client, &self.page, &self.key, approval, &[], false, id)?;
-                return client.proposal(&self.page, id);
+                open_already::approve_equal_proposal(client, &self.page, &self.key, approval, &[], false, id)?;
+                return client.fetch_proposal(&self.page, id);
             }
         }
 
-        self.prepare(client, 1, Track::Two)?;
-        let made = signing::submit_made_for(client, self.petition, &mut |client| {
-            let draft = signing::draft(client, &self.page, &author, owners.to_vec(), 1)?;
+        self.seal_first_if_needed(client, 1, Track::Two)?;
+        let made = signing::build_and_submit_for_petition(client, self.petition, &mut |client| {
+            let draft = signing::fetch_participant_draft(client, &self.page, &author, owners.to_vec(), 1)?;
             let mut change = build(&draft)?;
             if let Change::SetRoster(set) = &mut change {
                 let call = people::roster_parent(
@@ -159,10 +159,10 @@ impl Proposer {
             }
 
             let slot = draft.slots.first().copied().unwrap_or_default();
-            let mut statements = vec![signing::operation(&draft, &self.key, slot, change)?];
+            let mut statements = vec![signing::sign_operation(&draft, &self.key, slot, change)?];
             if let Some(reason) = &self.approval {
                 let ids = vec![statements[0].id()];
-                statements.extend(signing::ballots(
+                statements.extend(signing::sign_ballots(
                     &draft,
                     &self.key,
                     ids,
@@ -172,6 +172,6 @@ impl Proposer {
             }
             Ok(statements)
         })?;
-        client.proposal(&self.page, made.first().map(Statement::id).unwrap_or_default())
+        client.fetch_proposal(&self.page, made.first().map(Statement::id).unwrap_or_default())
     }
 }

@@ -3,17 +3,17 @@
 use super::{
     batch::ProposedBatch,
     entry,
-    plan::{NameEdit, Plan},
+    plan::{NameEdit, EditPlan},
 };
 use crate::{
-    api::excerpt::{ExcerptOf, Subject},
+    api::excerpt::{ExcerptQuery, ExcerptSubject},
     client::{Client, ClientError, ProposeOptions, Result},
     control::calls,
     page::name::Owner,
 };
 
 /// Names in one response (choice: few names have more below them).
-const NAMES_ASKED: usize = 200;
+const NAMES_PER_REQUEST: usize = 200;
 
 impl Client {
     /// The names below a name, in canonical order. The page itself has none.
@@ -25,18 +25,18 @@ impl Client {
             let after = Some(below.last().unwrap_or(name).clone());
             let known = below.len();
             let of =
-                ExcerptOf { after, names: NAMES_ASKED, ..ExcerptOf::only(page, Subject::Overview) };
+                ExcerptQuery { after, names: NAMES_PER_REQUEST, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
             let rows = self.call(calls::excerpt(of))?.names;
             below.extend(
                 rows.into_iter().map(|row| row.owner).take_while(|other| is_below(other, name)),
             );
-            has_more = below.len() == known + NAMES_ASKED;
+            has_more = below.len() == known + NAMES_PER_REQUEST;
         }
         Ok(below)
     }
 
     /// Proposes one batch that deletes a name and all names below it.
-    pub(crate) fn remove_with_below(
+    pub(crate) fn remove_name_recursively(
         &mut self,
         page: &str,
         name: &Owner,
@@ -48,31 +48,31 @@ impl Client {
             ));
         }
 
-        let plan = Plan::on_page(self, page, options)?;
-        let mut names = intended_names_below(self, &plan, name)?;
+        let plan = EditPlan::for_page(self, page, options)?;
+        let mut names = served_or_open_names_below(self, &plan, name)?;
         names.push(name.clone());
         names.sort_unstable();
 
         // A name without records is an error only if no name is below it.
         let is_alone = names.len() == 1;
-        let delete = |sets: &mut entry::Sets| match sets.is_empty() && !is_alone {
+        let delete = |sets: &mut entry::EntryRecordSets| match sets.is_empty() && !is_alone {
             true => Ok(()),
-            false => entry::delete(sets, None),
+            false => entry::delete_records(sets, None),
         };
         let edits: Vec<NameEdit<'_>> =
             names.into_iter().map(|owner| NameEdit::new(owner, delete)).collect();
-        plan.change_all(self, &edits)
+        plan.change_names(self, &edits)
     }
 }
 
 /// The names below a name that are served, or have an open change of the plan's author. They are sorted.
-pub(super) fn intended_names_below(
+pub(super) fn served_or_open_names_below(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     name: &Owner,
 ) -> Result<Vec<Owner>> {
     let mut names = client.names_below(&plan.page.selector, name)?;
-    names.extend(plan.open_names(client)?.into_iter().filter(|open| is_below(open, name)));
+    names.extend(plan.names_with_open_changes(client)?.into_iter().filter(|open| is_below(open, name)));
     names.sort_unstable();
     names.dedup();
     Ok(names)

@@ -1,11 +1,11 @@
 //! Moves the records of a name to a free name of the same page.
 
 use super::{
-    batch::{ProposedBatch, first_names},
-    entry::{self, Sets},
-    plan::{NameEdit, Plan},
-    removal::intended_names_below,
-    typed::{self, Typist},
+    batch::{ProposedBatch, format_first_names},
+    entry::{self, EntryRecordSets},
+    plan::{NameEdit, EditPlan},
+    removal::served_or_open_names_below,
+    typed::{self, RecordInputSource},
 };
 use crate::{
     api::error::plan::PlanNote,
@@ -20,17 +20,17 @@ use crate::{
 };
 
 /// The old and the new name of a rename, as whole names.
-struct Rename<'a> {
-    plan: &'a Plan,
+struct RenamePlan<'a> {
+    plan: &'a EditPlan,
     old: Name,
     new: Name,
 }
 
 /// The records of one name, on their way to another name.
-struct Move {
+struct RecordMove {
     from: Owner,
     to: Owner,
-    sets: Sets,
+    sets: EntryRecordSets,
 }
 
 /// Proposes one batch that renames a name, with its wildcard and its service names such as `_smb._tcp`.
@@ -40,7 +40,7 @@ pub(crate) fn rename(
     new: &str,
     options: &ProposeOptions,
 ) -> Result<ProposedBatch> {
-    let (page, from) = client.place_of(old, options)?;
+    let (page, from) = client.find_page_for_name(old, options)?;
     let (to, is_whole) = entry::parse_owner(&page.name, new)?;
     if !is_whole && new.contains('.') {
         return Err(ClientError::invalid(format!(
@@ -49,32 +49,32 @@ pub(crate) fn rename(
         )));
     }
 
-    let plan = Plan::on_page(client, &page.selector, options)?;
-    let rename = Rename {
+    let plan = EditPlan::for_page(client, &page.selector, options)?;
+    let rename = RenamePlan {
         plan: &plan,
         old: from.at(&page.name).map_err(ClientError::invalid)?,
         new: to.at(&page.name).map_err(ClientError::invalid)?,
     };
 
-    let sets = rename.checked_records(client, &from, &to)?;
-    let (mut moves, staying) = rename.divide_names_below(client, &from)?;
-    moves.insert(0, Move { from, to, sets });
-    rename.follow_targets(&mut moves);
+    let sets = rename.load_movable_records(client, &from, &to)?;
+    let (mut moves, staying) = rename.partition_names_below(client, &from)?;
+    moves.insert(0, RecordMove { from, to, sets });
+    rename.rewrite_targets(&mut moves);
 
-    let edits: Vec<NameEdit<'_>> = moves.iter().flat_map(Move::edits).collect();
-    let batch = plan.change_all(client, &edits)?;
+    let edits: Vec<NameEdit<'_>> = moves.iter().flat_map(RecordMove::to_edits).collect();
+    let batch = plan.change_names(client, &edits)?;
 
     if !staying.is_empty() {
-        let names = first_names(texts(&staying).iter().map(String::as_str));
+        let names = format_first_names(texts(&staying).iter().map(String::as_str));
         client.warn(PlanNote::NotRenamed { below: rename.old, names });
     }
     Ok(batch)
 }
 
-impl Rename<'_> {
+impl RenamePlan<'_> {
     /// The records of the old name, if they can stand at the new name.
-    fn checked_records(&self, client: &mut Client, from: &Owner, to: &Owner) -> Result<Sets> {
-        let sets = self.plan.records(client, std::slice::from_ref(from))?.concat();
+    fn load_movable_records(&self, client: &mut Client, from: &Owner, to: &Owner) -> Result<EntryRecordSets> {
+        let sets = self.plan.fetch_records(client, std::slice::from_ref(from))?.concat();
         if sets.is_empty() {
             return Err(ClientError::not_found(format!(
                 "{} has no name `{from}`",
@@ -92,17 +92,17 @@ impl Rename<'_> {
                     set.rtype
                 )));
             }
-            typed::check(client, self.plan, to, set.rtype, &set.rdata[0], Typist::Person)?;
+            typed::check_record_can_answer(client, self.plan, to, set.rtype, &set.rdata[0], RecordInputSource::Person)?;
         }
         Ok(sets)
     }
 
     /// The names below the old name that move with it, and the names that stay.
-    fn divide_names_below(
+    fn partition_names_below(
         &self,
         client: &mut Client,
         top: &Owner,
-    ) -> Result<(Vec<Move>, Vec<Owner>)> {
+    ) -> Result<(Vec<RecordMove>, Vec<Owner>)> {
         let mut moves = Vec::new();
         let mut staying = Vec::new();
 
@@ -111,16 +111,16 @@ impl Rename<'_> {
             return Ok((moves, staying));
         }
 
-        let below = intended_names_below(client, self.plan, top)?;
-        for (from, sets) in below.iter().zip(self.plan.records(client, &below)?) {
+        let below = served_or_open_names_below(client, self.plan, top)?;
+        for (from, sets) in below.iter().zip(self.plan.fetch_records(client, &below)?) {
             if sets.is_empty() {
                 continue;
             }
 
             let is_bound = sets.iter().any(|set| set.rtype.is_private());
-            match self.new_owner(from).filter(|_| belongs_to(from, top) && !is_bound) {
-                Some(to) if self.is_free(client, &to)? => {
-                    moves.push(Move { from: from.clone(), to, sets });
+            match self.map_to_new_name(from).filter(|_| is_wildcard_or_service_of(from, top) && !is_bound) {
+                Some(to) if self.is_name_unused(client, &to)? => {
+                    moves.push(RecordMove { from: from.clone(), to, sets });
                 }
                 _ => staying.push(from.clone()),
             }
@@ -128,19 +128,19 @@ impl Rename<'_> {
         Ok((moves, staying))
     }
 
-    fn is_free(&self, client: &mut Client, owner: &Owner) -> Result<bool> {
-        Ok(self.plan.records(client, std::slice::from_ref(owner))?.concat().is_empty())
+    fn is_name_unused(&self, client: &mut Client, owner: &Owner) -> Result<bool> {
+        Ok(self.plan.fetch_records(client, std::slice::from_ref(owner))?.concat().is_empty())
     }
 
     /// The name that takes the place of a name below the old name. `None` if it would be too long.
-    fn new_owner(&self, owner: &Owner) -> Option<Owner> {
+    fn map_to_new_name(&self, owner: &Owner) -> Option<Owner> {
         let page = &self.plan.page.name;
         let name = renaming::rename_name(&owner.at(page).ok()?, &self.old, &self.new)?;
         name.relative_to(page).ok()
     }
 
     /// Lets moved records that point to the old name point to the new name, as `*.nas` does if it is an alias of `nas`.
-    fn follow_targets(&self, moves: &mut [Move]) {
+    fn rewrite_targets(&self, moves: &mut [RecordMove]) {
         for set in moves.iter_mut().flat_map(|record_move| &mut record_move.sets) {
             renaming::replace_name(set, &self.old, &self.new);
         }
@@ -148,14 +148,14 @@ impl Rename<'_> {
 }
 
 /// Whether a name below `top` is its wildcard or one of its service names, and so no name of its own.
-fn belongs_to(name: &Owner, top: &Owner) -> bool {
+fn is_wildcard_or_service_of(name: &Owner, top: &Owner) -> bool {
     let mut labels = name.labels().take(name.label_count() - top.label_count());
     owned_name_for_record(name).is_none() && labels.all(|label| label == b"*" || label.starts_with(b"_"))
 }
 
-impl Move {
+impl RecordMove {
     /// All edits of a rename are in one group, so they get their slots together.
-    fn edits(&self) -> [NameEdit<'_>; 2] {
+    fn to_edits(&self) -> [NameEdit<'_>; 2] {
         let take = NameEdit::new(self.to.clone(), |sets| {
             if !sets.is_empty() {
                 return Err(ClientError::refused(format!(
@@ -166,7 +166,7 @@ impl Move {
             sets.clone_from(&self.sets);
             Ok(())
         });
-        let leave = NameEdit::new(self.from.clone(), |sets| entry::delete(sets, None));
+        let leave = NameEdit::new(self.from.clone(), |sets| entry::delete_records(sets, None));
 
         [take, leave].map(|edit| NameEdit { group: Some(0), ..edit })
     }

@@ -6,8 +6,8 @@ use std::{
 };
 
 use super::{
-    batch::{ProposedBatch, first_names},
-    entry::Sets,
+    batch::{ProposedBatch, format_first_names},
+    entry::EntryRecordSets,
     members::{MemberChange, ProposedMembers},
     plan::NameEdit,
     proposer::Proposer,
@@ -15,7 +15,7 @@ use super::{
 use crate::{
     api::{
         change::EntryChange,
-        people::{OwnProposal, ProposedChange, Setback},
+        people::{ProposalWithSetback, ProposedChange, ProposalSetback},
     },
     client::{Client, ClientError, Proposal, Result, keys::ring::Keyring, signing},
     control::calls::{self, people},
@@ -35,14 +35,14 @@ use crate::{
 /// The longest data of a record in a warning (choice: an IPv6 address or a host name fits).
 const RECORD_CHARS_MAX: usize = 60;
 
-const MIXED_BATCH: &str =
+const MIXED_BATCH_MESSAGE: &str =
     "only a batch of names or of people can be proposed again\nPropose its changes one by one";
-const ALL_IN_EFFECT: &str = "nothing was proposed, because all of these changes are in effect";
-const NOTHING_LEFT: &str = "nothing was proposed, because the proposal has nothing left to change\n\
+const ALL_IN_EFFECT_MESSAGE: &str = "nothing was proposed, because all of these changes are in effect";
+const NOTHING_LEFT_MESSAGE: &str = "nothing was proposed, because the proposal has nothing left to change\n\
     A retry of a deletion keeps the records that other members have added since. To remove these records, delete them";
 
 /// The new proposal.
-pub(crate) enum Retried {
+pub(crate) enum RetryOutcome {
     Operation(Box<Proposal>),
     Batch(Box<ProposedBatch>),
     Members(ProposedMembers),
@@ -51,20 +51,20 @@ pub(crate) enum Retried {
 impl Client {
     /// The proposals that have failed, or need more than their author expects: of one key, or by default of the user's
     /// keys.
-    pub(crate) fn setbacks(&mut self, key: Option<&str>) -> Result<Vec<OwnProposal>> {
+    pub(crate) fn list_setbacks(&mut self, key: Option<&str>) -> Result<Vec<ProposalWithSetback>> {
         let authors = if key.is_some() {
-            vec![signing::identity(self, key)?.raw()]
+            vec![signing::signer_public_key(self, key)?.raw()]
         } else {
-            Keyring::open(self)?.all()?.0.iter().map(|own| own.file.public().raw()).collect()
+            Keyring::open(self)?.load_all()?.0.iter().map(|own| own.file.public().raw()).collect()
         };
-        self.setbacks_of(authors)
+        self.list_setbacks_for_keys(authors)
     }
 
-    /// [`Client::setbacks`] of these keys.
-    pub(crate) fn setbacks_of(
+    /// [`Client::list_setbacks`] of these keys.
+    pub(crate) fn list_setbacks_for_keys(
         &mut self,
         authors: Vec<crate::key::RawKey>,
-    ) -> Result<Vec<OwnProposal>> {
+    ) -> Result<Vec<ProposalWithSetback>> {
         if authors.is_empty() {
             return Ok(Vec::new());
         }
@@ -72,8 +72,8 @@ impl Client {
     }
 
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
-    /// `key` is the argument of [`Client::setbacks`].
-    pub(crate) fn retry(&mut self, failed: &OwnProposal, key: Option<&str>) -> Result<Retried> {
+    /// `key` is the argument of [`Client::list_setbacks`].
+    pub(crate) fn retry_proposal(&mut self, failed: &ProposalWithSetback, key: Option<&str>) -> Result<RetryOutcome> {
         let page = failed.page.to_string();
         let settled = BTreeSet::from_iter(&failed.parts.settled);
         let mut parts = Vec::new();
@@ -82,7 +82,7 @@ impl Client {
                 matches!(&change, ProposedChange::Entry(entry) if settled.contains(&entry.owner));
             parts.push((change, !is_settled));
         }
-        let changes = ProposedChange::for_retry(parts);
+        let changes = ProposedChange::select_for_retry(parts);
 
         let name = match &changes[..] {
             [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
@@ -91,17 +91,17 @@ impl Client {
             _ => None,
         };
         let reason = name.map(|name| Joining::format_vote_reason(&name, "")).unwrap_or_default();
-        let key = signing::signer(self, Some(key.unwrap_or(&key_text(failed.change.author))))?;
-        let is_independent = failed.setback == Setback::Blocked;
-        let proposer = Proposer { is_independent, ..Proposer::of(self, &page, key, Some(reason))? };
+        let key = signing::unlock_signer(self, Some(key.unwrap_or(&key_text(failed.change.author))))?;
+        let is_independent = failed.setback == ProposalSetback::Blocked;
+        let proposer = Proposer { is_independent, ..Proposer::new(self, &page, key, Some(reason))? };
         let operation = match &changes[..] {
-            [ProposedChange::Roster(change)] => proposer.change_roster(self, change)?,
+            [ProposedChange::Roster(change)] => proposer.propose_roster_change(self, change)?,
             [ProposedChange::Link(link)] => {
-                proposer.relink(self, link.owner.clone(), link.page.clone())?
+                proposer.propose_relink(self, link.owner.clone(), link.page.clone())?
             }
             [ProposedChange::Roster(_), _, ..] => {
-                let changes = remaining_members(self, &page, &changes)?;
-                return Ok(Retried::Members(proposer.change_members(self, &changes)?));
+                let changes = unapplied_member_changes(self, &page, &changes)?;
+                return Ok(RetryOutcome::Members(proposer.change_members(self, &changes)?));
             }
             _ => {
                 // A daemon before 0.9 knows no additions.
@@ -109,51 +109,51 @@ impl Client {
                     PublicKey::admit(failed.change.author).map_err(ClientError::refused)?;
                 let call = calls::plan::added_types(failed.page, author, failed.change.id);
                 let added_types = self.call_if_possible(call).unwrap_or_default();
-                return retry_names(self, &proposer, &changes, &added_types);
+                return retry_name_changes(self, &proposer, &changes, &added_types);
             }
         };
-        Ok(Retried::Operation(Box::new(operation)))
+        Ok(RetryOutcome::Operation(Box::new(operation)))
     }
 }
 
 /// Makes changes of names again, on the present records.
-fn retry_names(
+fn retry_name_changes(
     client: &mut Client,
     proposer: &Proposer,
     changes: &[ProposedChange],
     added_types: &[RecordType],
-) -> Result<Retried> {
+) -> Result<RetryOutcome> {
     // On other records, the same change can have another result than she remembers.
-    let mut plan = proposer.plan(client)?;
+    let mut plan = proposer.to_edit_plan(client)?;
     plan.options.list_changes = true;
     plan.added_types = added_types.to_vec();
 
     let undone = RefCell::new(BTreeSet::new());
-    let edits = edits(changes, added_types, &undone)?;
+    let edits = build_retry_edits(changes, added_types, &undone)?;
 
     let retried = if let [only] = &edits[..] {
-        match plan.change(client, &only.owner, &only.edit) {
-            Err(ClientError::Unchanged { .. }) => return Err(ClientError::refused(NOTHING_LEFT)),
-            operation => Retried::Operation(Box::new(operation?)),
+        match plan.change_name(client, &only.owner, &only.edit) {
+            Err(ClientError::Unchanged { .. }) => return Err(ClientError::refused(NOTHING_LEFT_MESSAGE)),
+            operation => RetryOutcome::Operation(Box::new(operation?)),
         }
     } else {
-        let batch = plan.change_all(client, &edits)?;
+        let batch = plan.change_names(client, &edits)?;
         if batch.changes.is_empty() && batch.withdrawn.is_empty() {
-            return Err(ClientError::refused(NOTHING_LEFT));
+            return Err(ClientError::refused(NOTHING_LEFT_MESSAGE));
         }
-        Retried::Batch(Box::new(batch))
+        RetryOutcome::Batch(Box::new(batch))
     };
 
     let undone = undone.take();
     if !undone.is_empty() {
-        let records = first_names(undone.iter().map(String::as_str));
+        let records = format_first_names(undone.iter().map(String::as_str));
         client.warn(format!("this replaces newer records: {records}"));
     }
     Ok(retried)
 }
 
 /// The additions and removals of a batch that are not in effect.
-fn remaining_members(
+fn unapplied_member_changes(
     client: &mut Client,
     page: &str,
     changes: &[ProposedChange],
@@ -171,7 +171,7 @@ fn remaining_members(
             ProposedChange::Roster(change @ RosterChange::Remove(key)) => {
                 (change, !is_member(*key))
             }
-            _ => return Err(ClientError::refused(MIXED_BATCH)),
+            _ => return Err(ClientError::refused(MIXED_BATCH_MESSAGE)),
         };
         if !is_done {
             remaining.push(change.clone().into());
@@ -179,13 +179,13 @@ fn remaining_members(
     }
 
     if remaining.is_empty() {
-        return Err(ClientError::refused(ALL_IN_EFFECT));
+        return Err(ClientError::refused(ALL_IN_EFFECT_MESSAGE));
     }
     Ok(remaining)
 }
 
 /// The edits that make changes again. They note the records of other changes that they replace.
-fn edits<'c>(
+fn build_retry_edits<'c>(
     changes: &'c [ProposedChange],
     added_types: &'c [RecordType],
     undone: &'c RefCell<BTreeSet<String>>,
@@ -193,7 +193,7 @@ fn edits<'c>(
     let mut by_owner: BTreeMap<&Owner, Vec<&EntryChange>> = BTreeMap::new();
     for change in changes {
         let ProposedChange::Entry(entry) = change else {
-            return Err(ClientError::refused(MIXED_BATCH));
+            return Err(ClientError::refused(MIXED_BATCH_MESSAGE));
         };
         by_owner.entry(&entry.owner).or_default().push(entry);
     }
@@ -204,7 +204,7 @@ fn edits<'c>(
         let added = if owned_name_for_record(owner).is_none() { added_types } else { &[] };
         edits.push(NameEdit::new(owner.clone(), move |sets| {
             for change in &changes {
-                undone.borrow_mut().extend(redo(change, added, sets));
+                undone.borrow_mut().extend(reapply_change(change, added, sets));
             }
             Ok(())
         }));
@@ -213,7 +213,7 @@ fn edits<'c>(
 }
 
 /// Applies a change to the present records of its name. Returns the removed records that its author had not seen.
-fn redo(change: &EntryChange, added: &[RecordType], present: &mut Sets) -> Vec<String> {
+fn reapply_change(change: &EntryChange, added: &[RecordType], present: &mut EntryRecordSets) -> Vec<String> {
     if change.after.is_empty() && change.before.is_none() {
         present.clear();
         return Vec::new();
@@ -259,7 +259,7 @@ mod tests {
                     after: sets(after, false),
                 };
                 let mut present = sets(present, true).into_vec();
-                assert_eq!(redo(&change, &[], &mut present), undone);
+                assert_eq!(reapply_change(&change, &[], &mut present), undone);
                 assert_eq!(present, sets(expect, true).into_vec());
             };
         check(&[], &[1], &[2], &[1], &["www A 192.0.2.2"]);

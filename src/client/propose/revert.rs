@@ -4,21 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     batch::ProposedBatch,
-    diff::Differing,
-    entry::{self, Sets},
-    plan::{NameEdit, Plan},
+    diff::EntryDiff,
+    entry::{self, EntryRecordSets},
+    plan::{NameEdit, EditPlan},
 };
 use crate::{
     api::{
         change::UndoneWork,
-        effect::{Effect, Irreversible, LaterChange},
+        effect::{AppliedChanges, IrreversibleReason, LaterChange},
         error::action::ActionError,
-        report::effect::{ChangedEntry, Undone, types, undo},
-        sentence::Text,
-        undo::Hindrance,
+        report::effect::{ChangedEntry, RevertedEntry, changed_types, undo_entry_change},
+        sentence::RichText,
+        undo::UndoBlocker,
     },
     client::{
-        Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::Acquaintances,
+        Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::KeyNames,
     },
     control::calls,
     page::{
@@ -48,70 +48,70 @@ impl Client {
     /// # Errors
     /// If nothing can be undone, or the change was not a change of names. Otherwise as [`Client::propose`].
     pub fn revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<Reverted> {
-        let revert = Revert::plan(self, page, id, options)?;
-        revert.explain(self)?;
+        let revert = RevertPlan::prepare(self, page, id, options)?;
+        revert.report_unreverted_parts(self)?;
         revert.propose(self)
     }
 }
 
 /// [`Client::revert`] for a caller that describes the result itself.
-pub(crate) fn without_notes(
+pub(crate) fn revert_silently(
     client: &mut Client,
     page: &str,
     id: &str,
     options: &ProposeOptions,
 ) -> Result<Reverted> {
-    let revert = Revert::plan(client, page, id, options)?;
-    let mut quiet = client.sharing_link();
-    revert.explain(&mut quiet)?;
+    let revert = RevertPlan::prepare(client, page, id, options)?;
+    let mut quiet = client.new_sharing_connection();
+    revert.report_unreverted_parts(&mut quiet)?;
     revert.propose(&mut quiet)
 }
 
 /// The opposite of a change, before it is proposed.
-pub(crate) struct Revert {
-    plan: Plan,
-    effect: Effect,
-    reversal: Reversal,
+pub(crate) struct RevertPlan {
+    plan: EditPlan,
+    effect: AppliedChanges,
+    reversal: RevertDiff,
 }
 
-impl Revert {
-    pub(crate) fn plan(
+impl RevertPlan {
+    pub(crate) fn prepare(
         client: &mut Client,
         page: &str,
         id: &str,
         options: &ProposeOptions,
-    ) -> Result<Revert> {
-        let prefix = parse::prefix(id).map_err(ClientError::invalid)?;
-        let plan = Plan::on_page(client, page, options)?;
+    ) -> Result<RevertPlan> {
+        let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
+        let plan = EditPlan::for_page(client, page, options)?;
         plan.require_vote(client)?;
-        let effect = effect(client, &plan.page.selector, &prefix)?;
+        let effect = fetch_applied_changes(client, &plan.page.selector, &prefix)?;
 
         let owners: BTreeSet<&Owner> =
             effect.entries.iter().map(|(entry, _)| &entry.owner).collect();
         let owners: Vec<Owner> = owners.into_iter().cloned().collect();
         let mut present = BTreeMap::new();
-        for (owner, draft) in owners.iter().zip(plan.drafts(client, &owners)?) {
+        for (owner, draft) in owners.iter().zip(plan.fetch_entry_drafts(client, &owners)?) {
             present.insert(owner.clone(), draft.ratified);
         }
 
-        let reversal = Reversal::of(&effect.entries, present, &plan.page.name);
-        Ok(Revert { plan, effect, reversal })
+        let reversal = RevertDiff::new(&effect.entries, present, &plan.page.name);
+        Ok(RevertPlan { plan, effect, reversal })
     }
 
     /// Why nothing can be undone.
-    pub(crate) fn hindrance(&self) -> Option<Hindrance> {
+    pub(crate) fn find_blocker(&self) -> Option<UndoBlocker> {
         Some(match self.effect.others.first() {
             _ if !self.reversal.entries.is_empty() => return None,
-            _ if !self.reversal.kept.is_empty() => Hindrance::ChangedSince,
-            _ if !self.effect.entries.is_empty() => Hindrance::AlreadyUndone,
-            Some((_, Irreversible::NotNames(..))) => Hindrance::NotNames,
-            Some((_, Irreversible::RecordsNotStored(_))) => Hindrance::HistoryMissing,
-            None => Hindrance::NeverPassed,
+            _ if !self.reversal.kept.is_empty() => UndoBlocker::ChangedSince,
+            _ if !self.effect.entries.is_empty() => UndoBlocker::AlreadyUndone,
+            Some((_, IrreversibleReason::NotNames(..))) => UndoBlocker::NotNames,
+            Some((_, IrreversibleReason::RecordsNotStored(_))) => UndoBlocker::HistoryMissing,
+            None => UndoBlocker::NeverPassed,
         })
     }
 
     /// The later changes that stay, such as "ben's change of www.ourclub".
-    pub(crate) fn later_work(&self) -> Option<Text> {
+    pub(crate) fn describe_later_changes(&self) -> Option<RichText> {
         let mut work = Vec::new();
         for kept in &self.reversal.kept {
             let newest = kept.later.first();
@@ -119,49 +119,49 @@ impl Revert {
         }
 
         let texts = undone_work::by_author(&self.plan.page.name, &work);
-        (!texts.is_empty()).then(|| Text::list(texts, 0, "and"))
+        (!texts.is_empty()).then(|| RichText::list(texts, 0, "and"))
     }
 
     /// Notes what stays, with the ids and commands that change it. Fails if nothing can be undone.
-    fn explain(&self, client: &mut Client) -> Result<()> {
-        let Revert { plan, effect, reversal } = self;
-        let known = Acquaintances::of(client);
+    fn report_unreverted_parts(&self, client: &mut Client) -> Result<()> {
+        let RevertPlan { plan, effect, reversal } = self;
+        let known = KeyNames::load(client);
         let others = effect.obstacles(known.people());
         if let ([only], []) = (&others[..], &effect.entries[..]) {
             return Err(ClientError::refused(clean(only)));
         }
 
-        others.iter().for_each(|other| client.note(clean(other)));
-        reversal.kept.iter().for_each(|kept| client.note(kept.describe(&known)));
+        others.iter().for_each(|other| client.show_note(clean(other)));
+        reversal.kept.iter().for_each(|kept| client.show_note(kept.describe(&known)));
         if reversal.entries.is_empty() {
-            return Err(nothing(plan.page.selector.clone(), &effect.id.short(), effect, reversal));
+            return Err(nothing_to_revert_error(plan.page.selector.clone(), &effect.id.short(), effect, reversal));
         }
         Ok(())
     }
 
     pub(crate) fn propose(self, client: &mut Client) -> Result<Reverted> {
-        let Revert { mut plan, effect, reversal } = self;
+        let RevertPlan { mut plan, effect, reversal } = self;
         let id = effect.id.short();
         plan.options.reason.get_or_insert_with(|| format!("reverts {id} ({})", effect.summary()));
 
         if effect.batch.is_none() {
-            for line in reversal.entries.iter().flat_map(Differing::lines) {
-                client.note(clean(&line.to_string()));
+            for line in reversal.entries.iter().flat_map(EntryDiff::to_diff_lines) {
+                client.show_note(clean(&line.to_string()));
             }
         }
 
-        let edits: Vec<NameEdit<'_>> = reversal.entries.into_iter().map(NameEdit::of).collect();
+        let edits: Vec<NameEdit<'_>> = reversal.entries.into_iter().map(NameEdit::from_diff).collect();
         Ok(match (effect.batch, &edits[..]) {
             (None, [only]) => {
-                Reverted::Proposal(Box::new(plan.change(client, &only.owner, &only.edit)?))
+                Reverted::Proposal(Box::new(plan.change_name(client, &only.owner, &only.edit)?))
             }
-            _ => Reverted::Batch(Box::new(plan.change_all(client, &edits)?)),
+            _ => Reverted::Batch(Box::new(plan.change_names(client, &edits)?)),
         })
     }
 }
 
 /// The whole effect of an operation or a batch.
-fn effect(client: &mut Client, page: &str, prefix: &str) -> Result<Effect> {
+fn fetch_applied_changes(client: &mut Client, page: &str, prefix: &str) -> Result<AppliedChanges> {
     let mut part = |after| client.call(calls::effect(page, prefix, after));
     let mut effect = part(0)?;
     while let Some(after) = effect.next {
@@ -174,7 +174,7 @@ fn effect(client: &mut Client, page: &str, prefix: &str) -> Result<Effect> {
 }
 
 /// Why nothing is proposed, and what to do instead.
-fn nothing(page: String, id: &str, effect: &Effect, reversal: &Reversal) -> ClientError {
+fn nothing_to_revert_error(page: String, id: &str, effect: &AppliedChanges, reversal: &RevertDiff) -> ClientError {
     if !reversal.kept.is_empty() {
         let newest = reversal.kept.iter().find_map(|kept| kept.later.first());
         return ActionError::RevertOverwrites { page, newest: newest.map(|change| change.id.short()) }
@@ -192,35 +192,35 @@ fn nothing(page: String, id: &str, effect: &Effect, reversal: &Reversal) -> Clie
 
 /// The entries to propose, and what stays as later changes left it.
 #[derive(Default)]
-struct Reversal {
-    entries: Vec<Differing>,
-    kept: Vec<Kept>,
+struct RevertDiff {
+    entries: Vec<EntryDiff>,
+    kept: Vec<OverwrittenRecords>,
 }
 
 /// Records at a name that were changed again since.
-struct Kept {
+struct OverwrittenRecords {
     owner: Owner,
     /// The later changes, newest first.
     later: Vec<LaterChange>,
     /// The records that undoing would lose: the records as they were left, and as they are.
-    lost: Differing,
+    lost: EntryDiff,
 }
 
-impl Reversal {
-    fn of(
+impl RevertDiff {
+    fn new(
         changed: &[(ChangedEntry, Vec<LaterChange>)],
-        present: BTreeMap<Owner, Sets>,
+        present: BTreeMap<Owner, EntryRecordSets>,
         page: &Name,
-    ) -> Reversal {
-        let mut reversal = Reversal::default();
+    ) -> RevertDiff {
+        let mut reversal = RevertDiff::default();
         let mut undone = present.clone();
         for (entry, later) in changed {
             let Some(now) = undone.get_mut(&entry.owner) else { continue };
-            let Undone { sets, mut kept } = undo(entry, now);
+            let RevertedEntry { sets, mut kept } = undo_entry_change(entry, now);
             let is_valid = RecordSets::admit(sets.clone(), &entry.owner, page).is_ok()
                 && entry::linked_page(&sets) == entry::linked_page(now);
             if !is_valid {
-                kept = types(entry);
+                kept = changed_types(entry);
             }
             if !kept.is_empty() {
                 let of = |sets: &[RecordSet]| {
@@ -229,10 +229,10 @@ impl Reversal {
                 let owner = entry.owner.clone();
                 let before = of(&entry.after);
                 let after = of(now);
-                let lost = Differing { owner, before, after };
+                let lost = EntryDiff { owner, before, after };
                 let owner = entry.owner.clone();
                 let later = later.clone();
-                reversal.kept.push(Kept { owner, later, lost });
+                reversal.kept.push(OverwrittenRecords { owner, later, lost });
             }
             if is_valid {
                 *now = sets;
@@ -240,18 +240,18 @@ impl Reversal {
         }
         for ((owner, before), after) in present.into_iter().zip(undone.into_values()) {
             if before != after {
-                reversal.entries.push(Differing { owner, before, after });
+                reversal.entries.push(EntryDiff { owner, before, after });
             }
         }
         reversal
     }
 }
 
-impl Kept {
-    fn describe(&self, known: &Acquaintances) -> String {
+impl OverwrittenRecords {
+    fn describe(&self, known: &KeyNames) -> String {
         let by = |later_change: &LaterChange| {
             let change = later_change.subject.named(known.people());
-            let author = known.person(&later_change.author);
+            let author = known.display_name(&later_change.author);
             format!("{} ({change}, by {author})", later_change.id.short())
         };
         let later: Vec<String> = self.later.iter().map(by).collect();
@@ -261,7 +261,7 @@ impl Kept {
         };
         let mut text =
             format!("`{}` stays as it is. Reverting it would also undo {later}:", self.owner);
-        for line in self.lost.lines() {
+        for line in self.lost.to_diff_lines() {
             text += &format!("\n  {line}");
         }
         clean(&text)
@@ -285,7 +285,7 @@ mod tests {
     }
 
     /// Records of `www.ct`.
-    fn sets(text: &str) -> Sets {
+    fn sets(text: &str) -> EntryRecordSets {
         let text: String = text.split(';').map(|line| format!("www 60 {line}\n")).collect();
         let text = if text == "www 60 \n" { String::new() } else { text };
         let zone = zonefile::read(text.as_bytes(), &ct(), &mut |_| {}).unwrap();
@@ -299,8 +299,8 @@ mod tests {
     #[test]
     fn a_change_is_taken_out_of_the_present_records() {
         let check = |before: &str, after: &str, now: &str, expect: &str| {
-            let found = undo(&changed(before, after), &sets(now));
-            let expect = Undone { sets: sets(expect), kept: Vec::new() };
+            let found = undo_entry_change(&changed(before, after), &sets(now));
+            let expect = RevertedEntry { sets: sets(expect), kept: Vec::new() };
             assert_eq!(found, expect, "{before} -> {after} -> {now}");
         };
         let a1 = "A 10.0.0.1";
@@ -318,8 +318,8 @@ mod tests {
     #[test]
     fn records_that_were_changed_again_stay() {
         let check = |before: &str, after: &str, now: &str| {
-            let found = undo(&changed(before, after), &sets(now));
-            assert_eq!(found, Undone { sets: sets(now), kept: vec![RecordType::A] });
+            let found = undo_entry_change(&changed(before, after), &sets(now));
+            assert_eq!(found, RevertedEntry { sets: sets(now), kept: vec![RecordType::A] });
         };
         check("A 10.0.0.1", "A 10.0.0.2", "A 10.0.0.3");
         check("A 10.0.0.1", "", "A 10.0.0.3");
@@ -332,8 +332,8 @@ mod tests {
         let check = |now: &str, expect: &str, kept: usize| {
             let present = BTreeMap::from([(www(), sets(now))]);
             let reversal =
-                Reversal::of(&[(changed("CNAME a", "A 10.0.0.1"), Vec::new())], present, &ct());
-            let after: Vec<Sets> = reversal.entries.into_iter().map(|entry| entry.after).collect();
+                RevertDiff::new(&[(changed("CNAME a", "A 10.0.0.1"), Vec::new())], present, &ct());
+            let after: Vec<EntryRecordSets> = reversal.entries.into_iter().map(|entry| entry.after).collect();
             let expect = if expect.is_empty() { Vec::new() } else { vec![sets(expect)] };
             assert_eq!((after, reversal.kept.len()), (expect, kept), "{now}");
         };
@@ -344,7 +344,7 @@ mod tests {
     #[test]
     fn a_link_is_not_undone_by_a_change_of_names() {
         let mut link = Vec::new();
-        entry::link(&mut link, Id::hash(&[b"ff"])).unwrap();
+        entry::link_page_id(&mut link, Id::hash(&[b"ff"])).unwrap();
         let linking = ChangedEntry {
             owner: www(),
             before: Vec::new(),
@@ -352,7 +352,7 @@ mod tests {
             later: Vec::new(),
         };
         let reversal =
-            Reversal::of(&[(linking, Vec::new())], BTreeMap::from([(www(), link)]), &ct());
+            RevertDiff::new(&[(linking, Vec::new())], BTreeMap::from([(www(), link)]), &ct());
         assert_eq!((reversal.entries.len(), reversal.kept.len()), (0, 1));
     }
 }

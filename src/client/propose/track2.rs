@@ -12,13 +12,13 @@ use crate::{
 };
 
 /// Parses an acceptance code. The node checks its key and page.
-pub(crate) fn acceptance(code: &str) -> Result<Signature> {
+pub(crate) fn parse_acceptance_code(code: &str) -> Result<Signature> {
     read_acceptance(&pasted::code(code))
         .ok_or_else(|| ActionError::NotAnAcceptance { code: code.to_owned() }.into())
 }
 
 /// The operation for a roster change.
-pub(crate) fn roster(draft: &Draft, change: RosterChange) -> Change {
+pub(crate) fn build_roster_change(draft: &Draft, change: RosterChange) -> Change {
     let newcomer = draft.newcomer_version.filter(|_| matches!(change, RosterChange::Add(_)));
     Change::SetRoster(SetRoster { parent: newcomer.unwrap_or(draft.roster_version), change })
 }
@@ -27,7 +27,7 @@ pub(crate) fn roster(draft: &Draft, change: RosterChange) -> Change {
 ///
 /// # Errors
 /// A usage error for values that break G1.
-pub(crate) fn parameters(draft: &Draft, values: &[(String, String)]) -> Result<Change> {
+pub(crate) fn build_parameter_change(draft: &Draft, values: &[(String, String)]) -> Result<Change> {
     let mut parameters = Parameters::default();
     let present = draft.parameters.iter().map(|(name, value)| (name, value.to_string()));
     let changed = values.iter().map(|(name, value)| (name, value.clone()));
@@ -35,14 +35,14 @@ pub(crate) fn parameters(draft: &Draft, values: &[(String, String)]) -> Result<C
         parameters.set(name, &value).map_err(ClientError::invalid)?;
     }
     parameters.check().map_err(ClientError::invalid)?;
-    Ok(roster(draft, RosterChange::SetParameters(parameters)))
+    Ok(build_roster_change(draft, RosterChange::SetParameters(parameters)))
 }
 
 /// Links another subpage at a linked name, or none. The draft has only that entry.
 ///
 /// # Errors
 /// When no subpage is linked there, or it is the same one.
-pub(crate) fn relink(draft: &Draft, owner: Owner, page: Vec<Id>) -> Result<Change> {
+pub(crate) fn build_relink_change(draft: &Draft, owner: Owner, page: Vec<Id>) -> Result<Change> {
     let (parent, sets) = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
     let Some(present) = entry::linked_page(sets) else {
         return Err(ClientError::not_found(format!(
@@ -62,7 +62,7 @@ mod tests {
 
     fn draft() -> Draft {
         let mut sets = Vec::new();
-        entry::link(&mut sets, Id::hash(&[b"present"])).unwrap();
+        entry::link_page_id(&mut sets, Id::hash(&[b"present"])).unwrap();
         Draft {
             page: Id::ZERO,
             name: Name::parse("ct").unwrap(),
@@ -81,11 +81,11 @@ mod tests {
     fn parameters_that_are_not_named_stay() {
         let values = [("track1_bp".to_owned(), "5000".to_owned())];
         let expect = Parameters { track1_bp: 5000, soft_ttl_max: 60, ..Parameters::default() };
-        let Change::SetRoster(set) = parameters(&draft(), &values).unwrap() else { panic!() };
+        let Change::SetRoster(set) = build_parameter_change(&draft(), &values).unwrap() else { panic!() };
         assert_eq!(set.change, RosterChange::SetParameters(expect));
         assert_eq!(set.parent, draft().roster_version);
         let values = [("track1_bp".to_owned(), "9000".to_owned())];
-        assert_eq!(parameters(&draft(), &values).unwrap_err().kind(), ErrorKind::InvalidInput);
+        assert_eq!(build_parameter_change(&draft(), &values).unwrap_err().kind(), ErrorKind::InvalidInput);
     }
 
     #[test]
@@ -93,7 +93,7 @@ mod tests {
         let key = crate::key::SecretKey::from_seed(&[9; 32]);
         let acceptance = crate::governance::operation::accept(&Id::ZERO, &key);
         let new = NewParticipant { key: key.public().raw(), power: 1, acceptance };
-        let parent = |draft: &Draft, change| roster(draft, change).parent();
+        let parent = |draft: &Draft, change| build_roster_change(draft, change).parent();
         let add = || RosterChange::Add(new.clone());
         assert_eq!(parent(&draft(), add()), Id::hash(&[b"open addition"]));
         assert_eq!(parent(&draft(), RosterChange::Remove(new.key)), draft().roster_version);
@@ -105,13 +105,13 @@ mod tests {
     fn only_a_linked_name_can_be_relinked() {
         let owner = || Owner::parse("ff", &draft().name).unwrap();
         let other = Id::hash(&[b"other"]);
-        let Change::SetLink(link) = relink(&draft(), owner(), vec![other]).unwrap() else {
+        let Change::SetLink(link) = build_relink_change(&draft(), owner(), vec![other]).unwrap() else {
             panic!()
         };
         assert_eq!((link.parent, link.page), (draft().entries[0].0, vec![other]));
-        assert!(relink(&draft(), owner(), vec![]).is_ok());
-        assert!(relink(&draft(), owner(), vec![Id::hash(&[b"present"])]).is_err());
+        assert!(build_relink_change(&draft(), owner(), vec![]).is_ok());
+        assert!(build_relink_change(&draft(), owner(), vec![Id::hash(&[b"present"])]).is_err());
         let unlinked = Draft { entries: vec![(Id::ZERO, Vec::new())], ..draft() };
-        assert_eq!(relink(&unlinked, owner(), vec![]).unwrap_err().kind(), ErrorKind::NotFound);
+        assert_eq!(build_relink_change(&unlinked, owner(), vec![]).unwrap_err().kind(), ErrorKind::NotFound);
     }
 }

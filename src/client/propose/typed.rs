@@ -5,7 +5,7 @@ pub(super) mod text;
 use std::net::IpAddr;
 
 use self::text::TypedText;
-use super::{entry, plan::Plan};
+use super::{entry, plan::EditPlan};
 use crate::{
     api::error::plan::PlanError,
     client::{Client, ClientError, Result, pages::file_format::is_reverse_zone},
@@ -21,51 +21,51 @@ use crate::{
 
 /// Who wrote a record.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Typist {
+pub(crate) enum RecordInputSource {
     /// A target with a dot is a whole name.
     Person,
     /// Released scripts write targets as in a zone file. They get a warning where a person's record is refused.
     Script,
 }
 
-impl Typist {
-    pub(crate) fn of(client: &Client) -> Typist {
-        if client.ui().can_confirm() { Typist::Person } else { Typist::Script }
+impl RecordInputSource {
+    pub(crate) fn for_client(client: &Client) -> RecordInputSource {
+        if client.ui().can_confirm() { RecordInputSource::Person } else { RecordInputSource::Script }
     }
 }
 
 /// Reads a record for `owner`, and checks that it can answer.
-pub(crate) fn record(
+pub(crate) fn parse_checked_record(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     owner: &Owner,
     rtype: RecordType,
     words: &[String],
 ) -> Result<Rdata> {
-    let data = noted_data(client, rtype, words, &plan.page.name)?;
-    check(client, plan, owner, rtype, &data, Typist::of(client))?;
+    let data = parse_rdata_with_hints(client, rtype, words, &plan.page.name)?;
+    check_record_can_answer(client, plan, owner, rtype, &data, RecordInputSource::for_client(client))?;
     Ok(data)
 }
 
 /// Reads the data of a record, and notes likely mistakes.
-pub(crate) fn noted_data(
+pub(crate) fn parse_rdata_with_hints(
     client: &Client,
     rtype: RecordType,
     words: &[String],
     page: &Name,
 ) -> Result<Rdata> {
-    let words = with_whole_targets(rtype, words, page, Typist::of(client))
+    let words = qualify_targets(rtype, words, page, RecordInputSource::for_client(client))
         .map_err(|cause| ClientError::invalid(format!("invalid {rtype} data: {cause}")))?;
     if is_text(rtype, &words) {
         return noted_text(client, rtype, &words);
     }
-    let data = entry::data(rtype, &words, page)?;
+    let data = entry::parse_rdata(rtype, &words, page)?;
 
     warn_of_lost_backslash(client, rtype, &words);
     if let Some(doubt) =
         rdata::tokens_of(&words).ok().and_then(|tokens| rdata::doubt(rtype, &tokens, page))
     {
-        client.hint(doubt);
+        client.show_hint(doubt);
     }
     Ok(data)
 }
@@ -83,10 +83,10 @@ pub(crate) fn noted_text(client: &Client, rtype: RecordType, words: &[String]) -
     let data = text.data().map_err(invalid)?;
 
     if let Some(warning) = text.warning() {
-        client.advise(warning);
+        client.warn_with_remedy(warning);
     }
     if let Some(hint) = text.hint() {
-        client.hint(hint);
+        client.show_hint(hint);
     }
     Ok(data)
 }
@@ -98,7 +98,7 @@ pub(crate) fn warn_of_lost_backslash(client: &Client, rtype: RecordType, words: 
         single.split('\\').skip(1).any(|after| after.starts_with(char::is_alphabetic))
     };
     if let Some(word) = words.iter().find(is_lost) {
-        client.advise(advice!(
+        client.warn_with_remedy(advice!(
             "{rtype} data loses a backslash before a letter, as in `{word}`";
             "To keep a backslash, write it twice"
         ));
@@ -115,16 +115,16 @@ fn look_alike_in(rtype: RecordType, words: &[String]) -> Option<LookAlike> {
 }
 
 /// Refuses a record that could never answer.
-pub(crate) fn check(
+pub(crate) fn check_record_can_answer(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     owner: &Owner,
     rtype: RecordType,
     data: &Rdata,
-    typist: Typist,
+    typist: RecordInputSource,
 ) -> Result<()> {
     let is_own_name = |name: Name| name.wire().eq_ignore_ascii_case(&data.0);
-    let error = match plan.obstacle(client, owner, rtype)? {
+    let error = match plan.find_record_obstacle(client, owner, rtype)? {
         Some(below_link @ PlanError::Hidden { by: RecordType::PAGE, .. }) => {
             return Err(below_link.into());
         }
@@ -135,7 +135,7 @@ pub(crate) fn check(
         None => return Ok(()),
     };
 
-    if typist == Typist::Person {
+    if typist == RecordInputSource::Person {
         return Err(error);
     }
     client.warn(error);
@@ -143,11 +143,11 @@ pub(crate) fn check(
 }
 
 /// The words of a record's data, with each target as a zone file has it.
-pub(crate) fn with_whole_targets(
+pub(crate) fn qualify_targets(
     rtype: RecordType,
     words: &[String],
     page: &Name,
-    typist: Typist,
+    typist: RecordInputSource,
 ) -> Result<Vec<String>, String> {
     if let Some(found) = look_alike_in(rtype, words) {
         return Err(found.to_string());
@@ -163,7 +163,7 @@ pub(crate) fn with_whole_targets(
         let mut word = word.clone();
         for (offset, Token { raw, quoted, at }) in fields.iter().enumerate().rev() {
             if rdata::is_name_field(rtype, position + offset)
-                && let Some(name) = meant_target(&String::from_utf8_lossy(raw), page, typist)?
+                && let Some(name) = qualify_target(&String::from_utf8_lossy(raw), page, typist)?
             {
                 let start = at + usize::from(*quoted);
                 word.replace_range(start..start + raw.len(), &name);
@@ -176,7 +176,7 @@ pub(crate) fn with_whole_targets(
 }
 
 /// The whole name that a target means, with its final dot. `None` if the text is read as in a zone file.
-fn meant_target(text: &str, page: &Name, typist: Typist) -> Result<Option<String>, String> {
+fn qualify_target(text: &str, page: &Name, typist: RecordInputSource) -> Result<Option<String>, String> {
     // Classless reverse zones have slashes in their names (RFC 2317).
     let is_reverse = text.contains('/')
         && (is_reverse_zone(page) || text.ends_with(".arpa."))
@@ -185,12 +185,12 @@ fn meant_target(text: &str, page: &Name, typist: Typist) -> Result<Option<String
         return Ok(None);
     }
 
-    match target(text, page) {
-        Err(cause) if typist == Typist::Person || text.contains("://") => Err(cause),
+    match parse_target_name(text, page) {
+        Err(cause) if typist == RecordInputSource::Person || text.contains("://") => Err(cause),
         // A zone file has only A-labels, so no script means a relative name by it.
         Ok(name) if !text.is_ascii() => Ok(Some(name.to_string())),
         Ok(_) if text.ends_with('.') || page.is_root() => Ok(None),
-        Ok(name) if typist == Typist::Person => Ok(Some(name.to_string())),
+        Ok(name) if typist == RecordInputSource::Person => Ok(Some(name.to_string())),
         Ok(name) if Name::parse(text).is_ok_and(|typed| typed.is_at_or_below(page)) => {
             Ok(Some(name.to_string()))
         }
@@ -199,21 +199,21 @@ fn meant_target(text: &str, page: &Name, typist: Typist) -> Result<Option<String
 }
 
 /// The name that a record points to. A name without a dot is in the page.
-pub(crate) fn target(text: &str, page: &Name) -> Result<Name, String> {
+pub(crate) fn parse_target_name(text: &str, page: &Name) -> Result<Name, String> {
     if text.trim_end_matches('.').parse::<IpAddr>().is_ok() {
         return Err("enter a name, not an IP address. First add a name for the address".to_owned());
     }
-    let ascii = host_text(text, false)?;
-    let name = Name::parse(&ascii).map_err(explain)?;
+    let ascii = to_ascii_host_name(text, false)?;
+    let name = Name::parse(&ascii).map_err(explain_name_error)?;
     match ascii.contains('.') || name == *page {
         true => Ok(name),
-        false => Owner::parse(&ascii, page).and_then(|owner| owner.at(page)).map_err(explain),
+        false => Owner::parse(&ascii, page).and_then(|owner| owner.at(page)).map_err(explain_name_error),
     }
 }
 
 /// A typed host name in ASCII. DNS allows any byte, but here other characters are typing errors.
-pub(crate) fn host_text(text: &str, may_be_wildcard: bool) -> Result<String, String> {
-    let ascii = to_ascii(text).map_err(explain)?;
+pub(crate) fn to_ascii_host_name(text: &str, may_be_wildcard: bool) -> Result<String, String> {
+    let ascii = to_ascii(text).map_err(explain_name_error)?;
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
     match ascii.chars().find(|letter| !is_allowed(*letter)) {
         Some(letter) if !may_be_wildcard => {
@@ -223,7 +223,7 @@ pub(crate) fn host_text(text: &str, may_be_wildcard: bool) -> Result<String, Str
     }
 }
 
-pub(crate) fn explain(refusal: NameRefusal) -> String {
+pub(crate) fn explain_name_error(refusal: NameRefusal) -> String {
     match refusal {
         NameRefusal::EmptyLabel => {
             "a name cannot begin with a dot, or have two dots in a row".to_owned()
@@ -245,12 +245,12 @@ mod tests {
     use super::*;
     use crate::text::change::diff::data_text;
 
-    fn read(record: &str, typist: Typist) -> Option<String> {
+    fn read(record: &str, typist: RecordInputSource) -> Option<String> {
         let page = Name::parse("mylab").unwrap();
         let (rtype, data) = record.split_once(' ').unwrap();
         let rtype = rtype.parse().unwrap();
-        let words = with_whole_targets(rtype, &[data.to_owned()], &page, typist).ok()?;
-        Some(data_text(rtype, &entry::data(rtype, &words, &page).ok()?.0))
+        let words = qualify_targets(rtype, &[data.to_owned()], &page, typist).ok()?;
+        Some(data_text(rtype, &entry::parse_rdata(rtype, &words, &page).ok()?.0))
     }
 
     #[test]
@@ -266,31 +266,31 @@ mod tests {
             ("SRV 1 2 3 nas.mylab", Some("1 2 3 nas.mylab.")),
             (
                 "HTTPS 1 nas.mylab alpn=\"h2\"",
-                read("HTTPS 1 nas alpn=h2", Typist::Script).as_deref(),
+                read("HTTPS 1 nas alpn=h2", RecordInputSource::Script).as_deref(),
             ),
             ("TXT see nas.mylab", Some("\"see nas.mylab\"")),
             ("CNAME https://www.example.com/", None),
         ] {
-            assert_eq!(read(record, Typist::Person).as_deref(), meant, "{record}");
-            assert_eq!(read(record, Typist::Script).as_deref(), meant, "{record}");
+            assert_eq!(read(record, RecordInputSource::Person).as_deref(), meant, "{record}");
+            assert_eq!(read(record, RecordInputSource::Script).as_deref(), meant, "{record}");
         }
     }
 
     #[test]
     fn a_sentence_may_have_any_characters() {
         for text in ["at the “Red Lion”", "we 👨\u{200d}👩", "7\u{a0}pm"] {
-            assert!(read(&format!("TXT {text}"), Typist::Person).is_some(), "{text}");
+            assert!(read(&format!("TXT {text}"), RecordInputSource::Person).is_some(), "{text}");
         }
         for record in ["TXT “hello”", "TXT v=spf1\u{a0}mx", "CAA 0 issue example.org”"] {
-            assert_eq!(read(record, Typist::Person), None, "{record}");
+            assert_eq!(read(record, RecordInputSource::Person), None, "{record}");
         }
     }
 
     #[test]
     fn only_a_script_keeps_relative_targets() {
-        assert_eq!(read("CNAME www.example.com", Typist::Person).unwrap(), "www.example.com.");
-        assert_eq!(read("CNAME git.server", Typist::Script).unwrap(), "git.server.mylab.");
-        assert_eq!(read("CNAME 192.0.2.1", Typist::Person), None);
-        assert_eq!(read("CNAME 10.0.0.1/admin", Typist::Person), None);
+        assert_eq!(read("CNAME www.example.com", RecordInputSource::Person).unwrap(), "www.example.com.");
+        assert_eq!(read("CNAME git.server", RecordInputSource::Script).unwrap(), "git.server.mylab.");
+        assert_eq!(read("CNAME 192.0.2.1", RecordInputSource::Person), None);
+        assert_eq!(read("CNAME 10.0.0.1/admin", RecordInputSource::Person), None);
     }
 }

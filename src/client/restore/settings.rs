@@ -8,24 +8,24 @@ use crate::{config::paths, os::platform::Platform};
 /// The settings that are paths.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-struct Paths {
+struct PathSettings {
     data_dir: Option<Spanned<String>>,
     tls_cert: Option<String>,
     tls_key: Option<String>,
-    transfer: Transfer,
+    transfer: TransferPathSettings,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-struct Transfer {
+struct TransferPathSettings {
     secret_file: Option<String>,
 }
 
 /// The settings, with a data directory of another system turned into a comment, and notes for the user.
 ///
 /// Other paths stay: without its certificate or secret, the daemon would silently serve something else than before.
-pub(super) fn for_platform(platform: Platform, text: &str) -> (String, Vec<String>) {
-    let written: Paths = toml::from_str(text).unwrap_or_default();
+pub(super) fn adapt_to_platform(platform: Platform, text: &str) -> (String, Vec<String>) {
+    let written: PathSettings = toml::from_str(text).unwrap_or_default();
     let is_foreign = |path: &String| paths::is_foreign(platform, path);
     let mut text = text.to_owned();
     let mut notes = Vec::new();
@@ -59,8 +59,8 @@ mod tests {
         for dir in [r"'D:\djdns'", "'''\r\nD:\\djdns''' # mine"] {
             let text =
                 format!("hosts = false\r\ndata-dir = {dir}\r\ntls-key = 'C:/k'\r\ntls-cert = 'c'");
-            assert_eq!(for_platform(Platform::Windows, &text), (text.clone(), Vec::new()));
-            let (adapted, notes) = for_platform(Platform::Linux, &text);
+            assert_eq!(adapt_to_platform(Platform::Windows, &text), (text.clone(), Vec::new()));
+            let (adapted, notes) = adapt_to_platform(Platform::Linux, &text);
             let config = Config::parse(&adapted).unwrap();
             assert_eq!((config.data_dir, config.hosts), (None, Some(false)));
             assert_eq!(config.tls_key, Some("C:/k".into()));
@@ -68,6 +68,6 @@ mod tests {
                 notes.len() == 2 && notes[0].contains(r"D:\djdns") && notes[1].contains("C:/k")
             );
         }
-        assert_eq!(for_platform(Platform::Linux, "no toml").0, "no toml");
+        assert_eq!(adapt_to_platform(Platform::Linux, "no toml").0, "no toml");
     }
 }

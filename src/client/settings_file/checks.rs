@@ -11,11 +11,11 @@ use std::{
     sync::Arc,
 };
 
-use super::Change;
+use super::SettingChange;
 use crate::{
     client::{
-        Client, ClientError, Result, location::service_dir, session::environment,
-        untouched::is_untouched,
+        Client, ClientError, Result, location::service_dir, session::read_env_var,
+        untouched::has_only_pristine_demo,
     },
     clock,
     config::{self, Config, ConfigError},
@@ -28,23 +28,23 @@ use crate::{
 };
 
 /// The next text of a configuration file.
-pub(super) struct Draft<'a> {
+pub(super) struct SettingsDraft<'a> {
     pub path: &'a Path,
     pub before: &'a str,
     pub text: &'a str,
-    pub changes: &'a [Change<'a>],
+    pub changes: &'a [SettingChange<'a>],
 }
 
 /// An address on which a setting makes the daemon listen.
-struct Listener {
+struct ConfiguredListener {
     setting: &'static str,
     transport: &'static str,
     address: SocketAddr,
 }
 
-impl Listener {
+impl ConfiguredListener {
     /// Whether both need the same port of an address. `0.0.0.0` and `[::]` take the port on every address of their family.
-    fn overlaps(&self, other: &Listener) -> bool {
+    fn overlaps(&self, other: &ConfiguredListener) -> bool {
         // For port 0 the system chooses a free port each time.
         let is_same_port = self.address.port() != 0 && self.address.port() == other.address.port();
         let is_same_family = self.address.is_ipv4() == other.address.is_ipv4();
@@ -58,28 +58,28 @@ impl Listener {
     }
 }
 
-impl Draft<'_> {
+impl SettingsDraft<'_> {
     /// Returns the new settings, unless they are refused.
     pub(super) fn check(&self, client: &Client) -> Result<Config> {
         if self.text.len() as u64 > CONFIG_BYTES_MAX {
             let limit = CONFIG_BYTES_MAX / 1024;
-            return Err(self.refusal(format!("it is longer than {limit} KiB")));
+            return Err(self.to_refusal_error(format!("it is longer than {limit} KiB")));
         }
 
-        let config = match config::draft::load(self.path, self.text, &environment) {
+        let config = match config::draft::load(self.path, self.text, &read_env_var) {
             Ok(config) => config,
             Err(ConfigError::Wrong { line, message, .. }) => {
-                return Err(self.refusal(format!("line {line}: {message}")));
+                return Err(self.to_refusal_error(format!("line {line}: {message}")));
             }
-            Err(error) => return Err(self.refusal(error)),
+            Err(error) => return Err(self.to_refusal_error(error)),
         };
-        config.transfer_rules().map_err(|error| self.refusal(error))?;
+        config.transfer_rules().map_err(|error| self.to_refusal_error(error))?;
 
         self.check_listeners(&config)?;
-        if ["tls-cert", "tls-key", "dot", "doh", "doq"].iter().any(|name| self.sets(name))
+        if ["tls-cert", "tls-key", "dot", "doh", "doq"].iter().any(|name| self.changes_setting(name))
             && let Some(files) = config.tls_files()
         {
-            certificate::look(&files, clock::now()).map_err(|error| self.refusal(error))?;
+            certificate::look(&files, clock::now()).map_err(|error| self.to_refusal_error(error))?;
         }
         if self.changes.iter().any(|(name, _)| name.covers("data-dir")) {
             self.check_data_dir(client, &config)?;
@@ -88,10 +88,10 @@ impl Draft<'_> {
     }
 
     /// Warns of faults that the user may be about to fix.
-    pub(super) fn warn(&self, client: &Client, config: &Config, is_shared: bool) {
+    pub(super) fn warn_of_faults(&self, client: &Client, config: &Config, is_shared: bool) {
         let mut taken = Vec::new();
-        for Listener { setting, transport, address } in listeners(config) {
-            if !self.sets(setting) || address.port() == 0 || taken.contains(&address) {
+        for ConfiguredListener { setting, transport, address } in dns_listeners(config) {
+            if !self.changes_setting(setting) || address.port() == 0 || taken.contains(&address) {
                 continue;
             }
             // systemd passes its sockets to the daemon.
@@ -114,18 +114,18 @@ impl Draft<'_> {
         }
     }
 
-    fn sets(&self, setting: &str) -> bool {
+    fn changes_setting(&self, setting: &str) -> bool {
         self.changes.iter().any(|(name, value)| value.is_some() && name.covers(setting))
     }
 
-    fn refusal(&self, cause: impl Display) -> ClientError {
+    fn to_refusal_error(&self, cause: impl Display) -> ClientError {
         ClientError::invalid(text::refused(self.path, &cause.to_string()))
     }
 
     /// Refuses a new listener on the address of another listener.
     fn check_listeners(&self, config: &Config) -> Result<()> {
-        let all = listeners(config);
-        for (index, new) in all.iter().enumerate().filter(|(_, new)| self.sets(new.setting)) {
+        let all = dns_listeners(config);
+        for (index, new) in all.iter().enumerate().filter(|(_, new)| self.changes_setting(new.setting)) {
             let mut others = all[..index].iter().chain(&all[index + 1..]);
             if let Some(rival) = others.find(|other| new.overlaps(other)) {
                 let cause = text::overlapping_listeners(
@@ -134,7 +134,7 @@ impl Draft<'_> {
                     rival.setting,
                     rival.address,
                 );
-                return Err(self.refusal(cause));
+                return Err(self.to_refusal_error(cause));
             }
         }
         Ok(())
@@ -146,8 +146,8 @@ impl Draft<'_> {
         // An ordinary user cannot look into the service's directory.
         let is_service = Some(new.as_path()) == service_dir();
         let has_node = new.join("pages").is_dir() || is_service && !node::is_new(&new);
-        if !has_node && let Some(cause) = obstacle(&new) {
-            return Err(self.refusal(text::unusable_data_dir(&new, &cause)));
+        if !has_node && let Some(cause) = find_data_dir_obstacle(&new) {
+            return Err(self.to_refusal_error(text::unusable_data_dir(&new, &cause)));
         }
 
         // A new file for `--config` sets up a further node.
@@ -155,7 +155,7 @@ impl Draft<'_> {
             return Ok(());
         }
 
-        let named = config::data_dir_despite_errors(Some(self.path), &environment);
+        let named = config::data_dir_despite_errors(Some(self.path), &read_env_var);
         let Some(old) = self.data_dir(named) else { return Ok(()) };
         let is_of_service = Some(old.as_path()) == service_dir();
         let has_data = old.join("pages").is_dir() || is_of_service && !node::is_new(&old);
@@ -172,7 +172,7 @@ impl Draft<'_> {
         let left = LeftData {
             old: &old,
             new: &new,
-            new_state: state_of(&new),
+            new_state: inspect_dir(&new),
             is_of_service,
             starts_at_boot: systemd::has_user_service(Path::new("/"), &old),
             starts_at_login: client.login_entries().is_ok_and(|entries| !entries.is_empty()),
@@ -191,7 +191,7 @@ impl Draft<'_> {
         let of_service = service_dir().filter(|dir| self.is_file_of_service() && dir.exists());
         let dir = named
             .or(of_service.map(Path::to_owned))
-            .or_else(|| config::default_data_dir(&environment).ok())?;
+            .or_else(|| config::default_data_dir(&read_env_var).ok())?;
 
         path::absolute(dir).ok()
     }
@@ -202,7 +202,7 @@ impl Draft<'_> {
 }
 
 /// The listeners for DNS. The daemon does not start without them.
-fn listeners(config: &Config) -> Vec<Listener> {
+fn dns_listeners(config: &Config) -> Vec<ConfiguredListener> {
     let lists = [
         ("dns", "udp", &config.dns),
         ("dns", "tcp", &config.dns),
@@ -214,7 +214,7 @@ fn listeners(config: &Config) -> Vec<Listener> {
     let mut listeners = Vec::new();
     for (setting, transport, addresses) in lists {
         for address in addresses {
-            listeners.push(Listener { setting, transport, address: *address });
+            listeners.push(ConfiguredListener { setting, transport, address: *address });
         }
     }
     listeners
@@ -222,10 +222,10 @@ fn listeners(config: &Config) -> Vec<Listener> {
 
 /// A new directory gets the demonstration again, so nothing is lost with such a directory.
 fn has_only_demonstration(dir: &Path) -> bool {
-    Store::open_read_only(Arc::new(RealDisk), dir).is_ok_and(|store| is_untouched(&store))
+    Store::open_read_only(Arc::new(RealDisk), dir).is_ok_and(|store| has_only_pristine_demo(&store))
 }
 
-fn state_of(dir: &Path) -> DirState {
+fn inspect_dir(dir: &Path) -> DirState {
     let Ok(entries) = fs::read_dir(dir) else {
         let has_parent = dir.parent().is_some_and(Path::is_dir);
         return if has_parent { DirState::Missing } else { DirState::MissingParent };
@@ -237,7 +237,7 @@ fn state_of(dir: &Path) -> DirState {
 }
 
 /// Why this user cannot create a node in a directory, whose path is absolute.
-fn obstacle(dir: &Path) -> Option<String> {
+fn find_data_dir_obstacle(dir: &Path) -> Option<String> {
     if let Some(cause) = path_error::obstacle(dir) {
         return Some(cause);
     }

@@ -11,16 +11,16 @@ use crate::{
 };
 
 /// The main facts of a report. The daemon's problems stay sentences.
-pub(crate) fn read(status: &Status) -> Result<NodeStatus> {
-    let anchor = |anchor: &Anchor| Ok((field::name(&anchor.name)?, field::id(&anchor.page_id)?));
+pub(crate) fn convert_old_status(status: &Status) -> Result<NodeStatus> {
+    let anchor = |anchor: &Anchor| Ok((field::parse_name(&anchor.name)?, field::parse_id(&anchor.page_id)?));
     let peers = status.peers.as_ref().map(|peers| peers.connected);
 
     Ok(NodeStatus {
-        problems: problems(status),
+        problems: convert_problems(status),
         version: status.version.clone(),
         daemon: status.daemon,
         data_dir: status.data_dir.clone(),
-        dns: field::addresses(&status.dns),
+        dns: field::parse_addresses(&status.dns),
         http: status.http.as_ref().and_then(|address| address.parse().ok()),
         peers: peers.map(|connected| PeerSummary { connected, ..PeerSummary::default() }),
         resolves: status.resolves,
@@ -33,15 +33,15 @@ pub(crate) fn read(status: &Status) -> Result<NodeStatus> {
 }
 
 /// The problem that the daemon is older. It is an error if the daemon fails to resolve some names.
-pub(crate) fn problem(status: &Status) -> Problem {
+pub(crate) fn outdated_daemon_problem(status: &Status) -> Problem {
     let forwards = status.forwarding.as_ref().is_none_or(|forwarding| forwarding.works);
     let severity = if status.resolves && forwards { Severity::Warning } else { Severity::Error };
 
     let kind = ProblemKind::OlderDaemon { summary: status.health.clone() };
-    Problem { severity, ..Problem::new(kind) }.with(InternalRemedy::RestartDaemon)
+    Problem { severity, ..Problem::new(kind) }.with_remedy(InternalRemedy::RestartDaemon)
 }
 
-fn problems(status: &Status) -> Vec<Problem> {
+fn convert_problems(status: &Status) -> Vec<Problem> {
     let fields = [
         (ProblemArea::Sealing, Some(&status.unsealed)),
         (ProblemArea::Freshness, Some(&status.stale)),
@@ -51,7 +51,7 @@ fn problems(status: &Status) -> Vec<Problem> {
         (ProblemArea::Daemon, Some(&status.doors)),
     ];
 
-    let mut problems = vec![problem(status)];
+    let mut problems = vec![outdated_daemon_problem(status)];
     for (area, messages) in fields {
         for message in messages.into_iter().flatten().cloned() {
             problems.push(Problem::new(ProblemKind::Foreign { area, message }));
@@ -77,7 +77,7 @@ mod tests {
             let old =
                 Status { health: "its health".into(), notices, resolves, ..Status::default() };
 
-            let problems = read(&old).unwrap().problems;
+            let problems = convert_old_status(&old).unwrap().problems;
             assert_eq!(summary(&problems), expect);
             assert!(problems[0].to_string().contains("reports: its health"));
             assert!(problems[0].to_string().ends_with("`djdns serve --restart`"));

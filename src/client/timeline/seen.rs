@@ -4,8 +4,8 @@
 //! the inbox lists the changes since her admission again.
 
 use crate::{
-    api::{timeline::Seen, user_files::UserFile},
-    client::{Client, Result, user_files::lock::FilesLock},
+    api::{timeline::SeenHeight, user_files::UserFile},
+    client::{Client, Result, user_files::lock::UserFilesLock},
     id::Id,
     key::PublicKey,
 };
@@ -14,40 +14,40 @@ use crate::{
 const MARKS_MAX: usize = 256;
 
 /// Damaged lines are skipped.
-pub(super) fn read(client: &Client) -> Vec<Seen> {
+pub(super) fn read_seen_heights(client: &Client) -> Vec<SeenHeight> {
     let bytes = client.read_user_file(UserFile::Seen);
-    String::from_utf8_lossy(&bytes).lines().filter_map(parse).collect()
+    String::from_utf8_lossy(&bytes).lines().filter_map(parse_line).collect()
 }
 
 /// Stores marks in place of the earlier marks of the same pages and keys.
-pub(crate) fn save(client: &Client, new: &[Seen]) -> Result<()> {
+pub(crate) fn save_seen_heights(client: &Client, new: &[SeenHeight]) -> Result<()> {
     if new.is_empty() {
         return Ok(());
     }
 
-    let _lock = FilesLock::require(&client.key_dir()?)?;
-    let mut kept = read(client);
+    let _lock = UserFilesLock::acquire_or_explain(&client.key_dir()?)?;
+    let mut kept = read_seen_heights(client);
     kept.retain(|old| !new.iter().any(|new| (new.page, new.key) == (old.page, old.key)));
 
     let marks = new.iter().chain(&kept).take(MARKS_MAX);
-    let text: String = marks.map(|mark| line(mark) + "\n").collect();
+    let text: String = marks.map(|mark| format_line(mark) + "\n").collect();
     client.write_user_file(UserFile::Seen, text.as_bytes())
 }
 
-/// [`save`] beside another action, which a failure must not end. The changes are then listed again.
-pub(crate) fn try_to_save(client: &Client, new: &[Seen]) {
-    if let Err(error) = save(client, new) {
+/// [`save_seen_heights`] beside another action, which a failure must not end. The changes are then listed again.
+pub(crate) fn save_ignoring_errors(client: &Client, new: &[SeenHeight]) {
+    if let Err(error) = save_seen_heights(client, new) {
         tracing::debug!("cannot save which changes were seen: {error}");
     }
 }
 
-pub(crate) fn line(mark: &Seen) -> String {
+pub(crate) fn format_line(mark: &SeenHeight) -> String {
     format!("{} {} {}", mark.page, mark.key, mark.height)
 }
 
-pub(crate) fn parse(line: &str) -> Option<Seen> {
+pub(crate) fn parse_line(line: &str) -> Option<SeenHeight> {
     let [page, key, height] = Vec::from_iter(line.split_whitespace())[..] else { return None };
-    Some(Seen {
+    Some(SeenHeight {
         page: Id::from_hex(page)?,
         key: PublicKey::parse(key).ok()?,
         height: height.parse().ok()?,

@@ -6,8 +6,8 @@ use std::{
 };
 
 use crate::{
-    api::user_files::{DAMAGED_SUFFIX, LOCK, NOTICES, UserFile},
-    client::{ClientError, Result, session::LOCK_PAUSE},
+    api::user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
+    client::{ClientError, Result, session::LOCK_RETRY_DELAY},
     clock,
     key::PublicKey,
     os::file_system,
@@ -25,16 +25,16 @@ const ID_DIGITS_MIN: usize = 16;
 /// Attempts to lock the data directory (choice: 30 s; a daemon closes its connections before it releases the lock).
 const LOCK_TRIES_MAX: usize = 1000;
 
-fn has_id(text: &str) -> bool {
+fn contains_hex_id(text: &str) -> bool {
     text.split(|letter: char| !letter.is_ascii_hexdigit()).any(|run| run.len() >= ID_DIGITS_MIN)
 }
 
 /// Whether djdns has written the file at this path of the key directory, beside the keys.
-fn is_beside_keys(dir: &Path, path: &str) -> bool {
-    if let Some((NOTICES, name)) = path.split_once('/') {
+fn is_own_key_dir_file(dir: &Path, path: &str) -> bool {
+    if let Some((NOTICES_DIR, name)) = path.split_once('/') {
         return name.starts_with("login.") || name.starts_with("sent-");
     }
-    if path == LOCK || path.contains(".key.damaged-") {
+    if path == LOCK_FILE || path.contains(".key.damaged-") {
         return true;
     }
     // A key that was set aside is still a secret. Its file is `NAME.PUBLIC_KEY.replaced`.
@@ -43,24 +43,24 @@ fn is_beside_keys(dir: &Path, path: &str) -> bool {
     }
     // Other programs may have files with these names, so only the contents or an ending of djdns count.
     let (name, ending) = path.split_at(path.find('.').unwrap_or(path.len()));
-    let Some(file) = UserFile::named(name) else { return false };
+    let Some(file) = UserFile::from_name(name) else { return false };
     let is_intact = || fs::read(dir.join(path)).is_ok_and(|bytes| file.is_intact(&bytes));
     ending.ends_with(DAMAGED_SUFFIX)
         || (ending.is_empty() || ending.ends_with(NEW_SUFFIX)) && is_intact()
 }
 
-pub(super) fn has_files_beside_keys(dir: &Path) -> bool {
-    let exists = |name: &str| dir.join(name).is_file() && is_beside_keys(dir, name);
+pub(super) fn has_own_key_dir_files(dir: &Path) -> bool {
+    let exists = |name: &str| dir.join(name).is_file() && is_own_key_dir_file(dir, name);
 
-    dir.join(NOTICES).is_dir()
-        || dir.join(LOCK).is_file()
+    dir.join(NOTICES_DIR).is_dir()
+        || dir.join(LOCK_FILE).is_file()
         || UserFile::FIXED.iter().any(|file| exists(&file.name()))
 }
 
 /// Deletes these key files, and the other files of djdns beside them. Returns what remains.
 pub(super) fn delete_keys(dir: &Path, keys: &[PathBuf]) -> Result<Vec<PathBuf>> {
-    let is_own = |path: &str| keys.contains(&dir.join(path)) || is_beside_keys(dir, path);
-    delete(dir, "", &|folder| folder == NOTICES, &is_own)
+    let is_own = |path: &str| keys.contains(&dir.join(path)) || is_own_key_dir_file(dir, path);
+    delete_own_files(dir, "", &|folder| folder == NOTICES_DIR, &is_own)
 }
 
 /// Deletes the files of djdns in a data directory that no process uses. Returns what remains.
@@ -69,7 +69,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
     let mut tries = 0;
     let lock = loop {
         match Lock::take(&lock_file, UNINSTALLER) {
-            Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => clock::pause(LOCK_PAUSE),
+            Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => clock::pause(LOCK_RETRY_DELAY),
             taken => break taken,
         }
         tries += 1;
@@ -78,15 +78,15 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
         LockError::Held(holder) => ClientError::refused(format!(
             "the data was not deleted, because it is in use\nEnd {holder}, and uninstall again"
         )),
-        LockError::Io(error) => ClientError::file("locked", &lock_file, &error),
+        LockError::Io(error) => ClientError::from_file_error("locked", &lock_file, &error),
     })?;
     let is_declared = |folder: &str| {
         let mut tops = Declared::all().filter_map(|file| file.name.split_once('/'));
         folder.starts_with("restore.") || tops.any(|(top, _)| top == folder)
     };
-    delete(dir, "", &is_declared, &|path| path != "lock" && is_data_file(path))?;
+    delete_own_files(dir, "", &is_declared, &|path| path != "lock" && is_data_file(path))?;
     drop(lock);
-    delete(dir, "", &is_declared, &is_data_file)
+    delete_own_files(dir, "", &is_declared, &is_data_file)
 }
 
 /// Whether djdns has written the file at this path of a data directory.
@@ -106,7 +106,7 @@ fn is_data_file(path: &str) -> bool {
         }
         Some(("restore.part" | "restore.whole" | "restore.old", rest)) => is_data_file(rest),
         Some(("content" | "light" | "pages" | "sites" | "tasks" | "votes", rest))
-            if has_id(rest) =>
+            if contains_hex_id(rest) =>
         {
             true
         }
@@ -117,7 +117,7 @@ fn is_data_file(path: &str) -> bool {
 /// Deletes the files below `dir` whose paths pass `is_own`, and the folders that they leave empty. Returns what remains.
 ///
 /// It follows no link, and enters only the top folders that pass `enters`. `prefix` is the path of `dir` below the top.
-fn delete(
+fn delete_own_files(
     dir: &Path,
     prefix: &str,
     enters: &dyn Fn(&str) -> bool,
@@ -125,15 +125,15 @@ fn delete(
 ) -> Result<Vec<PathBuf>> {
     let mut foreign = Vec::new();
     let entries = fs::read_dir(dir).and_then(Iterator::collect::<io::Result<Vec<_>>>);
-    for entry in entries.map_err(|error| ClientError::file("read", dir, &error))? {
+    for entry in entries.map_err(|error| ClientError::from_file_error("read", dir, &error))? {
         let path = entry.path();
         let name = format!("{prefix}{}", entry.file_name().display());
         let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
         if is_folder && (!prefix.is_empty() || enters(&name)) {
-            foreign.extend(delete(&path, &format!("{name}/"), enters, is_own)?);
+            foreign.extend(delete_own_files(&path, &format!("{name}/"), enters, is_own)?);
         } else if !is_folder && is_own(&name) {
             file_system::remove_file(&path)
-                .map_err(|error| ClientError::file("deleted", &path, &error))?;
+                .map_err(|error| ClientError::from_file_error("deleted", &path, &error))?;
         } else {
             foreign.push(path);
         }
@@ -151,18 +151,18 @@ mod tests {
     #[test]
     fn a_replaced_key_is_deleted_with_the_keys() {
         let key = crate::key::SecretKey::from_seed(&[1; 32]).public().short_form();
-        assert!(is_beside_keys(Path::new("keys"), &format!("ann.{key}.replaced")));
-        assert!(!is_beside_keys(Path::new("keys"), "notes.txt.replaced"));
+        assert!(is_own_key_dir_file(Path::new("keys"), &format!("ann.{key}.replaced")));
+        assert!(!is_own_key_dir_file(Path::new("keys"), "notes.txt.replaced"));
     }
 
     #[test]
     fn a_missing_key_directory_has_nothing_to_delete() {
         let home = tempfile::tempdir().unwrap();
         let dir = home.path().join("keys");
-        assert!(!has_files_beside_keys(&dir));
+        assert!(!has_own_key_dir_files(&dir));
 
-        fs::create_dir_all(dir.join(NOTICES)).unwrap();
-        assert!(has_files_beside_keys(&dir));
+        fs::create_dir_all(dir.join(NOTICES_DIR)).unwrap();
+        assert!(has_own_key_dir_files(&dir));
     }
 
     #[test]

@@ -1,15 +1,15 @@
 //! Checks the contents of the user's files, and takes the files of a backup.
 
-use super::lock::FilesLock;
+use super::lock::UserFilesLock;
 use crate::{
     api::user_files::UserFile,
     client::{
         Client, Result,
-        founding::reminders::Reminder,
+        founding::reminders::JoinReminder,
         grants::pending::PendingRemoval,
         keys::{
             copies, known,
-            people::{self, People},
+            people::{self, AddressBook},
             retired::RetiredKeys,
             ring::Keyring,
         },
@@ -31,17 +31,17 @@ impl UserFile {
             text_file::read(bytes).is_ok_and(|text| text.lines().all(is_fine))
         };
         match self {
-            UserFile::People => has_rows(|line| people::row(line).is_some()),
-            UserFile::KnownKeys => has_rows(|line| known::Row::parse(line).is_some()),
-            UserFile::Joining => has_rows(|line| Reminder::parse(line).is_some()),
-            UserFile::Loans => has_rows(|line| planned::Row::parse(line).is_some()),
-            UserFile::Recovery => copies::parse(bytes).is_some(),
+            UserFile::People => has_rows(|line| people::parse_row(line).is_some()),
+            UserFile::KnownKeys => has_rows(|line| known::KnownKeyRow::parse(line).is_some()),
+            UserFile::Joining => has_rows(|line| JoinReminder::parse(line).is_some()),
+            UserFile::Loans => has_rows(|line| planned::PlannedLoanRow::parse(line).is_some()),
+            UserFile::Recovery => copies::parse_recovery_state(bytes).is_some(),
             UserFile::Retired => RetiredKeys::parse(bytes).is_some(),
             UserFile::RetiredMark => bytes.is_empty(),
-            UserFile::Presences => merge::is_intact(bytes),
+            UserFile::Presences => merge::is_file_intact(bytes),
             UserFile::Removals => has_rows(|line| PendingRemoval::parse(line).is_some()),
             UserFile::Approvals => has_rows(AutoApprovalLog::is_valid_line),
-            UserFile::Seen => has_rows(|line| seen::parse(line).is_some()),
+            UserFile::Seen => has_rows(|line| seen::parse_line(line).is_some()),
             UserFile::NoticeSettings => NoticeSettings::parse(bytes).is_some(),
             UserFile::Dismissed | UserFile::SentNotices(_) => {
                 has_rows(|line| Id::from_hex(line).is_some())
@@ -61,7 +61,7 @@ impl Client {
             return Ok(());
         }
 
-        let _lock = FilesLock::require(&self.key_dir()?)?;
+        let _lock = UserFilesLock::acquire_or_explain(&self.key_dir()?)?;
         let present = String::from_utf8_lossy(&self.read_user_file(file)).into_owned();
         let known: std::collections::HashSet<&str> = present.lines().collect();
         let mut merged = String::new();
@@ -75,17 +75,17 @@ impl Client {
     pub(crate) fn restore_user_file(&self, file: UserFile, bytes: &[u8]) -> Result<()> {
         let dir = self.key_dir()?;
         match file {
-            UserFile::People => People::open(self)?.add(&String::from_utf8_lossy(bytes)),
+            UserFile::People => AddressBook::open(self)?.merge_from_backup(&String::from_utf8_lossy(bytes)),
             // Restoring a key has just written this file.
             UserFile::Recovery => {
-                copies::change(self, |state| state.add(copies::parse(bytes).unwrap_or_default()));
+                copies::update_recovery_state(self, |state| state.merge(copies::parse_recovery_state(bytes).unwrap_or_default()));
                 Ok(())
             }
             UserFile::Retired if !self.retired_keys().keys.is_empty() => {
                 self.add_retired_keys(RetiredKeys::parse(bytes).unwrap_or_default())
             }
-            _ if file.is_saved() && file.is_intact(bytes) => {
-                let lock = FilesLock::require(&dir)?;
+            _ if file.is_backed_up() && file.is_intact(bytes) => {
+                let lock = UserFilesLock::acquire_or_explain(&dir)?;
                 if !file.read(&dir).is_empty() && !file.is_damaged(&dir) {
                     return Ok(());
                 }
@@ -94,7 +94,7 @@ impl Client {
 
                 // A key that comes from a backup needs no new backup.
                 if file == UserFile::Retired {
-                    self.note_backup_of(&Keyring::open(self)?.names()?);
+                    self.record_key_backup(&Keyring::open(self)?.names()?);
                 }
                 Ok(())
             }

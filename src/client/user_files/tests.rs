@@ -20,11 +20,11 @@ fn user(home: &Path) -> Client {
     let name = Name::parse("club").unwrap();
     let page = client.create_page(&NewPage::new(name.clone()).participant(old, 1)).unwrap().page.id;
     client.host(&page.to_string(), &Default::default()).unwrap();
-    client.remind_to_host(&name, Id::ZERO, old, None);
+    client.save_join_reminder(&name, Id::ZERO, old, None);
     let choice = crate::client::seats::planned::LoanChoice::new("ben", false).ok();
-    client.plan_loan(Id::ZERO, old, choice);
+    client.save_planned_loan(Id::ZERO, old, choice);
     let replacement = copies::PendingReplacement { page, old, new, name: None };
-    copies::change(&client, |state| state.replacements.push(replacement));
+    copies::update_recovery_state(&client, |state| state.replacements.push(replacement));
     let friend = crate::key::SecretKey::from_seed(&[1; 32]).public();
     client.remember_lost_machine(friend);
     client.write_user_file(UserFile::People, format!("{friend} ben\n").as_bytes()).unwrap();
@@ -35,7 +35,7 @@ fn user(home: &Path) -> Client {
     client.write_user_file(UserFile::Removals, removal.as_bytes()).unwrap();
     client.write_user_file(UserFile::Seen, format!("{page} {old} 3\n").as_bytes()).unwrap();
     for file in [UserFile::Dismissed, SENT] {
-        client.write_user_file(file, &id_lines(&[page])).unwrap();
+        client.write_user_file(file, &format_id_lines(&[page])).unwrap();
     }
     client
 }
@@ -54,12 +54,12 @@ fn reported(client: &mut Client) -> Vec<String> {
 #[test]
 fn only_exact_names_are_files_of_the_user() {
     for file in UserFile::FIXED.into_iter().chain([SENT]) {
-        assert_eq!(UserFile::named(&file.name()), Some(file));
+        assert_eq!(UserFile::from_name(&file.name()), Some(file));
     }
     for name in
         ["", "../people", "notices/../x-00000001", "notices/sent-1", "notices/sent-+0000001"]
     {
-        assert_eq!(UserFile::named(name), None, "{name}");
+        assert_eq!(UserFile::from_name(name), None, "{name}");
     }
 }
 
@@ -69,8 +69,8 @@ fn status_names_each_damaged_file() {
     let mut client = user(home.path());
     let dir = home.path().join("keys");
     assert_eq!(reported(&mut client), [""; 0]);
-    assert!(UserFile::all(&dir).contains(&SENT));
-    for file in UserFile::all(&dir) {
+    assert!(UserFile::list_all(&dir).contains(&SENT));
+    for file in UserFile::list_all(&dir) {
         let path = file.path(&dir);
         let whole = file.read(&dir);
         fs::write(&path, whole.get(..10).unwrap_or(b"x")).unwrap();
@@ -86,7 +86,7 @@ fn a_damaged_file_is_kept_when_it_is_replaced() {
     let dir = home.path().join("keys");
     fs::write(dir.join("recovery"), "damage").unwrap();
     copies::stop_reminding(&client, client.key(Some("ann")).unwrap().key);
-    assert_eq!(copies::read(&client).reminded.len(), 1);
+    assert_eq!(copies::read_recovery_state(&client).reminded.len(), 1);
     assert_eq!(fs::read(dir.join("recovery.damaged")).unwrap(), b"damage");
     assert_eq!(reported(&mut client), ["recovery.damaged"]);
     fs::remove_file(dir.join("recovery.damaged")).unwrap();
@@ -103,15 +103,15 @@ fn a_restore_brings_back_every_file() {
         old.backup(&backup, &BackupOptions { keys, ..Default::default() }).unwrap();
         let mut new = client(&home.path().join(keys.to_string()));
         new.restore(&backup, &RestoreOptions::default()).unwrap();
-        for file in UserFile::all(&dir)
+        for file in UserFile::list_all(&dir)
             .into_iter()
-            .filter(|file| file.is_saved() && *file != UserFile::Recovery)
+            .filter(|file| file.is_backed_up() && *file != UserFile::Recovery)
         {
             let expect = if file.is_secret() && !keys { Vec::new() } else { file.read(&dir) };
             assert_eq!(new.read_user_file(file), expect, "{file:?}");
         }
         // A replacement belongs to its new key.
-        assert_eq!(copies::read(&new).replacements.len(), usize::from(keys));
+        assert_eq!(copies::read_recovery_state(&new).replacements.len(), usize::from(keys));
     }
 }
 
@@ -136,6 +136,6 @@ fn a_deleted_list_of_retired_keys_is_a_loss() {
     fs::remove_file(UserFile::Retired.path(&home.path().join("keys"))).unwrap();
     assert_eq!(reported(&mut client), ["retired"]);
 
-    assert!(client.reset_file("retired".to_owned()).unwrap().wanted.is_empty());
+    assert!(client.reset_lost_file("retired".to_owned()).unwrap().wanted.is_empty());
     assert_eq!(reported(&mut client), [""; 0]);
 }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use crate::{
-    api::vote_flow::Carriers,
+    api::vote_flow::VoteDistribution,
     console::{
         markup::{Tone, badge, counted, number, plain},
         proposals::Voice,
@@ -12,7 +12,7 @@ use crate::{
     util::plural::percent,
 };
 
-pub(crate) fn chart(voice: Voice<'_>, carriers: &Carriers) -> Markup {
+pub(crate) fn chart(voice: Voice<'_>, carriers: &VoteDistribution) -> Markup {
     let longest = carriers.strongest.first().map_or(0, |carrier| carrier.share);
     let longest =
         longest.max(carriers.others_share).max(carriers.abstains).max(carriers.names_need);

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::OpenPage;
 use crate::{
     client::{
-        ClientError, Result, propose::batch::first_names, report_fields as field, signing::drafted,
+        ClientError, Result, propose::batch::format_first_names, report_fields as field, signing::fetch_draft_unchecked,
     },
     console::{
         Console, Fields, View,
@@ -290,7 +290,7 @@ fn records_to_edit(
     page: &OpenPage,
     owner: &Owner,
 ) -> Result<(Vec<RecordSet>, bool)> {
-    let id = field::id(page.id())?;
+    let id = field::parse_id(page.id())?;
     for seat in &page.seats {
         let call = calls::plan::entries(id, Some(seat.public), vec![owner.clone()]);
         let pending = console.client.call(call)?.pop().and_then(|draft| draft.pending);
@@ -301,7 +301,7 @@ fn records_to_edit(
 
     // A draft has the whole entry, for any author.
     let author = demo::key(demo::NAMES[0]).ok_or(ClientError::UnexpectedResponse)?;
-    let draft = drafted(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?;
+    let draft = fetch_draft_unchecked(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?;
     Ok((draft.entries.into_iter().flat_map(|(_, sets)| sets).collect(), false))
 }
 
@@ -319,7 +319,7 @@ fn removal(console: &mut Console<'_>, page: &OpenPage, name: &Owner, title: &str
             @if !below.is_empty() {
                 label .check {
                     input type="checkbox" name="below" checked[form.value("below", "") == "on"];
-                    span { "Also remove " (counted(below.len(), "name")) " below it: " (plain(&first_names(below.iter().map(String::as_str)))) }
+                    span { "Also remove " (counted(below.len(), "name")) " below it: " (plain(&format_first_names(below.iter().map(String::as_str)))) }
                 }
             }
             (hidden("owner", owner)) (hidden("exists", "on")) (page.form_fields(&form))

@@ -6,7 +6,7 @@ use crate::{
     api::report::{PageReport, PageSummary},
     console::{
         Console, OwnKey, founding, invite,
-        markup::{Tone, bare, link, short},
+        markup::{Tone, bare, link, abbreviate_id},
         pages,
         proposals::{hidden, signature},
         ui::{self, command},
@@ -24,7 +24,7 @@ pub(crate) fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]
                 (hidden("page", &summary.page_id)) (hidden("name", &summary.name))
                 (pages::replace_box(&summary.name))
                 button name="act" value="trust" { "Trust the " (pages::noun(summary)) }
-                (command(&["page", "join", name, &short(&summary.page_id)]))
+                (command(&["page", "join", name, &abbreviate_id(&summary.page_id)]))
             }
         }
         @if console.joins.iter().any(|join| join.page == summary.page_id) {

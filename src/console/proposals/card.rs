@@ -2,9 +2,9 @@
 
 use maud::{Markup, html};
 
-use super::{Item, Place, Reviews, Voice, advice, contents, forms, tally::tally};
+use super::{VotableItem, Place, ReviewsById, Voice, advice, contents, forms, tally::tally};
 use crate::{
-    api::sentence::{Review, Word},
+    api::sentence::{ChangeReview, SentencePart},
     client::{Petition, Proposal, ProposalState},
     console::{
         Console,
@@ -22,23 +22,23 @@ use crate::{
 pub(crate) struct Cards<'c, 's> {
     pub console: &'c Console<'s>,
     pub place: Place<'c>,
-    pub reviews: &'c Reviews,
+    pub reviews: &'c ReviewsById,
     /// The address of the content server.
     pub media: Option<&'c str>,
 }
 
 impl Cards<'_, '_> {
-    pub(crate) fn card(&self, item: Item<'_>) -> Markup {
+    pub(crate) fn card(&self, item: VotableItem<'_>) -> Markup {
         let voice = Voice::of(self.console);
         let people = self.console.people;
         let id = item.id();
-        let review = self.reviews.get(item.voted_id()).or(self.reviews.get(id));
+        let review = self.reviews.get(item.vote_target_id()).or(self.reviews.get(id));
         let (author, summary, diffs) = match item {
-            Item::Operation(one) => {
+            VotableItem::Operation(one) => {
                 (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
             }
-            Item::Petition(one) => (one.author, one.aim(), vec![(one.id, &one.lines[..])]),
-            Item::Batch(batch) => {
+            VotableItem::Petition(one) => (one.author, one.aim(), vec![(one.id, &one.lines[..])]),
+            VotableItem::Batch(batch) => {
                 let diffs = batch.first.iter().map(|proposal| (proposal.id, &proposal.lines[..])).collect();
                 (batch.author, format!("{} changes", batch.size()), diffs)
             }
@@ -48,18 +48,18 @@ impl Cards<'_, '_> {
         let votes = review.and_then(|review| review.votes.as_ref());
         let own = votes.map_or(&[][..], |votes| &votes.own);
         let message = match item {
-            Item::Petition(petition) => petition.message.as_str(),
+            VotableItem::Petition(petition) => petition.message.as_str(),
             _ => "",
         };
         let is_taken_back = review.is_some_and(|review| review.is_taken_back);
         let needs_votes = votes.is_none_or(|votes| votes.needed.is_some());
         // The lines of a request have all its names.
-        let is_several = matches!(item, Item::Petition(petition) if petition.parts.len() > 1);
+        let is_several = matches!(item, VotableItem::Petition(petition) if petition.parts.len() > 1);
         let records = contents::records(review.filter(|_| !is_several), &diffs);
         html! {
             article .card .proposal id={ "p" (id.short()) } tabindex="-1" {
                 header {
-                    (avatar(&voice.name(review.map_or(author.as_str(), Review::wanted_by))))
+                    (avatar(&voice.name(review.map_or(author.as_str(), ChangeReview::wanted_by))))
                     div {
                         h3 {
                             @match review {
@@ -79,20 +79,20 @@ impl Cards<'_, '_> {
                     // Without a sentence, the records are all that a voter can read.
                     None => { (records) }
                 }
-                @if let Item::Petition(petition) = item { (contents::notes(voice, &request::notes(petition), true)) }
+                @if let VotableItem::Petition(petition) = item { (contents::notes(voice, &request::notes(petition), true)) }
                 (self.conflicts(item))
-                @if let Item::Operation(operation) = item { (self.remarks(operation)) }
+                @if let VotableItem::Operation(operation) = item { (self.remarks(operation)) }
                 @if let Some(votes) = votes { (tally(voice, votes)) }
                 (forms::own_votes(voice, own))
                 @match item {
-                    Item::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
+                    VotableItem::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
                     _ if item.is_stranded() => {
                         p .dim .small {
-                            "This " @if matches!(item, Item::Operation(Proposal { batch: None, .. })) { (standing::WOULD_SPLIT) } @else { (standing::INCOMPLETE) }
+                            "This " @if matches!(item, VotableItem::Operation(Proposal { batch: None, .. })) { (standing::WOULD_SPLIT) } @else { (standing::INCOMPLETE) }
                             ". Its author can propose it again."
                         }
                     }
-                    Item::Operation(Proposal { batch: Some(batch), .. }) => {
+                    VotableItem::Operation(Proposal { batch: Some(batch), .. }) => {
                         p {
                             "This is a batch, and one vote decides all its changes. "
                             a href={ (link("page", &[("id", self.place.id)])) "#p" (batch.short()) } { "See the whole proposal" }
@@ -109,10 +109,10 @@ impl Cards<'_, '_> {
         }
     }
 
-    fn contents(&self, item: Item<'_>, review: &Review) -> Markup {
+    fn contents(&self, item: VotableItem<'_>, review: &ChangeReview) -> Markup {
         html! {
             (contents::details(Voice::of(self.console), review))
-            @if let Item::Batch(batch) = item {
+            @if let VotableItem::Batch(batch) = item {
                 @if batch.size() > 2 {
                     p { a href=(link("inbox", &[("page", self.place.id), ("batch", &batch.id.to_string())])) { "Read all " (number(batch.size())) " changes" } }
                 }
@@ -122,12 +122,12 @@ impl Cards<'_, '_> {
     }
 
     /// The link by which the user corrects her own proposal of names.
-    fn correction(&self, item: Item<'_>, author: &str) -> Markup {
+    fn correction(&self, item: VotableItem<'_>, author: &str) -> Markup {
         if self.place.seats.iter().all(|seat| seat.key != author) {
             return html! {};
         }
 
-        let names = Vec::from_iter(item.awaited_names().into_iter().take(2));
+        let names = Vec::from_iter(item.affected_names().into_iter().take(2));
 
         let page = ("id", self.place.id);
         let (address, label) = match &names[..] {
@@ -141,12 +141,12 @@ impl Cards<'_, '_> {
         html! { p { a href=(address) { (label) } } }
     }
 
-    fn conflicts(&self, item: Item<'_>) -> Markup {
+    fn conflicts(&self, item: VotableItem<'_>) -> Markup {
         let voice = Voice::of(self.console);
         html! {
             @for rival in item.rivals() {
                 (notice(Tone::Dim, "", html! { p {
-                    (voice.text(&words!["This conflicts with ", Word::Possessive(rival.author.to_string()), " "]))
+                    (voice.text(&words!["This conflicts with ", SentencePart::Possessive(rival.author.to_string()), " "]))
                     a href={ "#p" (rival.listed_id().short()) } {
                         "proposal "
                         @match self.reviews.get(rival.listed_id()) {
@@ -190,33 +190,33 @@ impl Cards<'_, '_> {
     }
 
     /// The command that decides the item, for users who can run it.
-    fn command(&self, item: Item<'_>) -> Markup {
+    fn command(&self, item: VotableItem<'_>) -> Markup {
         let page = bare(self.place.page);
         let id = item.id().short();
         match item {
             _ if self.console.keys.is_some() && self.place.seats.is_empty() => html! {},
             _ if item.is_stranded() => html! {},
-            Item::Operation(Proposal { batch: Some(batch), .. }) => {
+            VotableItem::Operation(Proposal { batch: Some(batch), .. }) => {
                 command(&["vote", page, &batch.short()])
             }
-            Item::Petition(Petition { joins_as: Some(_), author, .. }) => {
+            VotableItem::Petition(Petition { joins_as: Some(_), author, .. }) => {
                 command(&["admit", page, &author.to_string()])
             }
-            Item::Petition(_) => command(&["propose", page, "--from-request", &id]),
+            VotableItem::Petition(_) => command(&["propose", page, "--from-request", &id]),
             _ => command(&["vote", page, &id]),
         }
     }
 }
 
-fn records_title(item: Item<'_>) -> &'static str {
+fn records_title(item: VotableItem<'_>) -> &'static str {
     match item {
-        Item::Batch(batch) if batch.first.len() < batch.size() => "Details of the first changes",
+        VotableItem::Batch(batch) if batch.first.len() < batch.size() => "Details of the first changes",
         _ => "Details",
     }
 }
 
 /// How far an item is, in a word or two. A batch has a badge for each state of its operations.
-pub(crate) fn state_badge(item: Item<'_>) -> Markup {
+pub(crate) fn state_badge(item: VotableItem<'_>) -> Markup {
     let of = |state: ProposalState| match state {
         ProposalState::Open => (Tone::Dim, "needs votes"),
         ProposalState::Ratified => (Tone::Good, "in effect"),
@@ -233,9 +233,9 @@ pub(crate) fn state_badge(item: Item<'_>) -> Markup {
     html! {
         @match item {
             _ if item.is_stranded() => { (badge(Tone::Notice, "no longer offered")) }
-            Item::Petition(petition) => { (badge(Tone::Notice, "request")) " " (mark_badge(petition)) }
-            Item::Operation(operation) => { @let (tone, words) = of(operation.state); (badge(tone, words)) }
-            Item::Batch(batch) => {
+            VotableItem::Petition(petition) => { (badge(Tone::Notice, "request")) " " (mark_badge(petition)) }
+            VotableItem::Operation(operation) => { @let (tone, words) = of(operation.state); (badge(tone, words)) }
+            VotableItem::Batch(batch) => {
                 @for (state, count) in &batch.states {
                     @let (tone, words) = of(*state);
                     @if batch.states.len() == 1 { (badge(tone, words)) } @else { (badge(tone, &format!("{words}: {}", number(*count)))) " " }

@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use super::Voice;
 use crate::{
     api::{
-        change::{Line, SiteChange, Tense},
-        review::Votes,
-        sentence::{Note, Review},
+        change::{DiffLine, SiteChange, ChangeTense},
+        review::VoteSummary,
+        sentence::{DescriptionNote, ChangeReview},
     },
     console::{
         markup::{Tone, plain},
@@ -22,16 +22,16 @@ use crate::{
 pub(crate) const CHECK: &str = "Check this before you vote";
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
-pub(crate) fn details(voice: Voice<'_>, review: &Review) -> Markup {
+pub(crate) fn details(voice: Voice<'_>, review: &ChangeReview) -> Markup {
     let parts = review.description.parts(review.tense);
     html! {
         @if !parts.is_empty() { ul .parts { @for part in &parts { li { (voice.text(part)) } } } }
-        (notes(voice, &review.description.notes, review.tense == Tense::Wants))
+        (notes(voice, &review.description.notes, review.tense == ChangeTense::Wants))
     }
 }
 
 /// All that a row shows below the sentence of a proposal: the votes with their reasons, the parts and the notes.
-pub(crate) fn body(voice: Voice<'_>, review: &Review) -> Markup {
+pub(crate) fn body(voice: Voice<'_>, review: &ChangeReview) -> Markup {
     let votes = review.votes.iter().flat_map(|votes| [votes.cast(), votes.outlook()]).flatten();
     let votes = Vec::from_iter(votes);
     html! {
@@ -42,12 +42,12 @@ pub(crate) fn body(voice: Voice<'_>, review: &Review) -> Markup {
 }
 
 /// The reasons that voters gave, each after its voter.
-pub(crate) fn reasons(voice: Voice<'_>, votes: &Votes) -> Markup {
+pub(crate) fn reasons(voice: Voice<'_>, votes: &VoteSummary) -> Markup {
     html! { @for reason in votes.reasons() { blockquote { (voice.text(&reason)) } } }
 }
 
 /// The consequences as a list, and then the warnings. Once a proposal is not open, its warnings ask for nothing.
-pub(crate) fn notes(voice: Voice<'_>, notes: &[Note], is_open: bool) -> Markup {
+pub(crate) fn notes(voice: Voice<'_>, notes: &[DescriptionNote], is_open: bool) -> Markup {
     let (tone, title) = if is_open { (Tone::Notice, CHECK) } else { (Tone::Dim, "") };
     html! {
         @if notes.iter().any(|note| !note.is_warning) {
@@ -63,7 +63,7 @@ pub(crate) fn notes(voice: Voice<'_>, notes: &[Note], is_open: bool) -> Markup {
 
 /// The removed and added records of operations or a petition, given their ids and all their lines.
 /// Empty if there are none.
-pub(crate) fn records(review: Option<&Review>, reports: &[(Id, &[Line])]) -> Markup {
+pub(crate) fn records(review: Option<&ChangeReview>, reports: &[(Id, &[DiffLine])]) -> Markup {
     let mut lines = Vec::new();
     for (id, report) in reports {
         let Some(data) = review.and_then(|review| review.diff(*id)) else {
@@ -78,7 +78,7 @@ pub(crate) fn records(review: Option<&Review>, reports: &[(Id, &[Line])]) -> Mar
     html! { @if !lines.is_empty() { (lines_list(&lines)) } }
 }
 
-pub(crate) fn lines_list(lines: &[Line]) -> Markup {
+pub(crate) fn lines_list(lines: &[DiffLine]) -> Markup {
     html! {
         ul .diff {
             @for line in lines {

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{Voice, contents::reasons};
 use crate::{
-    api::review::{Group, Needed, Voter, Votes},
+    api::review::{VoterGroup, MissingApprovals, Voter, VoteSummary},
     console::{
         markup::plain,
         ui::{Icon, icon, progress},
@@ -12,7 +12,7 @@ use crate::{
     text::sentence::{count, number},
 };
 
-pub(crate) fn tally(voice: Voice<'_>, votes: &Votes) -> Markup {
+pub(crate) fn tally(voice: Voice<'_>, votes: &VoteSummary) -> Markup {
     let groups = [
         (&votes.agreed, "Agreed", "good", Icon::Check),
         (&votes.against, "Against", "bad", Icon::Cross),
@@ -28,7 +28,7 @@ pub(crate) fn tally(voice: Voice<'_>, votes: &Votes) -> Markup {
                 }
             }
             @if votes.needed.is_some() {
-                @if votes.needed != Some(Needed::Blocked) { (progress("Approval, of what is needed", votes.percent.into(), 100)) }
+                @if votes.needed != Some(MissingApprovals::Blocked) { (progress("Approval, of what is needed", votes.percent.into(), 100)) }
                 p .outlook { (voice.texts(&votes.outlook())) }
             }
             @for vote in &votes.lent { p .outlook { (voice.text(&vote.text())) } }
@@ -41,7 +41,7 @@ fn name(voice: Voice<'_>, key: &str) -> Markup {
     html! { @if voice.is_own(key) { "you" } @else { (plain(&voice.name(key))) } }
 }
 
-fn people(voice: Voice<'_>, group: &Group) -> Markup {
+fn people(voice: Voice<'_>, group: &VoterGroup) -> Markup {
     html! {
         @for (n, voter) in group.named.iter().enumerate() { @if n > 0 { ", " } (person(voice, voter)) }
         @if group.named.is_empty() { (count(group.more, "member")) }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use crate::{
-    api::sentence::{Review, Text, Word},
+    api::sentence::{ChangeReview, RichText, SentencePart},
     console::{
         Console,
         markup::{Tone, sentence, sentence_case},
@@ -39,30 +39,30 @@ impl<'v> Voice<'v> {
     }
 
     /// Users' text has its own direction, so that it cannot reorder the sentence around it.
-    pub(crate) fn text(self, text: &Text) -> Markup {
+    pub(crate) fn text(self, text: &RichText) -> Markup {
         html! {
             @for (n, word) in text.0.iter().enumerate() {
                 @let shown = word.text(self.0, n == 0);
                 @match word {
-                    Word::Plain(_) => { (shown) }
-                    Word::Name(_) | Word::Quoted(_) => { bdi .named { (shown) } }
-                    Word::Person(_) | Word::Possessive(_) => { bdi { (shown) } }
+                    SentencePart::Plain(_) => { (shown) }
+                    SentencePart::Name(_) | SentencePart::Quoted(_) => { bdi .named { (shown) } }
+                    SentencePart::Person(_) | SentencePart::Possessive(_) => { bdi { (shown) } }
                 }
             }
         }
     }
 
     /// Sentences in a row.
-    pub(crate) fn texts(self, texts: &[Text]) -> Markup {
+    pub(crate) fn texts(self, texts: &[RichText]) -> Markup {
         html! { @for (n, text) in texts.iter().enumerate() { @if n > 0 { " " } (self.text(text)) } }
     }
 
-    pub(crate) fn sentence(self, review: &Review) -> Markup {
+    pub(crate) fn sentence(self, review: &ChangeReview) -> Markup {
         self.text(&review.sentence(self.0))
     }
 
     /// "to make wiki.ourclub point to …".
-    pub(crate) fn aim(self, review: &Review) -> Markup {
+    pub(crate) fn aim(self, review: &ChangeReview) -> Markup {
         self.text(&review.description.aim())
     }
 }
@@ -92,8 +92,8 @@ mod tests {
     #[test]
     fn text_in_a_record_stays_text() {
         let people = People::new([("did:key:z1".to_owned(), "ann".to_owned())]);
-        let quoted = Word::Quoted("<b>did:key:z1\u{202e}".to_owned());
-        let text = words![Word::Person("did:key:z1".to_owned()), " adds ", quoted];
+        let quoted = SentencePart::Quoted("<b>did:key:z1\u{202e}".to_owned());
+        let text = words![SentencePart::Person("did:key:z1".to_owned()), " adds ", quoted];
         assert_eq!(
             Voice(people.reader()).text(&text).into_string(),
             "<bdi>ann</bdi> adds <bdi class=\"named\">“&lt;b&gt;did:key:z1\u{fffd}”</bdi>"

@@ -2,7 +2,7 @@
 
 use crate::{
     client::Id,
-    console::{short, typed_line},
+    console::{abbreviate_id, typed_line},
 };
 
 /// The equivalent command of an action. It is shown, and never run.
@@ -48,5 +48,5 @@ impl CommandLine {
 
 /// Shortens a full id to the digits that commands accept. Returns other text unchanged.
 pub(crate) fn abbreviated(text: &str) -> String {
-    if Id::from_hex(text).is_some() { short(text) } else { text.to_owned() }
+    if Id::from_hex(text).is_some() { abbreviate_id(text) } else { text.to_owned() }
 }

@@ -10,7 +10,7 @@ use crate::{
     api::user_files::UserFile,
     client::{
         Client, Id,
-        user_files::{self, lock::FilesLock},
+        user_files::{self, lock::UserFilesLock},
     },
 };
 
@@ -39,16 +39,16 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 fn read(dir: &Path) -> Vec<Id> {
-    user_files::ids(&UserFile::Dismissed.read(dir))
+    user_files::parse_id_lines(&UserFile::Dismissed.read(dir))
 }
 
 fn add(dir: &Path, id: Id) -> io::Result<()> {
-    let _lock = FilesLock::take(dir)?;
+    let _lock = UserFilesLock::acquire(dir)?;
     let mut ids = read(dir);
     ids.retain(|known| *known != id);
     ids.insert(0, id);
     ids.truncate(IDS_MAX);
-    UserFile::Dismissed.replace(dir, &user_files::id_lines(&ids))
+    UserFile::Dismissed.replace(dir, &user_files::format_id_lines(&ids))
 }
 
 #[cfg(test)]

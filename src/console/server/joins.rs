@@ -12,7 +12,7 @@ use std::{
 use crate::{
     client::{
         Client, ClientError, ErrorKind, Id, JoinRequest, Options, Result, dht_entry,
-        founding::{newcomer::POLL_INTERVAL, reminders::Reminder},
+        founding::{newcomer::POLL_INTERVAL, reminders::JoinReminder},
     },
     clock,
     console::PendingJoin,
@@ -43,7 +43,7 @@ impl Joins {
 
     /// Starts a thread for each remembered request that has none. The page of `invitation` is trusted and fetched first.
     pub(crate) fn resume(&self, invitation: Option<(Id, String)>) {
-        let reminders = Client::new(self.options.clone()).reminders();
+        let reminders = Client::new(self.options.clone()).read_join_reminders();
         let mut states = lock(&self.states);
         states.retain(|id, state| {
             matches!(state, State::Running { .. })
@@ -78,14 +78,14 @@ impl Joins {
         // This removes the completed requests. If it fails, the view reports why.
         let _ = client.pages_to_host();
         let states = lock(&self.states).clone();
-        let rows = client.reminders();
-        let pending = |row: Reminder| {
+        let rows = client.read_join_reminders();
+        let pending = |row: JoinReminder| {
             let state = row.console_petition.and_then(|petition| states.get(&petition));
             Some(PendingJoin {
                 page: row.page.to_string(),
                 name: row.name?.to_string(),
                 key: row.key,
-                taken_name: client.unsent_request(row.page).map(|(_, name)| name),
+                taken_name: client.find_unsent_join_request(row.page).map(|(_, name)| name),
                 is_automatic: matches!(state, Some(State::Running { .. })),
                 failure: match state {
                     Some(State::Failed(error)) => Some(error.clone()),
@@ -97,7 +97,7 @@ impl Joins {
     }
 
     /// The thread of a request.
-    fn run(&self, row: &Reminder, petition: Id) {
+    fn run(&self, row: &JoinReminder, petition: Id) {
         loop {
             let outcome = self.complete(row, petition);
             let mut states = lock(&self.states);
@@ -119,14 +119,14 @@ impl Joins {
     }
 
     /// Returns when the page is hosted, the user has cancelled the request, or hosting needs a passphrase.
-    fn complete(&self, row: &Reminder, petition: Id) -> Result<()> {
+    fn complete(&self, row: &JoinReminder, petition: Id) -> Result<()> {
         let mut client = Client::new(self.options.clone());
         let request = JoinRequest { key: row.key, petition };
         for poll in 0..u32::MAX {
             if let Some(line) = self.take_invitation(petition) {
                 trust_while_requested(&mut client, row.page, &line)?;
             }
-            if client.reminders().iter().all(|row| row.console_petition != Some(petition)) {
+            if client.read_join_reminders().iter().all(|row| row.console_petition != Some(petition)) {
                 break;
             }
             let hosted = client.is_admitted(row.page, &request, poll).and_then(|is_admitted| {
@@ -147,12 +147,12 @@ impl Joins {
 
 /// Trusts the page of an invitation, and withdraws the trust if the user has cancelled the request in the meantime.
 fn trust_while_requested(client: &mut Client, page: Id, line: &str) -> Result<()> {
-    let is_requested = |client: &Client| client.reminders().iter().any(|row| row.page == page);
+    let is_requested = |client: &Client| client.read_join_reminders().iter().any(|row| row.page == page);
     // The user may ask again while the trust is being withdrawn.
     while is_requested(client) {
-        client.begin_to_fetch(line, false)?;
+        client.trust_and_start_fetch(line, false)?;
         if is_requested(client) {
-            dht_entry::permit(client, Some(page), true);
+            dht_entry::permit_dht(client, Some(page), true);
             break;
         }
         untrust_if_missing(client, page)?;
@@ -164,17 +164,17 @@ fn trust_while_requested(client: &mut Client, page: Id, line: &str) -> Result<()
 fn host_once(client: &mut Client, page: Id, request: &JoinRequest) -> Result<()> {
     // Without a peer, a later view finishes the admission.
     let report = client.page_report(&page.to_string())?;
-    if report.own_seats < report.quorum && client.synced_report(page).is_err() {
+    if report.own_seats < report.quorum && client.wait_for_synced_report(page).is_err() {
         return Ok(());
     }
 
     // This removes the requests whose pages are hosted.
     client.pages_to_host()?;
-    let node = client.existing_node();
-    let is_own_request = |row: &Reminder| {
+    let node = client.existing_node_key();
+    let is_own_request = |row: &JoinReminder| {
         row.console_petition == Some(request.petition) && (row.node.is_none() || row.node == node)
     };
-    if client.reminders().iter().any(is_own_request) {
+    if client.read_join_reminders().iter().any(is_own_request) {
         client.host_after_admission(page, request)?;
         // The request must end even if no tab is open, or a later console would host the page again.
         client.pages_to_host()?;

@@ -2,11 +2,11 @@
 
 use crate::{
     api::{
-        change::Tense,
-        review::Votes,
-        sentence::{Review, Text, Word},
+        change::ChangeTense,
+        review::VoteSummary,
+        sentence::{ChangeReview, RichText, SentencePart},
     },
-    client::{Choice, Client, Id, Petition, signing::Acquaintances},
+    client::{Choice, Client, Id, Petition, signing::KeyNames},
     text::sentence::{Reader, words},
 };
 
@@ -39,7 +39,7 @@ pub(crate) fn refused(client: &mut Client, page: &str, id: Id) -> String {
     let message = describe(client, page, id, "You refused the request.", &|review| {
         words![
             "You refused ",
-            Word::Possessive(review.author.clone()),
+            SentencePart::Possessive(review.author.clone()),
             " request ",
             review.description.aim(),
             "."
@@ -66,21 +66,21 @@ fn describe(
     page: &str,
     id: Id,
     plain: &str,
-    headline: &dyn Fn(&Review) -> Text,
+    headline: &dyn Fn(&ChangeReview) -> RichText,
 ) -> String {
     // The change is made, so a failure to describe it must not look like a failure of the action.
-    let reviews = match client.reviews(page, [id]) {
+    let reviews = match client.fetch_reviews(page, [id]) {
         Ok(reviews) => reviews,
         Err(error) => return format!("{plain}\n{error}"),
     };
     let Some(review) = reviews.get(id) else { return plain.to_owned() };
-    let known = Acquaintances::of(client);
+    let known = KeyNames::load(client);
     let keys = client.keys().unwrap_or_default();
     let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
     let reader = Reader { people: known.people(), own: own.as_deref() };
-    let outlook = review.votes.as_ref().map(Votes::outlook).unwrap_or_default();
+    let outlook = review.votes.as_ref().map(VoteSummary::outlook).unwrap_or_default();
     let state = match review.tense {
-        Tense::Done => "The change has enough votes and is in effect.".to_owned(),
+        ChangeTense::Done => "The change has enough votes and is in effect.".to_owned(),
         _ if outlook.is_empty() && review.votes.as_ref().is_some_and(|votes| votes.is_accepted) => {
             "The change has enough votes. It takes effect when enough machines have signed it."
                 .to_owned()

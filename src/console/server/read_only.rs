@@ -4,7 +4,7 @@ use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
 use crate::{
-    client::{Client, signing::Acquaintances},
+    client::{Client, signing::KeyNames},
     console::{Console, Fields, response},
     control::server::Session,
     http::Asked,
@@ -20,8 +20,8 @@ pub(crate) fn answer(
     if let Some(file) = response::of_asset(asked.path) {
         return Some(file);
     }
-    let mut client = Client::in_daemon(session);
-    let known = Acquaintances::of(&mut client);
+    let mut client = Client::new_inside_daemon(session);
+    let known = KeyNames::load(&mut client);
     let mut console = Console::read_only(&mut client, known.people(), asked.host, now);
     console.show(asked.path, &Fields::read(asked.query.as_bytes())).map(response::of_page)
 }

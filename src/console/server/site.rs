@@ -24,7 +24,7 @@ use super::{
     uploads::Uploads,
 };
 use crate::{
-    client::{Client, Options, SystemOptions, petition::equal_grants, signing::Acquaintances},
+    client::{Client, Options, SystemOptions, petition::equal_grants, signing::KeyNames},
     clock,
     console::{
         ActionReport, Console, Fields, OwnKey, Page, RefusedForm, recovery, response, uninstall,
@@ -88,17 +88,17 @@ impl ConsoleSite {
         let mut client = lock(&self.reader);
         // After a failure, the next view tries again.
         let _ = client.finish_key_replacements();
-        let _ = client.finish_removals();
+        let _ = client.run_due_revocations();
         client.finish_admissions();
-        client.keep_links_safe(false);
-        equal_grants::add_up(&mut client);
-        let key_without_copy = path.is_empty().then(|| client.key_without_copy()).flatten();
+        client.refresh_weak_link_seals(false);
+        equal_grants::approve_duplicate_proposals(&mut client);
+        let key_without_copy = path.is_empty().then(|| client.find_key_without_backup()).flatten();
         let keys = keys(&client);
-        let known = Acquaintances::of(&mut client);
+        let known = KeyNames::load(&mut client);
         let machine = if path.is_empty() { Features::this_machine(&mut client) } else { None };
         let joins = self.joins.pending(&mut client);
         let installation =
-            (path == uninstall::PATH).then(|| client.installation(&SystemOptions::default()));
+            (path == uninstall::PATH).then(|| client.inspect_installation(&SystemOptions::default()));
         let unmerged = client.merge_machines_silently();
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");

@@ -147,12 +147,12 @@ impl<'f> Submission<'f> {
 
     /// The field `page`: a page's name or id.
     pub(crate) fn page(&self) -> Result<String, Refusal> {
-        parse::page(&self.required("page")?).at("page")
+        parse::parse_page_selector(&self.required("page")?).at("page")
     }
 
     /// The field `name` as a domain name.
     pub(crate) fn name(&self) -> Result<Name, Refusal> {
-        parse::name(&self.required("name")?).at("name")
+        parse::parse_name(&self.required("name")?).at("name")
     }
 
     /// The name of the signing key.

@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        carry_over::{CarriedOver, CarryAnswer, CarryRequest, EarlierPresence, Neighbors},
+        carry_over::{CarryOverReport, CarryOverAnswer, CarryOverRequest, PredecessorPresence, PredecessorAndSuccessor},
         internal::{InternalAnswer, InternalRequest},
     },
     control::calls::declare_calls,
@@ -12,15 +12,15 @@ use crate::{
 
 declare_calls! {
     internal;
-    carry(old: &str, new: &str) -> CarriedOver
-        = InternalRequest::CarryOver(CarryRequest::Carry { old: old.into(), new: new.into() }),
-        InternalAnswer::CarryOver(CarryAnswer::Carried(Some(carried))) => *carried;
-    carry_if_renewed(old: Id, new: Id) -> Option<CarriedOver>
-        = InternalRequest::CarryOver(CarryRequest::CarryIfRenewed { old, new }),
-        InternalAnswer::CarryOver(CarryAnswer::Carried(carried)) => carried.map(|carried| *carried);
-    neighbors(page: Id) -> Neighbors = InternalRequest::CarryOver(CarryRequest::Neighbors { page }),
-        InternalAnswer::CarryOver(CarryAnswer::Neighbors(neighbors)) => neighbors;
-    earlier_presence(page: Id, member: PublicKey) -> Option<EarlierPresence>
-        = InternalRequest::CarryOver(CarryRequest::EarlierPresence { page, member }),
-        InternalAnswer::CarryOver(CarryAnswer::EarlierPresence(earlier)) => earlier.map(|earlier| *earlier);
+    carry(old: &str, new: &str) -> CarryOverReport
+        = InternalRequest::CarryOver(CarryOverRequest::Carry { old: old.into(), new: new.into() }),
+        InternalAnswer::CarryOver(CarryOverAnswer::Carried(Some(carried))) => *carried;
+    carry_if_renewed(old: Id, new: Id) -> Option<CarryOverReport>
+        = InternalRequest::CarryOver(CarryOverRequest::CarryIfRenewed { old, new }),
+        InternalAnswer::CarryOver(CarryOverAnswer::Carried(carried)) => carried.map(|carried| *carried);
+    neighbors(page: Id) -> PredecessorAndSuccessor = InternalRequest::CarryOver(CarryOverRequest::Neighbors { page }),
+        InternalAnswer::CarryOver(CarryOverAnswer::Neighbors(neighbors)) => neighbors;
+    earlier_presence(page: Id, member: PublicKey) -> Option<PredecessorPresence>
+        = InternalRequest::CarryOver(CarryOverRequest::EarlierPresence { page, member }),
+        InternalAnswer::CarryOver(CarryOverAnswer::EarlierPresence(earlier)) => earlier.map(|earlier| *earlier);
 }

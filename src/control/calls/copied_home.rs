@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        copied_home::{CopyAnswer, CopyRequest},
+        copied_home::{CopiedHomeAnswer, CopiedHomeRequest},
         internal::{InternalAnswer, InternalRequest},
     },
     control::calls::declare_calls,
@@ -10,5 +10,5 @@ use crate::{
 
 declare_calls! {
     internal;
-    answer_copy(request: CopyRequest) -> CopyAnswer = InternalRequest::Copy(request), InternalAnswer::Copy(answer) => answer;
+    answer_copy(request: CopiedHomeRequest) -> CopiedHomeAnswer = InternalRequest::Copy(request), InternalAnswer::Copy(answer) => answer;
 }

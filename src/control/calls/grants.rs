@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        grants::{Grants, GrantsOf, Holdings, LeftGrants, MemberAnswer, MemberRequest},
+        grants::{GrantList, GrantFilter, MemberGrants, RemovedMemberGrants, MemberGrantsAnswer, MemberGrantsRequest},
         internal::{InternalAnswer, InternalRequest},
     },
     control::calls::declare_calls,
@@ -11,10 +11,10 @@ use crate::{
 
 declare_calls! {
     internal;
-    list(of: GrantsOf) -> Grants = InternalRequest::Grants(of), InternalAnswer::Grants(grants) => grants;
-    holdings(page: &str, member: PublicKey) -> Holdings
-        = InternalRequest::MemberGrants(MemberRequest::Holdings { page: page.into(), member }),
-        InternalAnswer::MemberGrants(MemberAnswer::Holdings(holdings)) => holdings;
-    left(page: &str) -> Vec<LeftGrants> = InternalRequest::MemberGrants(MemberRequest::Left { page: page.into() }),
-        InternalAnswer::MemberGrants(MemberAnswer::Left(left)) => left;
+    list(of: GrantFilter) -> GrantList = InternalRequest::Grants(of), InternalAnswer::Grants(grants) => grants;
+    holdings(page: &str, member: PublicKey) -> MemberGrants
+        = InternalRequest::MemberGrants(MemberGrantsRequest::Holdings { page: page.into(), member }),
+        InternalAnswer::MemberGrants(MemberGrantsAnswer::Holdings(holdings)) => holdings;
+    left(page: &str) -> Vec<RemovedMemberGrants> = InternalRequest::MemberGrants(MemberGrantsRequest::Left { page: page.into() }),
+        InternalAnswer::MemberGrants(MemberGrantsAnswer::Left(left)) => left;
 }

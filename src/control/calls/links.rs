@@ -4,7 +4,7 @@ use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
         links::{
-            CheckedLink, NewLink, Parent,
+            CheckedLink, NewLink, ParentPage,
             request::{LinksAnswer, LinksRequest},
         },
         news::ClubNews,
@@ -17,9 +17,9 @@ use crate::{
 
 declare_calls! {
     internal;
-    parent(name: Name) -> Parent
+    parent(name: Name) -> ParentPage
         = InternalRequest::Links(LinksRequest::Parent { name }), InternalAnswer::Links(LinksAnswer::Parent(parent)) => parent;
-    watched_parent(page: Id) -> Parent
+    watched_parent(page: Id) -> ParentPage
         = InternalRequest::Links(LinksRequest::WatchedParent { page }), InternalAnswer::Links(LinksAnswer::Parent(parent)) => parent;
     beacons(parent: &str, page: Id, invitation: Option<String>) -> Vec<String>
         = InternalRequest::Links(LinksRequest::Beacons { parent: parent.into(), page, invitation }),

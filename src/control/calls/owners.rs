@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::InternalRequest,
-        owners::{OwnersAnswer, OwnersRequest, OwnersRequests},
+        owners::{OwnersAnswer, OwnersRequest, UndecidedOwnerPetitions},
         request::{Answer, Request},
     },
     control::calls::declare_calls,
@@ -16,12 +16,12 @@ declare_calls! {
     within Request::Owners, Answer::Owners;
     registry(page: Id, names: Vec<Owner>) -> OwnerRegistry
         = OwnersRequest::Registry { page, names }, OwnersAnswer::Registry(registry) => *registry;
-    undecided(page: Id) -> OwnersRequests = OwnersRequest::Undecided { page }, OwnersAnswer::Undecided(all) => *all;
+    undecided(page: Id) -> UndecidedOwnerPetitions = OwnersRequest::Undecided { page }, OwnersAnswer::Undecided(all) => *all;
     companions(page: &str, operations: Vec<Id>) -> Vec<OwnerRecordChange>
         = OwnersRequest::Companions { page: page.into(), operations }, OwnersAnswer::Companions(all) => all;
 }
 
 declare_calls! {
-    withdrawn_handovers(page: Id) -> OwnersRequests
+    withdrawn_handovers(page: Id) -> UndecidedOwnerPetitions
         = Request::Internal(InternalRequest::WithdrawnHandovers(page)), Answer::Owners(OwnersAnswer::Undecided(all)) => *all;
 }

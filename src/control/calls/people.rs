@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        people::{OwnProposal, PeopleAnswer, PeopleRequest, ProposedChange},
+        people::{ProposalWithSetback, PeopleAnswer, PeopleRequest, ProposedChange},
         request::{Answer, Request},
     },
     control::calls::declare_calls,
@@ -13,7 +13,7 @@ use crate::{
 
 declare_calls! {
     within Request::People, Answer::People;
-    setbacks(authors: Vec<RawKey>) -> Vec<OwnProposal> = PeopleRequest::Setbacks { authors }, PeopleAnswer::Setbacks(all) => all;
+    setbacks(authors: Vec<RawKey>) -> Vec<ProposalWithSetback> = PeopleRequest::Setbacks { authors }, PeopleAnswer::Setbacks(all) => all;
     roster_parent(page: Id, author: RawKey, change: RosterChange, is_independent: bool) -> Id
         = PeopleRequest::RosterParent { page, author, change, is_independent }, PeopleAnswer::RosterParent(parent) => parent;
     proposed_changes(page: Id, id: Id) -> Vec<ProposedChange>

@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        plan::{EntryDraft, EqualGrant, KeptPart, NextSeal, Place, PlanAnswer, PlanRequest},
+        plan::{EntryDraft, DuplicateProposal, RetainedOperation, NextSealEffects, PageToChange, PlanAnswer, PlanRequest},
     },
     control::calls::declare_calls,
     id::Id,
@@ -18,9 +18,9 @@ use crate::{
 
 declare_calls! {
     internal;
-    page(page: &str, key: Option<PublicKey>) -> Place
+    page(page: &str, key: Option<PublicKey>) -> PageToChange
         = InternalRequest::Plan(PlanRequest::Page(page.into(), key)), InternalAnswer::Plan(PlanAnswer::Place(place)) => place;
-    page_of(name: Name) -> Place
+    page_of(name: Name) -> PageToChange
         = InternalRequest::Plan(PlanRequest::PageOf(name)), InternalAnswer::Plan(PlanAnswer::Place(place)) => place;
     open_names(page: Id, author: PublicKey) -> Vec<Owner>
         = InternalRequest::Plan(PlanRequest::OpenNames(page, author)), InternalAnswer::Plan(PlanAnswer::Names(names)) => names;
@@ -29,17 +29,17 @@ declare_calls! {
     rows_to_replace(page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id>) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::RowsToReplace { page, author, replaced, moved }),
         InternalAnswer::Plan(PlanAnswer::Ids(rows)) => rows;
-    rest_of_batches(page: Id, author: PublicKey, replaced: Vec<Id>) -> Vec<KeptPart>
+    rest_of_batches(page: Id, author: PublicKey, replaced: Vec<Id>) -> Vec<RetainedOperation>
         = InternalRequest::Plan(PlanRequest::RestOfBatches { page, author, replaced }),
         InternalAnswer::Plan(PlanAnswer::Rest(rest)) => rest;
     outdated_grants(page: Id, author: PublicKey) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::OutdatedGrants(page, author)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
-    equal_grants(voters: Vec<PublicKey>) -> Vec<EqualGrant>
+    equal_grants(voters: Vec<PublicKey>) -> Vec<DuplicateProposal>
         = InternalRequest::Plan(PlanRequest::EqualGrants(voters)), InternalAnswer::Plan(PlanAnswer::EqualGrants(grants)) => grants;
     added_types(page: Id, author: PublicKey, proposal: Id) -> Vec<RecordType>
         = InternalRequest::Plan(PlanRequest::AddedTypes { page, author, proposal }),
         InternalAnswer::Plan(PlanAnswer::AddedTypes(types)) => types;
-    next_seal(page: Id, author: PublicKey) -> NextSeal
+    next_seal(page: Id, author: PublicKey) -> NextSealEffects
         = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
     references(page: Id, targets: Vec<Owner>) -> Vec<Reference>
         = InternalRequest::Plan(PlanRequest::References(page, targets)), InternalAnswer::Plan(PlanAnswer::References(found)) => found;

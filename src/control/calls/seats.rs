@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        seats::{Departure, Loss, SeatAnswer, SeatOverview, SeatPreview, SeatRequest},
+        seats::{DepartureForecast, DepartureKind, SeatAnswer, SeatOverview, SeatLoanPreview, SeatRequest},
     },
     control::calls::declare_calls,
     key::PublicKey,
@@ -11,13 +11,13 @@ use crate::{
 
 declare_calls! {
     internal;
-    preview(page: &str, lender: PublicKey, delegate: PublicKey) -> SeatPreview
+    preview(page: &str, lender: PublicKey, delegate: PublicKey) -> SeatLoanPreview
         = InternalRequest::Seats(SeatRequest::Preview { page: page.to_owned(), lender, delegate }),
         InternalAnswer::Seats(SeatAnswer::Preview(preview)) => *preview;
     overview(page: &str, own: Vec<PublicKey>) -> SeatOverview
         = InternalRequest::Seats(SeatRequest::Overview { page: page.to_owned(), own }),
         InternalAnswer::Seats(SeatAnswer::Overview(overview)) => *overview;
-    departure(page: &str, members: Vec<PublicKey>, lends_to: Option<Vec<(PublicKey, u16)>>, loss: Loss) -> Option<Box<Departure>>
+    departure(page: &str, members: Vec<PublicKey>, lends_to: Option<Vec<(PublicKey, u16)>>, loss: DepartureKind) -> Option<Box<DepartureForecast>>
         = InternalRequest::Seats(SeatRequest::Departure { page: page.to_owned(), members, lends_to, loss }),
         InternalAnswer::Seats(SeatAnswer::Departure(departure)) => departure;
     accept_fork_risk(page: &str) -> bool

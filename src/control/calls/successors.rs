@@ -4,7 +4,7 @@ use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
         successors::{
-            Detail, RecordDifference, TruncatedList, Succession, SuccessorAnswer, SuccessorRequest,
+            SuccessorDetailLevel, RecordDifference, TruncatedList, Succession, SuccessorAnswer, SuccessorRequest,
         },
     },
     control::calls::declare_calls,
@@ -15,16 +15,16 @@ use crate::{
 
 declare_calls! {
     internal;
-    show(page: &str, keys: Vec<PublicKey>, detail: Detail) -> Succession
+    show(page: &str, keys: Vec<PublicKey>, detail: SuccessorDetailLevel) -> Succession
         = InternalRequest::Successors(SuccessorRequest::Show { page: page.into(), keys, detail }),
         InternalAnswer::Successors(SuccessorAnswer::Successions(mut all)) => all.pop()?;
-    list(keys: Vec<PublicKey>, detail: Detail) -> Vec<Succession>
+    list(keys: Vec<PublicKey>, detail: SuccessorDetailLevel) -> Vec<Succession>
         = InternalRequest::Successors(SuccessorRequest::List { keys, detail }),
         InternalAnswer::Successors(SuccessorAnswer::Successions(all)) => all;
     unlisted() -> Vec<Id>
         = InternalRequest::Successors(SuccessorRequest::Unlisted),
         InternalAnswer::Successors(SuccessorAnswer::Unlisted(pages)) => pages;
-    reader_news(keys: Vec<PublicKey>) -> Vec<crate::api::reader_news::ReaderNews>
+    reader_news(keys: Vec<PublicKey>) -> Vec<crate::api::reader_news::SuccessorNews>
         = InternalRequest::Successors(SuccessorRequest::ReaderNews { keys }),
         InternalAnswer::Successors(SuccessorAnswer::ReaderNews(all)) => all;
     able_members(page: Id) -> Vec<PublicKey>

@@ -2,11 +2,11 @@
 
 use crate::{
     api::{
-        change::{Change, UndoneWork},
+        change::{ChangeDetails, UndoneWork},
         internal::{InternalAnswer, InternalRequest},
         timeline::{
-            EventCards, LastChange, ProposalCard, ProposalPlace, ProposedEntry, Seen,
-            TimelineAnswer, TimelineRequest, Unseen,
+            EventCards, LastChange, ProposalCard, ProposalPlace, ProposedEntry, SeenHeight,
+            TimelineAnswer, TimelineRequest, UnseenChanges,
         },
     },
     control::calls::declare_calls,
@@ -17,7 +17,7 @@ use crate::{
 
 declare_calls! {
     internal;
-    last_change(page: Id, owner: Owner) -> Option<Box<LastChange<Change>>>
+    last_change(page: Id, owner: Owner) -> Option<Box<LastChange<ChangeDetails>>>
         = InternalRequest::Timeline(TimelineRequest::LastChange(page, owner)),
         InternalAnswer::Timeline(TimelineAnswer::LastChange(change)) => change;
     find(page: Option<&str>, digits: String) -> ProposalPlace
@@ -29,7 +29,7 @@ declare_calls! {
     events(page: &str, events: Vec<Id>) -> EventCards
         = InternalRequest::Timeline(TimelineRequest::Events(page.into(), events)),
         InternalAnswer::Timeline(TimelineAnswer::Events(cards)) => cards;
-    unseen(keys: Vec<PublicKey>, seen: Vec<Seen>, count: usize) -> Vec<Unseen<Change>>
+    unseen(keys: Vec<PublicKey>, seen: Vec<SeenHeight>, count: usize) -> Vec<UnseenChanges<ChangeDetails>>
         = InternalRequest::Timeline(TimelineRequest::Unseen { keys, seen, count }),
         InternalAnswer::Timeline(TimelineAnswer::Unseen(pages)) => pages;
     undone(page: Id, author: Option<PublicKey>, entries: Vec<ProposedEntry>) -> Vec<UndoneWork>

@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        tree::{Hierarchy, RootNames, TreeRequest},
+        tree::{PageHierarchy, UnservedRootNames, TreeRequest},
     },
     control::calls::declare_calls,
     id::Id,
@@ -11,7 +11,7 @@ use crate::{
 
 declare_calls! {
     internal;
-    tree(request: TreeRequest) -> Hierarchy = InternalRequest::Tree(request), InternalAnswer::Tree(hierarchy) => hierarchy;
-    root_names(root: Id, agrees: Option<bool>) -> RootNames
+    tree(request: TreeRequest) -> PageHierarchy = InternalRequest::Tree(request), InternalAnswer::Tree(hierarchy) => hierarchy;
+    root_names(root: Id, agrees: Option<bool>) -> UnservedRootNames
         = InternalRequest::RootNames(root, agrees), InternalAnswer::RootNames(names) => names;
 }

@@ -4,7 +4,7 @@ use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
         links::NewLink,
-        trust::{Compared, Hole, TrustAnswer, TrustRequest},
+        trust::{KnownSealComparison, HistoryGap, TrustAnswer, TrustRequest},
     },
     control::calls::declare_calls,
     governance::known_seal::KnownSeal,
@@ -15,11 +15,11 @@ declare_calls! {
     internal;
     known_seal(page: &str) -> Option<KnownSeal>
         = InternalRequest::Trust(TrustRequest::KnownSeal(page.into())), InternalAnswer::Trust(TrustAnswer::KnownSeal(known)) => known;
-    offer(page: &str, known: KnownSeal) -> Option<Compared>
+    offer(page: &str, known: KnownSeal) -> Option<KnownSealComparison>
         = InternalRequest::Trust(TrustRequest::Offer(page.into(), known)), InternalAnswer::Trust(TrustAnswer::Offered(copy)) => copy;
     switch(page: Id, known: KnownSeal) -> ()
         = InternalRequest::Trust(TrustRequest::Switch(page, known)), InternalAnswer::Trust(TrustAnswer::Switched) => ();
-    holes(page: &str) -> Vec<Hole>
+    holes(page: &str) -> Vec<HistoryGap>
         = InternalRequest::Trust(TrustRequest::Holes(page.into())), InternalAnswer::Trust(TrustAnswer::Holes(holes)) => holes;
     newer_link(page: &str) -> Option<(Id, NewLink)>
         = InternalRequest::Trust(TrustRequest::NewerLink(page.into())), InternalAnswer::Trust(TrustAnswer::NewerLink(link)) => link;

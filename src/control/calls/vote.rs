@@ -4,7 +4,7 @@ use crate::{
     api::{
         error::submit::SubmitError,
         internal::{InternalAnswer, InternalRequest},
-        vote::{BallotDraft, NotVotable, TallyReport, TallyRequest, VoteAnswer, VoteRequest},
+        vote::{BallotDraft, NotVotableReason, TallyReport, TallyRequest, VoteAnswer, VoteRequest},
     },
     control::calls::declare_calls,
     key::RawKey,
@@ -13,7 +13,7 @@ use crate::{
 
 declare_calls! {
     internal;
-    prepare(page: &str, voter: RawKey, prefixes: Vec<String>) -> Result<Box<BallotDraft>, NotVotable>
+    prepare(page: &str, voter: RawKey, prefixes: Vec<String>) -> Result<Box<BallotDraft>, NotVotableReason>
         = InternalRequest::Vote(VoteRequest::Prepare { page: page.into(), voter, prefixes }),
         InternalAnswer::Vote(VoteAnswer::Prepared(draft)) => draft;
     cast(ballots: Vec<Rdata>, report: TallyRequest) -> Result<Box<TallyReport>, Box<SubmitError>>

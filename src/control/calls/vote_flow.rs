@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        vote_flow::{Carriers, FlowAnswer, FlowRequest, Standing},
+        vote_flow::{VoteDistribution, VoteFlowAnswer, VoteFlowRequest, LoanSummary},
     },
     control::calls::declare_calls,
     key::PublicKey,
@@ -11,9 +11,9 @@ use crate::{
 
 declare_calls! {
     internal;
-    standings(keys: Vec<PublicKey>) -> Vec<Standing>
-        = InternalRequest::VoteFlow(FlowRequest::Standings(keys)), InternalAnswer::VoteFlow(FlowAnswer::Standings(all)) => all;
-    carriers(page: &str) -> Carriers
-        = InternalRequest::VoteFlow(FlowRequest::Carriers(page.to_owned())),
-        InternalAnswer::VoteFlow(FlowAnswer::Carriers(carriers)) => *carriers;
+    standings(keys: Vec<PublicKey>) -> Vec<LoanSummary>
+        = InternalRequest::VoteFlow(VoteFlowRequest::Standings(keys)), InternalAnswer::VoteFlow(VoteFlowAnswer::Standings(all)) => all;
+    carriers(page: &str) -> VoteDistribution
+        = InternalRequest::VoteFlow(VoteFlowRequest::Carriers(page.to_owned())),
+        InternalAnswer::VoteFlow(VoteFlowAnswer::Carriers(carriers)) => *carriers;
 }

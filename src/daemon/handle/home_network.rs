@@ -3,7 +3,7 @@
 use super::DaemonHandle;
 use crate::{
     api::{
-        lookup::Reason,
+        lookup::AnswerReason,
         problem::{InternalProblem, Problem, home_network::HomeNetworkProblem},
     },
     dns::{forward::dns64::Dns64Use, query_name::QueryName},
@@ -28,33 +28,33 @@ impl DaemonHandle {
     }
 
     /// Says which resolvers get a name of the home. `None` if the name goes to the upstreams.
-    pub(crate) fn explain_home_name(&self, name: &QueryName) -> Option<Reason> {
+    pub(crate) fn explain_home_name(&self, name: &QueryName) -> Option<AnswerReason> {
         let resolvers = texts(self.forward.home_resolvers(name));
         if resolvers.is_empty() {
             return None;
         }
-        Some(Reason::Extended(answer_source::home_network(&resolvers)))
+        Some(AnswerReason::Extended(answer_source::home_network(&resolvers)))
     }
 
     /// Says how to give consent, if the network's resolver would then get this name.
-    pub(crate) fn explain_missing_consent(&self, name: &QueryName) -> Option<Reason> {
+    pub(crate) fn explain_missing_consent(&self, name: &QueryName) -> Option<AnswerReason> {
         let resolvers = texts(self.forward.resolvers_needing_consent_for(name));
         if resolvers.is_empty() {
             return None;
         }
-        Some(Reason::Problem(to_problem(HomeNetworkProblem::NameNeedsConsent { resolvers })))
+        Some(AnswerReason::Problem(to_problem(HomeNetworkProblem::NameNeedsConsent { resolvers })))
     }
 
     /// Says whether DNS64 makes the IPv6 addresses of a name. Blocks as [`DaemonHandle::follow`] does.
-    pub(crate) fn explain_dns64(&self, name: &QueryName) -> Option<Reason> {
+    pub(crate) fn explain_dns64(&self, name: &QueryName) -> Option<AnswerReason> {
         Some(match self.dns_runtime.block_on(self.forward.check_dns64_use(name))? {
             Dns64Use::Synthesized(nat64) => {
                 let prefixes = texts(&nat64.prefixes);
-                Reason::Extended(answer_source::dns64(&prefixes, nat64.from.as_deref()))
+                AnswerReason::Extended(answer_source::dns64(&prefixes, nat64.from.as_deref()))
             }
             Dns64Use::AwaitingConsent(resolvers) => {
                 let resolvers = texts(resolvers);
-                Reason::Problem(to_problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }))
+                AnswerReason::Problem(to_problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }))
             }
         })
     }

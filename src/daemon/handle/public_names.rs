@@ -142,7 +142,7 @@ fn may_be_captive_portal(settings: &UpstreamSettings, problems: &[Problem]) -> b
 }
 
 fn is_outage(problem: &Problem) -> bool {
-    is_down(problem) || problem.of_public_names().is_some_and(PublicNamesProblem::is_outage)
+    is_down(problem) || problem.as_public_names().is_some_and(PublicNamesProblem::is_outage)
 }
 
 fn is_down(problem: &Problem) -> bool {

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     api::{
-        absence::{LockRisk, LockStep, LockWarning},
+        absence::{LockRisk, LockRemedy, LockWarning},
         problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy},
     },
     governance::{
@@ -331,11 +331,11 @@ impl Absences {
         let lenders_needed =
             if is_lost && !is_early { self.count_lenders_needed(page, &away) } else { 0 };
         let step = if needs_machines || is_early {
-            LockStep::ReplaceMachines
+            LockRemedy::ReplaceMachines
         } else if lenders_needed > 0 {
-            LockStep::Renew(self.0.keys().copied().filter(|key| !is_present(key)).collect())
+            LockRemedy::Renew(self.0.keys().copied().filter(|key| !is_present(key)).collect())
         } else if is_lost {
-            LockStep::Renew(away)
+            LockRemedy::Renew(away)
         } else {
             suggest_removal(page, gone)
         };
@@ -403,12 +403,12 @@ fn has_lent_seat(page: &Governance, key: &PublicKey) -> bool {
 }
 
 /// The step that removes these members, without the removals that are proposed.
-fn suggest_removal(page: &Governance, mut members: Vec<PublicKey>) -> LockStep {
+fn suggest_removal(page: &Governance, mut members: Vec<PublicKey>) -> LockRemedy {
     let proposed: BTreeSet<RawKey> = page.pending_removals().map(|(key, _)| key).collect_tree();
 
     members.retain(|key| !proposed.contains(&key.raw()));
     members.truncate(ABSENT_REMOVED_MAX);
-    if members.is_empty() { LockStep::Vote } else { LockStep::Remove(members) }
+    if members.is_empty() { LockRemedy::Vote } else { LockRemedy::Remove(members) }
 }
 
 /// The warnings of the pages in which this node is a member's machine.
@@ -440,23 +440,23 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 fn warning_to_problem(page: &Governance, warning: LockWarning) -> Problem {
     let page = page.page().name().clone();
     let remedy: Option<Remedy> = match &warning.step {
-        LockStep::Remove(members) => match members[..] {
+        LockRemedy::Remove(members) => match members[..] {
             [key] => Some(Remedy::RemoveParticipant { page: page.clone(), key }),
             _ => InternalRemedy::RemoveMembers { page: page.clone(), members: members.clone() }
                 .into(),
         },
-        LockStep::Renew(without) => {
+        LockRemedy::Renew(without) => {
             Some(Remedy::RenewPage { selector: page.to_string(), without: without.clone() })
         }
-        LockStep::Vote | LockStep::ReplaceMachines => None,
+        LockRemedy::Vote | LockRemedy::ReplaceMachines => None,
     };
 
     if remedy.is_none() || warning.risk == LockRisk::Growing || warning.lenders_needed > 0 {
-        return Problem::from(InternalProblem::Absences { page, warning }).with(remedy);
+        return Problem::from(InternalProblem::Absences { page, warning }).with_remedy(remedy);
     }
     let is_stuck = warning.risk == LockRisk::Locked;
     Problem::new(ProblemKind::ParticipantsAway { page, away: warning.absent, is_stuck })
-        .with(remedy)
+        .with_remedy(remedy)
 }
 
 #[cfg(test)]
@@ -532,10 +532,10 @@ mod tests {
     fn a_member_who_still_signs_is_not_removed() {
         let step =
             |lost: &[u8], active: &[u8]| warning(&page(4, &[]), lost, 8, active).unwrap().step;
-        assert_eq!(step(&[3], &[]), LockStep::Remove(vec![key(3).public()]));
-        assert_eq!(step(&[3], &[3]), LockStep::ReplaceMachines);
-        assert_eq!(step(&[2, 3], &[2]), LockStep::ReplaceMachines);
-        assert!(matches!(step(&[2, 3], &[]), LockStep::Renew(without) if without.len() == 2));
+        assert_eq!(step(&[3], &[]), LockRemedy::Remove(vec![key(3).public()]));
+        assert_eq!(step(&[3], &[3]), LockRemedy::ReplaceMachines);
+        assert_eq!(step(&[2, 3], &[2]), LockRemedy::ReplaceMachines);
+        assert!(matches!(step(&[2, 3], &[]), LockRemedy::Renew(without) if without.len() == 2));
     }
 
     #[test]
@@ -576,7 +576,7 @@ mod tests {
         // The successor has four members, and needs three.
         let warning = warning(&club, &[2, 3], 8, &[]).unwrap();
         assert_eq!(warning.lenders_needed, 1);
-        assert!(matches!(warning.step, LockStep::Renew(without) if without.len() == 4));
+        assert!(matches!(warning.step, LockRemedy::Renew(without) if without.len() == 4));
     }
 
     #[test]
@@ -589,7 +589,7 @@ mod tests {
 
         let warning = warning(&club, &[1], 30, &[]).unwrap();
         assert_eq!((warning.stranded_seats, warning.has_margin), (2, true));
-        assert!(matches!(warning.step, LockStep::Remove(members) if members.len() == 3));
+        assert!(matches!(warning.step, LockRemedy::Remove(members) if members.len() == 3));
     }
 
     #[test]
@@ -598,7 +598,7 @@ mod tests {
         lend(&mut club, 39, 1, 99);
 
         let warning = warning(&club, &[99], 30, &[]).unwrap();
-        assert_eq!(warning.step, LockStep::Remove(vec![key(39).public()]));
+        assert_eq!(warning.step, LockRemedy::Remove(vec![key(39).public()]));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use super::survey::NodeSurvey;
 use crate::{
     api::{
-        admissions::{Addition, Admissions, HeldAdmissions},
+        admissions::{OpenAddition, OpenAdmissions, DelayedAdmissions},
         problem::{InternalProblem, Problem},
     },
     governance::{
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The open additions and the founder's handover.
-pub(crate) fn list_open_admissions(page: &Governance) -> Admissions {
+pub(crate) fn list_open_admissions(page: &Governance) -> OpenAdmissions {
     let is_open =
         |proposal: &&Proposal| matches!(page.state(proposal), State::Open | State::Passed);
     let of_roster =
@@ -24,7 +24,7 @@ pub(crate) fn list_open_admissions(page: &Governance) -> Admissions {
     let handover = open().find(|proposal| page.is_founder_handover(proposal));
     let additions =
         open().filter(|proposal| page.has_founders_approval(proposal)).filter_map(as_member_addition);
-    Admissions {
+    OpenAdmissions {
         additions: additions.take(ROSTER_CHAIN_MAX).collect(),
         handover: handover.map(|proposal| proposal.statement().id()),
         handover_voters: handover
@@ -41,7 +41,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 
     for page in survey.votable_pages().filter(|page| page.holds_back_addition()) {
         let mut newcomers = page.newcomers_without_node().copied();
-        let held = HeldAdmissions {
+        let held = DelayedAdmissions {
             page: page.page().name().clone(),
             selector: survey.node.name_selector(page.page()),
             newcomers: newcomers.by_ref().take(REVIEW_PEOPLE_MAX).collect(),
@@ -53,7 +53,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     problems
 }
 
-fn as_member_addition(proposal: &Proposal) -> Option<Addition> {
+fn as_member_addition(proposal: &Proposal) -> Option<OpenAddition> {
     let Change::SetRoster(SetRoster { change: RosterChange::Add(new), .. }) =
         &proposal.operation().change
     else {
@@ -61,7 +61,7 @@ fn as_member_addition(proposal: &Proposal) -> Option<Addition> {
     };
     let approvals = proposal.cast().filter(|(_, cast)| cast.choice == Choice::Approve);
     // A request to join is for power 1. Any other power needs a vote that shows it.
-    (new.power == 1).then(|| Addition {
+    (new.power == 1).then(|| OpenAddition {
         operation: proposal.statement().id(),
         key: new.key,
         approved_by: approvals.map(|(voter, _)| voter.raw()).collect(),

@@ -3,8 +3,8 @@
 use super::{Api, grants, hooks::HandlerHooks, survey::NodeSurvey};
 use crate::{
     api::{
-        files::{OldMachine, is_nameserver},
-        grants::{GrantProblem, GrantsOf, Holder, ROUTINE_SEARCH_MAX, Right},
+        files::{OldMachineSetup, is_system_nameserver},
+        grants::{GrantProblem, GrantFilter, GrantHolder, SEARCHED_PAGE_SIZE_MAX, GrantedRight},
         problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy, RestoreStep},
         seats::SeatProblem,
     },
@@ -38,20 +38,20 @@ pub(super) fn old_node_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 }
 
 fn step_to_problem(step: RestoreStep, remedy: Remedy) -> Problem {
-    Problem::new(ProblemKind::AfterRestore { step, is_last: false }).with(remedy)
+    Problem::new(ProblemKind::AfterRestore { step, is_last: false }).with_remedy(remedy)
 }
 
 /// The secrets that the backup left out, and that were not made again.
 pub(super) fn missing_secrets(
     api: Api<'_>,
-    old: &OldMachine,
+    old: &OldMachineSetup,
 ) -> impl Iterator<Item = &'static Declared> {
     let left_out = old.left_out.iter().filter_map(|name| Declared::of(name));
     left_out.filter(move |file| !api.node.store.has_file(file))
 }
 
 /// The steps that need no other participant.
-pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachine) -> Vec<Problem> {
+pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachineSetup) -> Vec<Problem> {
     let mut steps = Vec::from_iter(warn_of_restored_grants(api));
     if let Some(old) = replaced_node_key(api, old) {
         steps.extend(find_old_machine_listings(api, old));
@@ -67,7 +67,7 @@ pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachine) -> Vec<Pr
     if old.had_daemon && api.daemon.is_none() {
         steps.push(step_to_problem(RestoreStep::NoDaemon, Remedy::StartAtLogin));
     }
-    if old.was_nameserver && !is_nameserver() {
+    if old.was_nameserver && !is_system_nameserver() {
         steps.push(step_to_problem(RestoreStep::NoNameserver, Remedy::EnableNameserver));
     }
     if old.had_https && !api.daemon.is_some_and(Features::serves_https) {
@@ -84,22 +84,22 @@ fn warn_of_restored_grants(api: Api<'_>) -> Option<Problem> {
     }
 
     let problem = InternalProblem::Grants(GrantProblem::Reopened(open));
-    Some(Problem::from(problem).with(InternalRemedy::DismissRestore))
+    Some(Problem::from(problem).with_remedy(InternalRemedy::DismissRestore))
 }
 
 /// The key of the backup's node, unless this node has it.
-fn replaced_node_key(api: Api<'_>, old: &OldMachine) -> Option<PublicKey> {
+fn replaced_node_key(api: Api<'_>, old: &OldMachineSetup) -> Option<PublicKey> {
     PublicKey::parse(old.node.as_deref()?).ok().filter(|old| *old != api.node.key())
 }
 
 /// The pages in which the old machine has stopped sealing, but still opens the members' services.
 fn find_old_machine_listings(api: Api<'_>, old: PublicKey) -> Vec<Problem> {
-    let of = GrantsOf { nodes: vec![old], ..GrantsOf::default() };
+    let of = GrantFilter { nodes: vec![old], ..GrantFilter::default() };
     let mut problems: Vec<Problem> = Vec::new();
 
-    for grant in grants::list_grants_of_small_pages(api, &of, ROUTINE_SEARCH_MAX).listed {
-        if let Right::Machine { name: Some(machine), is_sealing: false } = grant.right
-            && let Some(page) = grant.page.filter(|_| grant.holder == Holder::Node(old))
+    for grant in grants::list_grants_of_small_pages(api, &of, SEARCHED_PAGE_SIZE_MAX).listed {
+        if let GrantedRight::Machine { name: Some(machine), is_sealing: false } = grant.right
+            && let Some(page) = grant.page.filter(|_| grant.holder == GrantHolder::Node(old))
         {
             let listed = GrantProblem::OldMachineListed { page: page.name, machine };
             problems.push(InternalProblem::Grants(listed).into());
@@ -111,7 +111,7 @@ fn find_old_machine_listings(api: Api<'_>, old: PublicKey) -> Vec<Problem> {
 }
 
 /// The step for a page whose participants still name the old node.
-fn check_old_node_hosting(survey: &NodeSurvey<'_>, old: &OldMachine, page: &Governance) -> Option<Problem> {
+fn check_old_node_hosting(survey: &NodeSurvey<'_>, old: &OldMachineSetup, page: &Governance) -> Option<Problem> {
     let api = survey.api;
     let own = api.node.key();
     let old =

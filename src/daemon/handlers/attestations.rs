@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use super::{Api, survey::NodeSurvey};
 use crate::{
     api::{
-        page::{Freshness, FreshnessReason},
+        page::{PageFreshness, FreshnessReason},
         problem::{InternalProblem, Problem, ProblemKind, Remedy, StaleReason},
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     },
@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The answer to `djdns attestations`.
-pub(crate) fn build_report(api: Api<'_>, governance: &Governance) -> (FieldReport, Freshness) {
+pub(crate) fn build_report(api: Api<'_>, governance: &Governance) -> (FieldReport, PageFreshness) {
     let page = governance.page();
     let field = api.node.field(&page.id());
     let picture = field.picture(governance, api.node.now());
@@ -80,7 +80,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         let reason = find_stale_reason(survey.api, page, &node.picture(page))?;
         let kind =
             ProblemKind::PageStale { page: name.clone(), is_ahead: is_seal_dated_ahead(node, page), reason };
-        Some(Problem::new(kind).with(Remedy::ShowAttestations { page: name.clone() }))
+        Some(Problem::new(kind).with_remedy(Remedy::ShowAttestations { page: name.clone() }))
     };
 
     let mut problems = Vec::new();
@@ -116,7 +116,7 @@ fn find_last_confirming_node(api: Api<'_>, picture: &Picture) -> Option<(PublicK
 }
 
 /// Why the page is fresh or stale.
-pub(crate) fn explain_freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> Freshness {
+pub(crate) fn explain_freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> PageFreshness {
     // The text about a stale page already names its own seal.
     let peers = api.peers().filter(|_| !is_seal_dated_ahead(api.node, page));
     let postponed = peers.and_then(|peers| peers.postponed(&page.page().id()));
@@ -126,7 +126,7 @@ pub(crate) fn explain_freshness(api: Api<'_>, page: &Governance, picture: &Pictu
         (_, attestations::Freshness::Unsealable) => FreshnessReason::Unsealable,
         _ => FreshnessReason::Confirmed,
     };
-    Freshness { reason, postponed }
+    PageFreshness { reason, postponed }
 }
 
 /// The participants that each node seals for.

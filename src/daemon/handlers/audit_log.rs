@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, HashMap};
 use super::sealed_nodes::SealedNodeTracker;
 use crate::{
     api::{
-        change::Subject,
-        history::{Contents, Row, Sealed, Signed},
+        change::OperationSubject,
+        history::{HistoryRowContents, HistoryRow, SealEffect, SealSignatures},
         report::history::RowKind,
         request::Failure,
     },
@@ -44,7 +44,7 @@ use crate::{
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn read_all_rows(node: &Node, page: &Id) -> Result<Vec<Row>, Failure> {
+pub(crate) fn read_all_rows(node: &Node, page: &Id) -> Result<Vec<HistoryRow>, Failure> {
     let mut reader = RowBuilder::default();
     let read = node.store.read(page, Cursor::START, &mut |record| {
         reader.add_record(record.kind, &record.bytes);
@@ -65,7 +65,7 @@ pub(crate) fn read_rows_before(
     page: &Id,
     end: Cursor,
     bytes: u64,
-) -> Result<(Vec<Row>, Cursor), Failure> {
+) -> Result<(Vec<HistoryRow>, Cursor), Failure> {
     let mut reader = RowBuilder::default();
     let read = node.store.read_before(page, end, bytes, &mut |record| {
         reader.add_record(record.kind, &record.bytes);
@@ -78,14 +78,14 @@ pub(crate) fn read_rows_before(
     // The statements of a seal may be older than the range.
     let listed = rows.iter_mut().flat_map(|row| &mut row.seal).flat_map(|seal| &mut seal.applied);
     let missing: Vec<_> =
-        listed.filter(|(_, contents)| matches!(contents, Contents::Unknown)).collect();
+        listed.filter(|(_, contents)| matches!(contents, HistoryRowContents::Unknown)).collect();
     if needs_earlier || missing.len() as u64 * LOG_LOOKUP_BYTES > start.offset() {
         return read_rows_before(node, page, end, u64::MAX);
     }
     for (id, contents) in missing {
         let statement = node.stored_statement(page, id);
         *contents =
-            statement.and_then(|statement| summarize_applied(&statement)).unwrap_or(Contents::Unknown);
+            statement.and_then(|statement| summarize_applied(&statement)).unwrap_or(HistoryRowContents::Unknown);
     }
     // One note dates all records of an import, which fill many frames.
     if rows.first().is_some_and(|row| row.time.is_none())
@@ -120,14 +120,14 @@ struct RowBuilder {
     needs_earlier: bool,
     note: Option<Note>,
     /// The operations and presences, for the seals that apply them.
-    applied: HashMap<Id, Contents>,
+    applied: HashMap<Id, HistoryRowContents>,
     /// The seals so far, by height, with their signatures.
-    seals: BTreeMap<u64, (Id, Signed)>,
+    seals: BTreeMap<u64, (Id, SealSignatures)>,
     /// The nodes of the participants under the last seal.
     nodes: SealedNodeTracker,
     /// The number of state entries since the last snapshot.
     leaves: usize,
-    rows: Vec<Row>,
+    rows: Vec<HistoryRow>,
 }
 
 impl RowBuilder {
@@ -161,13 +161,13 @@ impl RowBuilder {
     fn add_genesis(&mut self, bytes: &[u8]) {
         let Ok(genesis) = Genesis::decode(bytes) else { return };
         let raw = genesis.raw();
-        self.rows.push(Row {
+        self.rows.push(HistoryRow {
             time: Some(Timestamp(raw.created)),
             cause: Cause::Founded.into(),
             kind: RowKind::Founded,
             id: genesis.id(),
             author: None,
-            contents: Contents::Founding { name: raw.name.clone(), participants: raw.roster.len() },
+            contents: HistoryRowContents::Founding { name: raw.name.clone(), participants: raw.roster.len() },
             seal: None,
             diff: Vec::new(),
         });
@@ -181,13 +181,13 @@ impl RowBuilder {
         if landing.height == 0 {
             return;
         }
-        let contents = Contents::Snapshot { height: landing.height, leaves };
+        let contents = HistoryRowContents::Snapshot { height: landing.height, leaves };
         self.push_row(RowKind::Jump, landing.seal, None, contents, None);
     }
 
     fn add_fork_decision(&mut self, bytes: &[u8]) {
         let Ok(Decision { height, seal, .. }) = Decision::decode(bytes) else { return };
-        self.push_row(RowKind::Decision, seal, None, Contents::Decision { height }, None);
+        self.push_row(RowKind::Decision, seal, None, HistoryRowContents::Decision { height }, None);
     }
 
     fn add_statement(&mut self, bytes: &[u8]) {
@@ -198,13 +198,13 @@ impl RowBuilder {
             Body::Ballot(ballot) => {
                 let rows = ballot.rows.clone();
                 let reason = ballot.reason.clone();
-                (RowKind::Ballot, Contents::Ballot { rows, reason })
+                (RowKind::Ballot, HistoryRowContents::Ballot { rows, reason })
             }
             Body::Batch(batch) => {
-                (RowKind::Batch, Contents::Batch { operations: batch.operations.len() })
+                (RowKind::Batch, HistoryRowContents::Batch { operations: batch.operations.len() })
             }
             Body::Presence(presence) => {
-                (RowKind::Presence, Contents::Presence(Box::new(presence.clone())))
+                (RowKind::Presence, HistoryRowContents::Presence(Box::new(presence.clone())))
             }
         };
         let id = statement.id();
@@ -219,11 +219,11 @@ impl RowBuilder {
         let contents = &record.contents;
         self.needs_earlier |= is_fork || record.certificate.is_short();
         let ids = contents.presences.iter().chain(&contents.operations);
-        let line = |id: &Id| (*id, self.applied.get(id).cloned().unwrap_or(Contents::Unknown));
-        let applied: Vec<(Id, Contents)> = ids.map(line).collect();
+        let line = |id: &Id| (*id, self.applied.get(id).cloned().unwrap_or(HistoryRowContents::Unknown));
+        let applied: Vec<(Id, HistoryRowContents)> = ids.map(line).collect();
         let nodes = record.certificate.commits.iter().filter_map(|c| PublicKey::admit(c.node).ok());
         let signers = self.nodes.signers(&record.certificate);
-        let signed = Signed { signers, nodes: nodes.collect() };
+        let signed = SealSignatures { signers, nodes: nodes.collect() };
         let height = seal.height;
         let time = Timestamp(seal.time);
         let mut contradicts = None;
@@ -233,14 +233,14 @@ impl RowBuilder {
             self.seals.insert(height, (seal.id(), signed.clone()));
             self.nodes.on_seal(contents);
         }
-        let sealed = Sealed { height, time, signed, applied, contradicts, voted_twice: Vec::new() };
+        let sealed = SealEffect { height, time, signed, applied, contradicts, voted_twice: Vec::new() };
         let operations = contents.operations.len();
         let presences = contents.presences.len();
         self.push_row(
             if is_fork { RowKind::Fork } else { RowKind::Seal },
             seal.id(),
             None,
-            Contents::Seal { operations, presences },
+            HistoryRowContents::Seal { operations, presences },
             Some(Box::new(sealed)),
         );
     }
@@ -250,20 +250,20 @@ impl RowBuilder {
         kind: RowKind,
         id: Id,
         author: Option<PublicKey>,
-        contents: Contents,
-        seal: Option<Box<Sealed>>,
+        contents: HistoryRowContents,
+        seal: Option<Box<SealEffect>>,
     ) {
         let time = self.note.as_ref().map(|note| Timestamp(note.time));
         let cause = self.note.as_ref().map_or(String::new(), |note| note.what.clone());
-        self.rows.push(Row { time, cause, kind, id, author, contents, seal, diff: Vec::new() });
+        self.rows.push(HistoryRow { time, cause, kind, id, author, contents, seal, diff: Vec::new() });
     }
 }
 
 /// An operation or a presence, for the seal that applies it.
-fn summarize_applied(statement: &Statement) -> Option<Contents> {
+fn summarize_applied(statement: &Statement) -> Option<HistoryRowContents> {
     match statement.body() {
         Body::Operation(operation) => Some(summarize_with_records(operation)),
-        Body::Presence(presence) => Some(Contents::SealedPresence(Box::new(presence.clone()))),
+        Body::Presence(presence) => Some(HistoryRowContents::SealedPresence(Box::new(presence.clone()))),
         _ => None,
     }
 }
@@ -273,7 +273,7 @@ fn summarize_applied(statement: &Statement) -> Option<Contents> {
 const RECORDS_CHARS_MAX: usize = 200;
 
 /// An operation with the records that it sets. The audit log hashes their text, so it must not change.
-fn summarize_with_records(operation: &Operation) -> Contents {
+fn summarize_with_records(operation: &Operation) -> HistoryRowContents {
     let of_set = |set: &RecordSet| {
         let rtype = set.rtype;
         let line = move |rdata: &Rdata| format!("{rtype} {}", data_text(rtype, &rdata.0));
@@ -284,5 +284,5 @@ fn summarize_with_records(operation: &Operation) -> Contents {
         _ => Vec::new(),
     };
     let records = shortened(records.join(", "), RECORDS_CHARS_MAX);
-    Contents::Operation { subject: Subject::of(&operation.change, None), records }
+    HistoryRowContents::Operation { subject: OperationSubject::of(&operation.change, None), records }
 }

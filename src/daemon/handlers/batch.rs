@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use super::{operations, quorum::SeatAvailability};
 use crate::{
     api::{
-        proposal::{Batch, Proposal, ProposalState, Rival},
+        proposal::{Batch, Proposal, ProposalState, RivalProposal},
         report::Power,
     },
     governance::{Governance, agenda::AgendaItem, statement::Statement, tally::Tally},
@@ -69,7 +69,7 @@ pub(crate) fn report_batch(
     let mut states: BTreeMap<&str, (ProposalState, usize)> = BTreeMap::new();
     for id in ids {
         let state = operations::find_operation_state(page, id).unwrap_or(ProposalState::Unknown);
-        states.entry(state.word()).or_insert((state, 0)).1 += 1;
+        states.entry(state.as_str()).or_insert((state, 0)).1 += 1;
     }
     let tallies: Vec<Tally> = ids.iter().filter_map(|id| find_tally(page, id)).collect();
     let range = |of: fn(&Tally) -> u128| {
@@ -103,8 +103,8 @@ pub(crate) fn report_batch(
 }
 
 /// The first proposals that compete with a batch for a name. Another batch is named once.
-fn find_rivals(page: &Governance, item: &AgendaItem<'_>) -> Vec<Rival> {
-    let mut rivals: Vec<Rival> = Vec::new();
+fn find_rivals(page: &Governance, item: &AgendaItem<'_>) -> Vec<RivalProposal> {
+    let mut rivals: Vec<RivalProposal> = Vec::new();
     for operation in item.votable_operations() {
         for rival in operations::find_rivals(page, operation, &page.state(operation)) {
             let id = rival.listed_id();

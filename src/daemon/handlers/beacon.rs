@@ -84,7 +84,7 @@ pub(crate) fn find_problems(node: &Node) -> Vec<Problem> {
             let is_expired = beacon.is_expired(now);
             let kind =
                 ProblemKind::BeaconExpiring { page, owner, expires, is_expired, is_misdated };
-            problems.push(Problem::new(kind).with(remedy));
+            problems.push(Problem::new(kind).with_remedy(remedy));
         }
     }
     problems

@@ -6,11 +6,11 @@ use super::{Api, grants, light, survey::NodeSurvey};
 use crate::{
     api::{
         carry_over::{
-            Binding, CarriedOver, CarryAnswer, CarryRequest, EarlierPresence, Neighbors,
-            NotCarriedOver, Replacement, Sealer,
+            PageBoundItem, CarryOverReport, CarryOverAnswer, CarryOverRequest, PredecessorPresence, PredecessorAndSuccessor,
+            CarryOverLeftovers, PageReplacement, SealingMachine,
         },
         grants::GrantPage,
-        light::LightRequest,
+        light::LightCopyRequest,
         problem::{InternalProblem, InternalRemedy, Problem},
         request::Failure,
     },
@@ -26,41 +26,41 @@ use crate::{
 /// Implemented by [`Features`].
 pub(crate) trait CarryOverHooks {
     /// The settings and stored items of features that belong to the old page.
-    fn list_bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding>;
+    fn list_bindings(api: Api<'_>, pages: &PageReplacement) -> Vec<PageBoundItem>;
 
     /// Moves these bindings to the new page, as far as that is possible.
-    fn carry_over(api: Api<'_>, pages: &Replacement) -> Result<(), Failure>;
+    fn carry_over(api: Api<'_>, pages: &PageReplacement) -> Result<(), Failure>;
 }
 
 pub(super) fn handle(
     api: Api<'_>,
-    request: CarryRequest,
+    request: CarryOverRequest,
     progress: Progress,
-) -> Result<CarryAnswer, Failure> {
+) -> Result<CarryOverAnswer, Failure> {
     let node = api.node;
 
     Ok(match request {
-        CarryRequest::Carry { old, new } => {
+        CarryOverRequest::Carry { old, new } => {
             let carried =
                 move_to_successor(api, node.select_stored_page(&old)?, node.select_stored_page(&new)?, progress)?;
-            CarryAnswer::Carried(Some(Box::new(carried)))
+            CarryOverAnswer::Carried(Some(Box::new(carried)))
         }
-        CarryRequest::CarryIfRenewed { old, new } => {
+        CarryOverRequest::CarryIfRenewed { old, new } => {
             let is_meant = node.is_renewal(&old, &new) && !demo::has_page(&old);
             let carried = if is_meant { Some(move_to_successor(api, old, new, progress)?) } else { None };
-            CarryAnswer::Carried(carried.map(Box::new))
+            CarryOverAnswer::Carried(carried.map(Box::new))
         }
-        CarryRequest::Neighbors { page } => CarryAnswer::Neighbors(Neighbors {
+        CarryOverRequest::Neighbors { page } => CarryOverAnswer::Neighbors(PredecessorAndSuccessor {
             predecessor: node.migrated_from(&page).map(|(old, _)| old.page().id()),
             successor: node.active_migration_target(&page).and_then(|new| find_page_label(node, new)),
         }),
-        CarryRequest::EarlierPresence { page, member } => {
-            CarryAnswer::EarlierPresence(find_predecessor_presence(api, &page, &member).map(Box::new))
+        CarryOverRequest::EarlierPresence { page, member } => {
+            CarryOverAnswer::EarlierPresence(find_predecessor_presence(api, &page, &member).map(Box::new))
         }
     })
 }
 
-fn move_to_successor(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarriedOver, Failure> {
+fn move_to_successor(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarryOverReport, Failure> {
     let node = api.node;
     let pages = describe_replacement(node, old, new)
         .ok_or_else(|| Failure::refused("a page has not arrived yet, or is damaged"))?;
@@ -99,19 +99,19 @@ fn move_to_successor(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Resu
     let mut left = list_bindings(api, &pages);
     let mut moved = before;
     moved.retain(|binding| binding.is_movable() && !left.contains(binding));
-    moved.extend(has_settings.then_some(Binding::FollowSettings));
+    moved.extend(has_settings.then_some(PageBoundItem::FollowSettings));
 
     let waiting = node.page(&old).map(|page| inbox::waiting(node, &page, node.now()));
     if let Some(Ok(count @ 1..)) = waiting {
-        left.push(Binding::Requests { count });
+        left.push(PageBoundItem::Requests { count });
     }
-    Ok(CarriedOver { pages, moved, left })
+    Ok(CarryOverReport { pages, moved, left })
 }
 
 /// Copies how the old page is followed. Returns whether the user had set anything.
-fn copy_settings(api: Api<'_>, pages: &Replacement, progress: Progress) -> Result<bool, Failure> {
+fn copy_settings(api: Api<'_>, pages: &PageReplacement, progress: Progress) -> Result<bool, Failure> {
     let node = api.node;
-    let Replacement { old, new } = pages;
+    let PageReplacement { old, new } = pages;
 
     let mut has_copied = node.copy_follow_policy(&old.id, &new.id)?;
     has_copied |= node.copy_history_setting(&old.id, &new.id)?;
@@ -125,34 +125,34 @@ fn copy_settings(api: Api<'_>, pages: &Replacement, progress: Progress) -> Resul
 
     if let (Some(is_light), None) = (node.light_choice(&old.id), node.light_choice(&new.id)) {
         // A page that is needed whole here stays whole.
-        let request = LightRequest::Follow { page: new.id.to_string(), is_light };
+        let request = LightCopyRequest::Follow { page: new.id.to_string(), is_light };
         has_copied |= light::handle(api, request, progress).is_ok();
     }
     Ok(has_copied)
 }
 
 /// What belongs to the old page, and would not work for the new page.
-fn list_bindings(api: Api<'_>, pages: &Replacement) -> Vec<Binding> {
-    let Replacement { old, new } = pages;
+fn list_bindings(api: Api<'_>, pages: &PageReplacement) -> Vec<PageBoundItem> {
+    let PageReplacement { old, new } = pages;
     let mut found = Features::list_bindings(api, pages);
 
     let mut granted = grants::list_local_grants(api).listed;
     granted.retain(|grant| grant.page.as_ref() == Some(old));
-    found.extend(granted.iter().filter_map(|grant| Binding::of_right(&grant.right)));
+    found.extend(granted.iter().filter_map(|grant| PageBoundItem::for_right(&grant.right)));
 
     if pages.is_renaming() {
         let keys = api.node.name_keys().unwrap_or_default();
         let claimed: Vec<_> = keys.iter().map(|key| key.name().clone()).collect();
         let below = claimed.iter().filter(|name| name.parent().as_ref() == Some(&old.name));
         let unclaimed =
-            below.filter(|name| pages.rename(name).is_none_or(|new| !claimed.contains(&new)));
-        found.extend(unclaimed.map(|name| Binding::ClaimedName { name: name.clone() }));
+            below.filter(|name| pages.map_to_new_name(name).is_none_or(|new| !claimed.contains(&new)));
+        found.extend(unclaimed.map(|name| PageBoundItem::ClaimedName { name: name.clone() }));
 
         if let Some(rules) = api.daemon.and_then(|daemon| daemon.notifier()?.transfers.rules())
             && (rules.allows_page(&old.name) && !rules.allows_page(&new.name)
                 || rules.is_public_domain(&old.name) && !rules.is_public_domain(&new.name))
         {
-            found.push(Binding::TransferSetting);
+            found.push(PageBoundItem::TransferSetting);
         }
     }
 
@@ -178,16 +178,16 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         let pages = describe_replacement(node, old, new)?;
 
         let mut left = list_bindings(survey.api, &pages);
-        left.retain(Binding::concerns_others);
+        left.retain(PageBoundItem::concerns_others);
         if left.is_empty() {
             return None;
         }
 
-        let is_movable = left.iter().any(Binding::is_movable);
-        let left = Box::new(NotCarriedOver { pages, left });
+        let is_movable = left.iter().any(PageBoundItem::is_movable);
+        let left = Box::new(CarryOverLeftovers { pages, left });
         let problem = Problem::from(InternalProblem::NotCarriedOver(left));
         Some(if is_movable {
-            problem.with(InternalRemedy::CarryOver { old, new })
+            problem.with_remedy(InternalRemedy::CarryOver { old, new })
         } else {
             problem
         })
@@ -197,7 +197,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 }
 
 /// A member's name and machines on the predecessor of a page. Loans are signed for one page, and do not move.
-fn find_predecessor_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<EarlierPresence> {
+fn find_predecessor_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<PredecessorPresence> {
     let node = api.node;
     let (old, _) = node.migrated_from(page)?;
     let new = node.page(page)?;
@@ -211,7 +211,7 @@ fn find_predecessor_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Opt
         let is_own = list.get(&sealer.raw()).is_some();
         *sealer != node.key() && (is_own || earlier.away.is_empty() && !is_left_out(sealer))
     });
-    let sealer = sealer.map(|key| Sealer {
+    let sealer = sealer.map(|key| SealingMachine {
         key,
         is_connected: api.peers().is_some_and(|peers| peers.is_connected(&key)),
         has_page: api.peers().is_some_and(|peers| peers.syncs_with(page, key)),
@@ -222,11 +222,11 @@ fn find_predecessor_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Opt
     if earlier.has_chosen_name() {
         settings.set_name(Some(earlier.name().unwrap_or_default()));
     }
-    Some(EarlierPresence { settings, sealer })
+    Some(PredecessorPresence { settings, sealer })
 }
 
-fn describe_replacement(node: &Node, old: Id, new: Id) -> Option<Replacement> {
-    Some(Replacement { old: find_page_label(node, old)?, new: find_page_label(node, new)? })
+fn describe_replacement(node: &Node, old: Id, new: Id) -> Option<PageReplacement> {
+    Some(PageReplacement { old: find_page_label(node, old)?, new: find_page_label(node, new)? })
 }
 
 fn find_page_label(node: &Node, id: Id) -> Option<GrantPage> {

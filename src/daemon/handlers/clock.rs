@@ -30,7 +30,7 @@ fn check_unconfirmed_clock(survey: &NodeSurvey<'_>) -> Option<Problem> {
     let hosted = survey.own.iter().filter(|page| page.is_named(&node.key()));
     let lag = hosted.map(|page| node.clock_lag(page)).max().filter(|lag| !lag.is_zero())?;
     let kind = ProblemKind::ClockUnconfirmed { now: node.timestamp(), jump: lag };
-    Some(Problem::new(kind).with(Remedy::ConfirmClock))
+    Some(Problem::new(kind).with_remedy(Remedy::ConfirmClock))
 }
 
 /// The newest seal of a page is dated ahead, this node seals the page alone, and no peer has reported the same.
@@ -72,7 +72,7 @@ fn check_seal_far_ahead(survey: &NodeSurvey<'_>, governance: &Governance) -> Opt
     }
 
     let remedy = Remedy::RenewPage { selector: node.name_selector(page), without: Vec::new() };
-    Some(Problem::new(ProblemKind::SealFarAhead { page: page.name().clone(), ahead }).with(remedy))
+    Some(Problem::new(ProblemKind::SealFarAhead { page: page.name().clone(), ahead }).with_remedy(remedy))
 }
 
 /// Whether no single node can seal a page.

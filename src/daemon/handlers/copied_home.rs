@@ -3,7 +3,7 @@
 use super::survey::NodeSurvey;
 use crate::{
     api::{
-        copied_home::CopyStage,
+        copied_home::CopiedHomeStage,
         problem::{InternalProblem, Problem},
     },
     governance::Governance,
@@ -17,7 +17,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let key = survey.node.key();
     let knows_key =
         |page: &Governance| !page.page().is_demonstration() && page.seating().includes_node(&key);
-    if stage == CopyStage::Unanswered && !survey.pages.iter().any(knows_key) {
+    if stage == CopiedHomeStage::Unanswered && !survey.pages.iter().any(knows_key) {
         return Vec::new();
     }
 

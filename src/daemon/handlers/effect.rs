@@ -6,8 +6,8 @@ use self::site_version::SiteVersionMatch;
 use super::operations;
 use crate::{
     api::{
-        change::Subject,
-        effect::{Effect, Irreversible, LaterChange, Previous},
+        change::OperationSubject,
+        effect::{AppliedChanges, IrreversibleReason, LaterChange, PreviousValues},
         error::proposal::ProposalError,
         report::effect::ChangedEntry,
         request::Failure,
@@ -41,7 +41,7 @@ pub(crate) fn report_effect(
     prefix: &str,
     after: usize,
     progress: Progress,
-) -> Result<Effect, Failure> {
+) -> Result<AppliedChanges, Failure> {
     let versions = load_versions(node, page, prefix)?;
     if versions.ids_with_prefix(prefix).is_empty()
         && let Some(version) = site_version::find_by_prefix(node, page, prefix)?
@@ -59,7 +59,7 @@ pub(crate) fn report_effect(
     let id = find_id_by_prefix(page, &versions, prefix)?;
     let batch = versions.statement(&id).and_then(|statement| statement.as_batch());
     let ids = batch.map_or(std::slice::from_ref(&id), |batch| &batch.operations);
-    let mut effect = Effect {
+    let mut effect = AppliedChanges {
         page: page.page().name().clone(),
         id,
         subject: find_subject(&versions, &id),
@@ -99,12 +99,12 @@ pub(crate) fn report_effect(
             let entry = versions.entry_change(id).and_then(|changed| changed.before);
             let previous = Box::new(find_previous_value(change, before, entry.as_ref()));
             let why =
-                find_subject(&versions, id).map(|subject| Irreversible::NotNames(subject, previous));
+                find_subject(&versions, id).map(|subject| IrreversibleReason::NotNames(subject, previous));
             effect.others.extend(why.map(|why| (*id, why)));
             continue;
         };
         let Some(before) = changed.before else {
-            effect.others.push((*id, Irreversible::RecordsNotStored(changed.owner)));
+            effect.others.push((*id, IrreversibleReason::RecordsNotStored(changed.owner)));
             continue;
         };
         bytes += estimate_entry_bytes(&before) + estimate_entry_bytes(&changed.after);
@@ -160,14 +160,14 @@ fn find_id_by_prefix(page: &Governance, versions: &EntryVersionLog, prefix: &str
     }
 }
 
-fn find_subject(versions: &EntryVersionLog, id: &Id) -> Option<Subject> {
+fn find_subject(versions: &EntryVersionLog, id: &Id) -> Option<OperationSubject> {
     let change = &versions.operation(id)?.change;
     let changed = versions.entry_change(id).filter(|_| matches!(change, Change::SetEntry(_)));
-    Some(changed.map_or_else(|| Subject::of(change, None), |changed| Subject::of_entry(&changed)))
+    Some(changed.map_or_else(|| OperationSubject::of(change, None), |changed| OperationSubject::of_entry(&changed)))
 }
 
 /// `before` is the page before the change, and `entry` the entry that it relinked, if they are known.
-fn find_previous_value(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) -> Previous {
+fn find_previous_value(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) -> PreviousValues {
     let key = match change {
         Change::SetRoster(set) => match &set.change {
             RosterChange::Remove(key) => Some(*key),
@@ -176,7 +176,7 @@ fn find_previous_value(change: &Change, before: Option<&Page>, entry: Option<&Re
         },
         _ => None,
     };
-    Previous {
+    PreviousValues {
         link: entry.and_then(RecordSets::page_link).map(|link| link.page),
         power: key.and_then(|key| before?.roster().power(&PublicKey::admit(key).ok()?)),
         parameters: before.map(|page| page.parameters().clone()),

@@ -3,7 +3,7 @@
 use super::{Api, history, keys};
 use crate::{
     api::{
-        excerpt::{Excerpt, ExcerptOf, NameRow, RecordRow, Subject},
+        excerpt::{PageExcerpt, ExcerptQuery, NameRow, RecordRow, ExcerptSubject},
         page::PageAnswer,
         request::{Answer, Failure},
     },
@@ -29,26 +29,26 @@ const LISTED_RECORDS_MAX: usize = 8;
 ///
 /// # Errors
 /// [`Failure`] when the history cannot be read.
-pub(crate) fn read_excerpt(api: Api<'_>, page: &Governance, of: &ExcerptOf) -> Result<Answer, Failure> {
+pub(crate) fn read_excerpt(api: Api<'_>, page: &Governance, of: &ExcerptQuery) -> Result<Answer, Failure> {
     let node = api.node;
-    let mut excerpt = Excerpt::default();
+    let mut excerpt = PageExcerpt::default();
     let mut details = None;
     match &of.subject {
-        Subject::Overview => {
+        ExcerptSubject::Overview => {
             if of.names > 0 {
                 (excerpt.names, excerpt.more) = list_names(page, of);
             }
             (excerpt.sealed_by, excerpt.sealed_by_count) = list_seal_signers(node, page);
             details = Some(Box::new(api.page_details(page, of.participants)));
         }
-        Subject::History(part) => return history::read_history_part(node, page, part).map(Answer::HistoryRows),
-        Subject::People => excerpt.people = Some(keys::list_key_names_on_page(node, page)),
+        ExcerptSubject::History(part) => return history::read_history_part(node, page, part).map(Answer::HistoryRows),
+        ExcerptSubject::People => excerpt.people = Some(keys::list_key_names_on_page(node, page)),
     }
     Ok(PageAnswer::Excerpt(Box::new(excerpt), details).into())
 }
 
 /// The first names after a given name, and the number of remaining names.
-fn list_names(page: &Governance, of: &ExcerptOf) -> (Vec<NameRow>, usize) {
+fn list_names(page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow>, usize) {
     let search = TextSearch::new(&of.find, page.page().name());
     let mut found: Vec<(Owner, Ratified)> = page
         .outline()

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     api::{
-        lookup::{AnswerStatus, Explained, Note, Reason, Step, Verdict},
+        lookup::{AnswerStatus, NameExplanation, AnswerNote, AnswerReason, LookupPathPage, DnssecVerdict},
         problem::{FetchProgress, InternalProblem, Problem, ProblemKind},
         proposal::{Proposal as Reported, ProposalState},
     },
@@ -35,7 +35,7 @@ use crate::{
 };
 
 /// Explains the answer for a name.
-pub(crate) fn explain_name(api: Api<'_>, name: &Name) -> Explained {
+pub(crate) fn explain_name(api: Api<'_>, name: &Name) -> NameExplanation {
     let mut explained = explain_pages(api, name);
     explain_delegation(api, &mut explained);
     explain_hidden_root_entry(api.node, &mut explained);
@@ -44,7 +44,7 @@ pub(crate) fn explain_name(api: Api<'_>, name: &Name) -> Explained {
 }
 
 /// Says how to give consent, if that is all that keeps a name from the network's resolver.
-fn explain_missing_consent(api: Api<'_>, name: &Name) -> Option<Reason> {
+fn explain_missing_consent(api: Api<'_>, name: &Name) -> Option<AnswerReason> {
     let name = QueryName::from(name);
     let reason = api.daemon?.explain_missing_consent(&name)?;
 
@@ -59,7 +59,7 @@ fn explain_missing_consent(api: Api<'_>, name: &Name) -> Option<Reason> {
 }
 
 /// Queries the servers of a delegation for the name's address, and adds the result.
-fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
+fn explain_delegation(api: Api<'_>, explained: &mut NameExplanation) {
     let name = QueryName::from(&explained.name);
     let view = api.node.view().load_full();
     let begun = Answer::look_up(&view, &name, RecordType::A);
@@ -75,20 +75,20 @@ fn explain_delegation(api: Api<'_>, explained: &mut Explained) {
 
     let reasons = &mut explained.reasons;
     let told = answer.told.as_ref().filter(|_| answer.source != Source::Stale);
-    reasons.push(Reason::Delegated {
+    reasons.push(AnswerReason::Delegated {
         zone: zone.to_name(),
         servers: servers.iter().map(QueryName::to_name).collect(),
         response: told.map(|told| (told.by.to_string(), to_response_code(answer.rcode))),
     });
     let errors = answer.errors.iter().filter(|error| !of_pages.contains(error));
-    reasons.extend(errors.map(|error| Reason::Extended(error.text.to_string())));
+    reasons.extend(errors.map(|error| AnswerReason::Extended(error.text.to_string())));
     if let Some((server, name)) = daemon.find_out_of_zone_answer(&name) {
-        reasons.push(Reason::ForeignRecords { server: server.to_string(), name });
+        reasons.push(AnswerReason::ForeignRecords { server: server.to_string(), name });
     }
 }
 
 /// Says first if the root page has an entry for the name that is not served.
-fn explain_hidden_root_entry(node: &Node, explained: &mut Explained) {
+fn explain_hidden_root_entry(node: &Node, explained: &mut NameExplanation) {
     let name = QueryName::from(&explained.name);
     if !node.view().load().hides_root_page_name(&name) {
         return;
@@ -103,11 +103,11 @@ fn explain_hidden_root_entry(node: &Node, explained: &mut Explained) {
     } else {
         InternalProblem::RootNamesHidden { names }
     });
-    explained.reasons.insert(0, Reason::Problem(problem));
+    explained.reasons.insert(0, AnswerReason::Problem(problem));
 }
 
 /// Explains what the pages answer, or that they leave the name to the upstream resolvers.
-fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
+fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     let node = api.node;
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     let mut view = node.view().load_full();
@@ -118,8 +118,8 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
     }
     let answer = Answer::look_up(&view, &path, RecordType::ANY);
     let errors = answer.errors.iter().map(|error| match &*error.text {
-        NOT_ASKED if api.daemon.is_none() => Reason::Extended(answer_source::NO_DAEMON.to_owned()),
-        text => Reason::Extended(text.to_owned()),
+        NOT_ASKED if api.daemon.is_none() => AnswerReason::Extended(answer_source::NO_DAEMON.to_owned()),
+        text => AnswerReason::Extended(text.to_owned()),
     });
     let name = name.clone();
     let status = AnswerStatus::OutsidePages;
@@ -127,28 +127,28 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
     let owner = Default::default();
     let reasons = Default::default();
     let operations = Default::default();
-    let outside = Explained { name, page, owner, status, code: None, reasons, operations };
+    let outside = NameExplanation { name, page, owner, status, code: None, reasons, operations };
     if let Some(reasons) = explain_upstream_answer(api, &answer, &path) {
-        return Explained { reasons, ..outside };
+        return NameExplanation { reasons, ..outside };
     }
     if answer.source == Source::Override
         && let Some(entry) = view.local_overrides().find_entry(&outside.name)
     {
-        let reasons = vec![Reason::Extended(answer_source::local_entry(&outside.name, &entry))];
-        return Explained { code: Some(to_response_code(answer.rcode)), reasons, ..outside };
+        let reasons = vec![AnswerReason::Extended(answer_source::local_entry(&outside.name, &entry))];
+        return NameExplanation { code: Some(to_response_code(answer.rcode)), reasons, ..outside };
     }
     let mut way = list_lookup_steps(api, &view, &outside.name);
     let page = way.pop();
     let code = Some(to_response_code(answer.rcode));
-    let mut explained = Explained { page, code, status: AnswerStatus::NotFound, ..outside };
+    let mut explained = NameExplanation { page, code, status: AnswerStatus::NotFound, ..outside };
     if let Some(light) = explained.page.as_ref().filter(|page| page.is_light && has_answer(&answer))
     {
         let has_records = !answer.answer.is_empty() || !answer.authoritative;
-        let first = Reason::LightCopy { page: light.name.clone(), has_records };
+        let first = AnswerReason::LightCopy { page: light.name.clone(), has_records };
         let status = if has_records { AnswerStatus::Final } else { AnswerStatus::NotFound };
         let doubt = light_copy_caveat(api, light, &explained.name, &answer);
-        let wildcard = matches!(doubt, Some(Note::FarWildcard)).then_some(Reason::FarWildcard);
-        return Explained {
+        let wildcard = matches!(doubt, Some(AnswerNote::FarWildcard)).then_some(AnswerReason::FarWildcard);
+        return NameExplanation {
             status,
             reasons: [first].into_iter().chain(wildcard).chain(errors).collect(),
             ..explained
@@ -161,12 +161,12 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
     let place = find_answering_page(node, &view, &explained.name).filter(|_| has_answer(&answer) && !is_special);
     let Some((governance, owner)) = place else {
         let missing = answer.lacking.as_ref().and_then(|lacking| explain_missing_page(api, lacking));
-        return Explained { reasons: errors.chain(missing).collect(), ..explained };
+        return NameExplanation { reasons: errors.chain(missing).collect(), ..explained };
     };
     let source = find_answering_entry(&view, &governance, &owner);
     if source != owner {
         let page = governance.page().name().clone();
-        explained.reasons.push(Reason::Inherited { page, owner: source.clone() });
+        explained.reasons.push(AnswerReason::Inherited { page, owner: source.clone() });
     }
     explain_entry(api, &governance, source, &mut explained);
     explain_ancestor_pages(node, &way, &mut explained);
@@ -174,7 +174,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> Explained {
 }
 
 /// Why a link does not lead to its page.
-fn explain_missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<Reason> {
+fn explain_missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<AnswerReason> {
     api.node.parent_of(name, page)?;
 
     let stored_as = api.node.lock_state().page_name(page).cloned();
@@ -187,11 +187,11 @@ fn explain_missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Optio
         }
     };
     let missing = InternalProblem::LinkedPageMissing { page: *page, name: name.clone(), progress };
-    Some(Reason::Problem(missing.into()))
+    Some(AnswerReason::Problem(missing.into()))
 }
 
 /// Adds the state of an entry, the operations that concern it, and what their seal waits for.
-fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut Explained) {
+fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut NameExplanation) {
     let on = |register: Register| {
         page.proposals().filter(move |proposal| proposal.operation().change.register() == register)
     };
@@ -214,7 +214,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
     operations.extend(on(Register::Roster).map(report).filter(is_live));
     let reasons = &mut explained.reasons;
     reasons.push(reason);
-    reasons.extend((0..operations.len()).map(|index| Reason::Operation {
+    reasons.extend((0..operations.len()).map(|index| AnswerReason::Operation {
         index,
         roster_of: (index >= of_entry).then(|| page.page().name().clone()),
     }));
@@ -228,7 +228,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
         };
         let here =
             forks::missing_chosen_seal_problem(page, &node.decisions(&id)).or_else(|| node.seal_held_back_problem(&id));
-        reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(Reason::Problem));
+        reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(AnswerReason::Problem));
     }
     Features::add_proposal_details(api, operations.iter_mut().map(|operation| (page, operation)).collect());
     (explained.status, explained.owner, explained.operations) = (status, Some(owner), operations);
@@ -238,35 +238,35 @@ fn entry_state(
     governance: &Governance,
     owner: Owner,
     is_contested: bool,
-) -> (AnswerStatus, Reason) {
+) -> (AnswerStatus, AnswerReason) {
     let (sets, is_soft) = governance.ratified(&owner);
     let sealed = governance.page();
     let page = sealed.name().clone();
     if is_contested {
-        (AnswerStatus::Contested, Reason::Contested { page, owner })
+        (AnswerStatus::Contested, AnswerReason::Contested { page, owner })
     } else if is_soft {
         let ttl_max = sealed.parameters().soft_ttl_max;
-        (AnswerStatus::NotFinal, Reason::NotFinal { page, owner, ttl_max })
+        (AnswerStatus::NotFinal, AnswerReason::NotFinal { page, owner, ttl_max })
     } else if sets.is_empty() {
-        (AnswerStatus::NotFound, Reason::NoEntry { page, owner })
+        (AnswerStatus::NotFound, AnswerReason::NoEntry { page, owner })
     } else {
         let set_by = Some(sealed.version(&owner))
             .filter(|version| *version != origin_version(&sealed.id(), &owner));
-        (AnswerStatus::Final, Reason::Final { page, owner, set_by })
+        (AnswerStatus::Final, AnswerReason::Final { page, owner, set_by })
     }
 }
 
 /// Adds the forks, stale pages and links that are not final. `way` has the pages above the answering page.
-fn explain_ancestor_pages(node: &Node, way: &[Step], explained: &mut Explained) {
-    let Explained { page, reasons, status, .. } = explained;
+fn explain_ancestor_pages(node: &Node, way: &[LookupPathPage], explained: &mut NameExplanation) {
+    let NameExplanation { page, reasons, status, .. } = explained;
     let steps = way.iter().chain(page.as_ref());
     let is_on_way = |problem: &Problem| matches!(problem.kind, ProblemKind::PageForked { page, .. } if steps.clone().any(|step| step.page == page));
-    reasons.extend(node.fork_problems().into_iter().filter(is_on_way).map(Reason::Problem));
+    reasons.extend(node.fork_problems().into_iter().filter(is_on_way).map(AnswerReason::Problem));
     let stale =
-        |step: &Step| Some(Reason::Stale { page: step.name.clone(), reason: step.stale.clone()? });
+        |step: &LookupPathPage| Some(AnswerReason::Stale { page: step.name.clone(), reason: step.stale.clone()? });
     reasons.extend(steps.filter(|step| step.forked.is_none()).filter_map(stale));
     for step in way.iter().filter(|step| step.operation.is_some()) {
-        reasons.push(Reason::LinkNotFinal { page: step.name.clone() });
+        reasons.push(AnswerReason::LinkNotFinal { page: step.name.clone() });
         if *status == AnswerStatus::Final {
             *status = AnswerStatus::NotFinal;
         }
@@ -274,7 +274,7 @@ fn explain_ancestor_pages(node: &Node, way: &[Step], explained: &mut Explained) 
 }
 
 /// Explains that upstream resolvers answer a name, or returns `None` if the pages do.
-fn explain_upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> Option<Vec<Reason>> {
+fn explain_upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> Option<Vec<AnswerReason>> {
     answer.outside.filter(|outside| outside.wire() == path.wire() && !has_answer(answer))?;
     let daemon = api.daemon?;
     let mut reasons = Vec::from_iter(explain_unlinked_page(api.node, path));
@@ -286,12 +286,12 @@ fn explain_upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> O
     reasons.push(explain_chosen_upstreams(daemon, &path.to_name())?);
     reasons.extend(daemon.fetch_dnssec_chain(path).map(explain_dnssec_chain));
     reasons.extend(daemon.explain_dns64(path));
-    reasons.extend(daemon.upstream_problems().into_iter().map(Reason::Problem));
+    reasons.extend(daemon.upstream_problems().into_iter().map(AnswerReason::Problem));
     Some(reasons)
 }
 
 /// The upstream resolvers of the closest rule, or else the default resolvers. `None` if there are none.
-fn explain_chosen_upstreams(daemon: &DaemonHandle, name: &Name) -> Option<Reason> {
+fn explain_chosen_upstreams(daemon: &DaemonHandle, name: &Name) -> Option<AnswerReason> {
     let all = daemon.upstreams();
     let rules = all.rules.iter().filter_map(|rule| Some((Name::parse(&rule.domain).ok()?, rule)));
     let above = rules.filter(|(domain, _)| name.is_at_or_below(domain));
@@ -300,32 +300,32 @@ fn explain_chosen_upstreams(daemon: &DaemonHandle, name: &Name) -> Option<Reason
         Some((domain, rule)) => (rule.upstreams.clone(), format!("the rule for {domain}")),
         None => (all.defaults.clone(), all.from.clone()),
     };
-    (!upstreams.is_empty()).then_some(Reason::Upstreams { upstreams, from })
+    (!upstreams.is_empty()).then_some(AnswerReason::Upstreams { upstreams, from })
 }
 
-fn explain_dnssec_chain(TrustChain { links, verdict }: TrustChain) -> Reason {
+fn explain_dnssec_chain(TrustChain { links, verdict }: TrustChain) -> AnswerReason {
     let verdict = match verdict {
-        dnssec::ValidationVerdict::Secure => Verdict::Secure,
-        dnssec::ValidationVerdict::Insecure => Verdict::Insecure,
-        dnssec::ValidationVerdict::Ruled => Verdict::Ruled,
-        dnssec::ValidationVerdict::Exempt => Verdict::Exempt,
-        dnssec::ValidationVerdict::Private => Verdict::Private,
-        dnssec::ValidationVerdict::Bogus(bogus) => Verdict::Bogus { cause: bogus.to_string() },
-        dnssec::ValidationVerdict::Unanswered => Verdict::Unanswered,
+        dnssec::ValidationVerdict::Secure => DnssecVerdict::Secure,
+        dnssec::ValidationVerdict::Insecure => DnssecVerdict::Insecure,
+        dnssec::ValidationVerdict::Ruled => DnssecVerdict::Ruled,
+        dnssec::ValidationVerdict::Exempt => DnssecVerdict::Exempt,
+        dnssec::ValidationVerdict::Private => DnssecVerdict::Private,
+        dnssec::ValidationVerdict::Bogus(bogus) => DnssecVerdict::Bogus { cause: bogus.to_string() },
+        dnssec::ValidationVerdict::Unanswered => DnssecVerdict::Unanswered,
     };
-    Reason::Dnssec {
+    AnswerReason::Dnssec {
         verdict,
         zones: links.into_iter().map(|link| (link.zone, link.keys)).collect(),
     }
 }
 
 /// A stored page that would answer the name if a link led to it.
-fn explain_unlinked_page(node: &Node, path: &QueryName) -> Option<Reason> {
+fn explain_unlinked_page(node: &Node, path: &QueryName) -> Option<AnswerReason> {
     let pages = node.pages();
     let above = pages.iter().filter(|page| path.cut_at(page.page().name().wire()).is_some());
     let page = above.max_by_key(|page| page.page().name().wire().len())?.page();
     (!page.name().is_root() && !node.is_linked(page))
-        .then(|| Reason::Unlinked { page: page.name().clone(), id: page.id() })
+        .then(|| AnswerReason::Unlinked { page: page.name().clone(), id: page.id() })
 }
 
 /// Whether the pages answer the name, even with NXDOMAIN.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Api;
 use crate::{
     api::grants::{
-        GRANTS_MAX, Grant, GrantPage, Grants, GrantsOf, Holder, ROUTINE_SEARCH_MAX, Right,
+        GRANTS_MAX, AccessGrant, GrantPage, GrantList, GrantFilter, GrantHolder, SEARCHED_PAGE_SIZE_MAX, GrantedRight,
     },
     governance::{
         Governance,
@@ -34,23 +34,23 @@ pub(crate) trait GrantHooks {
 }
 
 /// The grants that this machine knows of.
-pub(crate) fn list_grants(api: Api<'_>, of: &GrantsOf) -> Grants {
+pub(crate) fn list_grants(api: Api<'_>, of: &GrantFilter) -> GrantList {
     list_grants_of_small_pages(api, of, usize::MAX)
 }
 
 /// [`list_grants`] without the pages that have more than `size_max` entries and members.
-pub(super) fn list_grants_of_small_pages(api: Api<'_>, of: &GrantsOf, size_max: usize) -> Grants {
+pub(super) fn list_grants_of_small_pages(api: Api<'_>, of: &GrantFilter, size_max: usize) -> GrantList {
     run(api, GrantSearch::new(api.node, of, size_max))
 }
 
 /// The grants of members who are to be removed from the selected page, without their votes and machines there. These end
 /// with the removal, and would fill the list.
-pub(super) fn list_lasting(api: Api<'_>, of: &GrantsOf) -> Grants {
-    let search = GrantSearch::new(api.node, of, ROUTINE_SEARCH_MAX);
+pub(super) fn list_lasting(api: Api<'_>, of: &GrantFilter) -> GrantList {
+    let search = GrantSearch::new(api.node, of, SEARCHED_PAGE_SIZE_MAX);
     run(api, GrantSearch { left_page: of.page, ..search })
 }
 
-fn run(api: Api<'_>, mut search: GrantSearch<'_>) -> Grants {
+fn run(api: Api<'_>, mut search: GrantSearch<'_>) -> GrantList {
     for page in search.pages() {
         search.add_seats(&page);
         search.add_borrowed_seats(&page);
@@ -65,9 +65,9 @@ fn run(api: Api<'_>, mut search: GrantSearch<'_>) -> Grants {
 }
 
 /// The grants that this machine's own settings give. This reads no page's entries.
-pub(crate) fn list_local_grants(api: Api<'_>) -> Grants {
-    let of = GrantsOf::default();
-    let mut search = GrantSearch::new(api.node, &of, ROUTINE_SEARCH_MAX);
+pub(crate) fn list_local_grants(api: Api<'_>) -> GrantList {
+    let of = GrantFilter::default();
+    let mut search = GrantSearch::new(api.node, &of, SEARCHED_PAGE_SIZE_MAX);
     Features::add_local_grants(api, &mut search);
     search.finish()
 }
@@ -75,7 +75,7 @@ pub(crate) fn list_local_grants(api: Api<'_>) -> Grants {
 /// Collects grants, and finds the people to whom they belong.
 pub(crate) struct GrantSearch<'a> {
     node: &'a Node,
-    of: &'a GrantsOf,
+    of: &'a GrantFilter,
     /// Without demonstrations, whose keys are public, replaced pages and unchosen successors.
     pages: Vec<Governance>,
     /// The removed members who listed each machine. Filled on first use.
@@ -86,11 +86,11 @@ pub(crate) struct GrantSearch<'a> {
     linked: BTreeSet<Id>,
     /// The page in which the seats of the selected keys are not listed.
     left_page: Option<Id>,
-    found: Grants,
+    found: GrantList,
 }
 
 impl<'a> GrantSearch<'a> {
-    fn new(node: &'a Node, of: &'a GrantsOf, size_max: usize) -> GrantSearch<'a> {
+    fn new(node: &'a Node, of: &'a GrantFilter, size_max: usize) -> GrantSearch<'a> {
         let unchosen = node.unchosen_successors();
         let counts = |id: Id| !unchosen.contains(&id) && node.active_migration_target(&id).is_none();
 
@@ -104,7 +104,7 @@ impl<'a> GrantSearch<'a> {
 
         let selected = pages.len();
         pages.retain(|page| page.page().entry_count() + page.page().roster().len() <= size_max);
-        let found = Grants { has_skipped_page: pages.len() < selected, ..Grants::default() };
+        let found = GrantList { has_skipped_page: pages.len() < selected, ..GrantList::default() };
 
         GrantSearch {
             node,
@@ -128,7 +128,7 @@ impl<'a> GrantSearch<'a> {
         &mut self,
         page: &Governance,
         owner: &Owner,
-        right: Right,
+        right: GrantedRight,
         node: Option<PublicKey>,
     ) {
         let mut people = node.map(|node| self.find_machine_owners(&node)).unwrap_or_default();
@@ -139,16 +139,16 @@ impl<'a> GrantSearch<'a> {
             people = Vec::from_iter(proposer);
         }
 
-        let holder = node.map_or(Holder::Unknown, Holder::Node);
-        self.add(Grant { right, page: Some(to_grant_page(page)), holder, people, is_sure });
+        let holder = node.map_or(GrantHolder::Unknown, GrantHolder::Node);
+        self.add(AccessGrant { right, page: Some(to_grant_page(page)), holder, people, is_sure });
     }
 
     /// Adds a right that a setting of this machine gives. `person` is its holder's person, if that is known for certain.
     pub(crate) fn add_local(
         &mut self,
         page: Option<Id>,
-        right: Right,
-        holder: Holder,
+        right: GrantedRight,
+        holder: GrantHolder,
         person: Option<PublicKey>,
     ) {
         let page = page.and_then(|id| self.node.page(&id));
@@ -158,18 +158,18 @@ impl<'a> GrantSearch<'a> {
 
         let people = match (person, holder) {
             (Some(person), _) => vec![person],
-            (None, Holder::Node(node)) => self.find_machine_owners(&node),
-            (None, Holder::Key(key)) => [vec![key], self.find_machine_owners(&key)].concat(),
-            (None, Holder::Anyone | Holder::Unknown) => self.find_machine_owners(&self.node.key()),
+            (None, GrantHolder::Node(node)) => self.find_machine_owners(&node),
+            (None, GrantHolder::Key(key)) => [vec![key], self.find_machine_owners(&key)].concat(),
+            (None, GrantHolder::Anyone | GrantHolder::Unknown) => self.find_machine_owners(&self.node.key()),
         };
         let is_sure = person.is_some()
-            || (people.len() == 1 && matches!(holder, Holder::Key(_) | Holder::Anyone));
+            || (people.len() == 1 && matches!(holder, GrantHolder::Key(_) | GrantHolder::Anyone));
 
-        self.add(Grant { right, page: page.as_ref().map(to_grant_page), holder, people, is_sure });
+        self.add(AccessGrant { right, page: page.as_ref().map(to_grant_page), holder, people, is_sure });
     }
 
-    fn add(&mut self, grant: Grant) {
-        if !self.of.selects(&grant) {
+    fn add(&mut self, grant: AccessGrant) {
+        if !self.of.matches(&grant) {
             return;
         }
 
@@ -180,9 +180,9 @@ impl<'a> GrantSearch<'a> {
         }
     }
 
-    fn add_with_known_person(&mut self, page: &Governance, right: Right, holder: Holder, person: PublicKey) {
+    fn add_with_known_person(&mut self, page: &Governance, right: GrantedRight, holder: GrantHolder, person: PublicKey) {
         let page = Some(to_grant_page(page));
-        self.add(Grant { right, page, holder, people: vec![person], is_sure: true });
+        self.add(AccessGrant { right, page, holder, people: vec![person], is_sure: true });
     }
 
     fn add_seats(&mut self, page: &Governance) {
@@ -201,22 +201,22 @@ impl<'a> GrantSearch<'a> {
 
         for key in &members {
             let Some(power) = roster.power(key) else { continue };
-            self.add_with_known_person(page, Right::Vote { power }, Holder::Key(*key), *key);
+            self.add_with_known_person(page, GrantedRight::Vote { power }, GrantHolder::Key(*key), *key);
 
             let Some(presence) = presence_of(page, key) else { continue };
             let listed = MachineList::from_presence(presence);
             for node in presence.machines() {
                 let name = listed.get(&node.raw()).map(|machine| machine.name.clone());
                 let is_sealing = presence.node() == Some(node);
-                let right = Right::Machine { name, is_sealing };
-                self.add_with_known_person(page, right, Holder::Node(node), *key);
+                let right = GrantedRight::Machine { name, is_sealing };
+                self.add_with_known_person(page, right, GrantHolder::Node(node), *key);
             }
         }
     }
 
     /// The keys whose seats and machines the search may select.
     fn selected_members(&self, page: &Governance) -> BTreeSet<PublicKey> {
-        let GrantsOf { keys, nodes, .. } = self.of;
+        let GrantFilter { keys, nodes, .. } = self.of;
         if keys.is_empty() && nodes.is_empty() {
             return page.page().roster().iter().map(|(key, _)| *key).collect_tree();
         }
@@ -229,10 +229,10 @@ impl<'a> GrantSearch<'a> {
     fn add_borrowed_seats(&mut self, page: &Governance) {
         for (node, seats) in page.seats_by_node().into_iter().filter(|(_, seats)| seats.borrowed > 0) {
             let people = self.find_machine_owners(&node);
-            self.add(Grant {
-                right: Right::BorrowedSeats { count: seats.borrowed },
+            self.add(AccessGrant {
+                right: GrantedRight::BorrowedSeats { count: seats.borrowed },
                 page: Some(to_grant_page(page)),
-                holder: Holder::Node(node),
+                holder: GrantHolder::Node(node),
                 is_sure: people.len() == 1,
                 people,
             });
@@ -243,7 +243,7 @@ impl<'a> GrantSearch<'a> {
         for (owner, sets) in entries_with_type(page, RecordType::PAGE) {
             let Some(link) = sets.page_link() else { continue };
             let Ok(name) = owner.at(page.page().name()) else { continue };
-            let right = Right::ClaimedName { name, subpage: link.page };
+            let right = GrantedRight::ClaimedName { name, subpage: link.page };
             self.linked.insert(link.page);
 
             let Some(subpage) = self.node.page(&link.page) else {
@@ -256,7 +256,7 @@ impl<'a> GrantSearch<'a> {
                 let node = presence_of(&subpage, &key).and_then(Presence::node);
                 self.add_recorded(page, &owner, right, node);
             } else {
-                self.add_with_known_person(page, right, Holder::Key(key), key);
+                self.add_with_known_person(page, right, GrantHolder::Key(key), key);
             }
         }
     }
@@ -274,10 +274,10 @@ impl<'a> GrantSearch<'a> {
             }
 
             let node = presence_of(&page, &key.public_key()).and_then(Presence::node);
-            let right = Right::ClaimedName { name: key.name().clone(), subpage: key.page() };
+            let right = GrantedRight::ClaimedName { name: key.name().clone(), subpage: key.page() };
             let people = self.find_machine_owners(&self.node.key());
-            let holder = node.map_or(Holder::Unknown, Holder::Node);
-            self.add(Grant { right, page: None, holder, is_sure: people.len() == 1, people });
+            let holder = node.map_or(GrantHolder::Unknown, GrantHolder::Node);
+            self.add(AccessGrant { right, page: None, holder, is_sure: people.len() == 1, people });
         }
     }
 
@@ -291,7 +291,7 @@ impl<'a> GrantSearch<'a> {
             if nearest_owner_key(page, &owner) == Some(key)
                 && let Ok(name) = owner.at(page.page().name())
             {
-                self.add_with_known_person(page, Right::OwnedName { name }, Holder::Key(key), key);
+                self.add_with_known_person(page, GrantedRight::OwnedName { name }, GrantHolder::Key(key), key);
             }
         }
     }
@@ -336,7 +336,7 @@ impl<'a> GrantSearch<'a> {
         Some(replaced.iter().fold(author, |key, (old, new)| if key == *old { *new } else { key }))
     }
 
-    fn finish(mut self) -> Grants {
+    fn finish(mut self) -> GrantList {
         self.found.listed.order();
         self.found.listed.dedup();
         self.found
@@ -361,7 +361,7 @@ pub(crate) fn entries_with_type(
 }
 
 /// Whether a page is the selected page, or is served below it.
-fn is_selected(node: &Node, of: &GrantsOf, page: &Page) -> bool {
+fn is_selected(node: &Node, of: &GrantFilter, page: &Page) -> bool {
     let Some(top) = of.page.filter(|top| *top != page.id()) else { return true };
 
     node.page(&top).is_some_and(|top| page.name().is_at_or_below(top.page().name()))

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::audit_log;
 use crate::{
     api::{
-        change::{EntryChange, Subject},
-        excerpt::{HistoryOf, Position},
-        history::{Contents, Row, Rows},
+        change::{EntryChange, OperationSubject},
+        excerpt::{HistoryQuery, HistoryCursor},
+        history::{HistoryRowContents, HistoryRow, HistoryRows},
         report::history::{AuditRow, Decided, Event, RowKind},
         request::{Answer, Failure},
     },
@@ -57,10 +57,10 @@ pub(crate) fn read_history_with_diffs(node: &Node, page: &Governance, after: usi
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read, or was replaced since the previous part.
-pub(crate) fn read_history_part(node: &Node, page: &Governance, of: &HistoryOf) -> Result<Rows, Failure> {
+pub(crate) fn read_history_part(node: &Node, page: &Governance, of: &HistoryQuery) -> Result<HistoryRows, Failure> {
     let id = page.page().id();
     let log = node.store.log_id(&id).map_err(sentence)?;
-    let newest = || Position { log, end: node.store.bytes(&id).unwrap_or(0), sent: 0 };
+    let newest = || HistoryCursor { log, end: node.store.bytes(&id).unwrap_or(0), sent: 0 };
     let from = of.from.unwrap_or_else(newest);
     if from.log != log {
         return Err(Failure::refused(format!(
@@ -75,7 +75,7 @@ pub(crate) fn read_history_part(node: &Node, page: &Governance, of: &HistoryOf) 
     });
     let versions = versions.transpose()?;
     let contradicting = node.double_voters(&id);
-    let mut part = Rows { rows: Vec::new(), next: None };
+    let mut part = HistoryRows { rows: Vec::new(), next: None };
     let mut bytes = 0;
     for (row, next) in rows {
         let row = add_row_details(row, &contradicting, versions.as_ref());
@@ -93,9 +93,9 @@ pub(crate) fn read_history_part(node: &Node, page: &Governance, of: &HistoryOf) 
 fn read_rows_before(
     node: &Node,
     page: &Id,
-    from: Position,
+    from: HistoryCursor,
     count: usize,
-) -> Result<Vec<(Row, Option<Position>)>, Failure> {
+) -> Result<Vec<(HistoryRow, Option<HistoryCursor>)>, Failure> {
     let mut rows = Vec::new();
     let mut next = Some(from);
     let mut bytes = count * EVENT_BYTES;
@@ -103,9 +103,9 @@ fn read_rows_before(
         let (found, start) = audit_log::read_rows_before(node, page, Cursor::at(from.end), bytes as u64)?;
         let total = found.len();
         let earlier =
-            Position { end: start.offset(), sent: from.sent.saturating_sub(total), ..from };
+            HistoryCursor { end: start.offset(), sent: from.sent.saturating_sub(total), ..from };
         next = (start != Cursor::START).then_some(earlier);
-        let after = |sent| if sent < total { Some(Position { sent, ..from }) } else { next };
+        let after = |sent| if sent < total { Some(HistoryCursor { sent, ..from }) } else { next };
         let unsent = found.into_iter().rev().zip(1..).skip(from.sent).take(count - rows.len());
         rows.extend(unsent.map(|(row, sent)| (row, after(sent))));
         bytes = (2 * bytes).min(CONTROL_PART_BYTES);
@@ -114,16 +114,16 @@ fn read_rows_before(
 }
 
 /// The operation of a row, or the statements that its seal applied.
-fn operations_in(row: &Row) -> impl Iterator<Item = Id> {
+fn operations_in(row: &HistoryRow) -> impl Iterator<Item = Id> {
     let applied = row.seal.iter().flat_map(|seal| &seal.applied).map(|(id, _)| *id);
     applied.chain((row.kind == RowKind::Operation).then_some(row.id))
 }
 
 /// Adds the nodes that voted twice, and with `versions` the records that an operation removes and adds.
-fn add_row_details(mut row: Row, contradicting: &[(PublicKey, u64)], versions: Option<&EntryVersionLog>) -> Row {
+fn add_row_details(mut row: HistoryRow, contradicting: &[(PublicKey, u64)], versions: Option<&EntryVersionLog>) -> HistoryRow {
     let changed = |id: &Id| versions?.entry_change(id);
-    let with_types = |changed: &EntryChange| Contents::Operation {
-        subject: Subject::of_entry(changed),
+    let with_types = |changed: &EntryChange| HistoryRowContents::Operation {
+        subject: OperationSubject::of_entry(changed),
         records: String::new(),
     };
     if let Some(changed) = changed(&row.id) {
@@ -141,11 +141,11 @@ fn add_row_details(mut row: Row, contradicting: &[(PublicKey, u64)], versions: O
 }
 
 /// Bytes of a row in a message, as data or as a released event (about).
-fn estimate_row_bytes(row: &Row) -> usize {
+fn estimate_row_bytes(row: &HistoryRow) -> usize {
     let (applied, keys) = row.seal.as_ref().map_or((0, 0), |seal| {
         (seal.applied.len(), seal.signed.signers.len() + seal.signed.nodes.len())
     });
-    let votes = if let Contents::Ballot { rows, .. } = &row.contents { rows.len() } else { 0 };
+    let votes = if let HistoryRowContents::Ballot { rows, .. } = &row.contents { rows.len() } else { 0 };
     let diff: usize = row.diff.iter().map(|line| line.text.len()).sum();
     EVENT_BYTES * (1 + applied) + KEY_BYTES * (keys + votes) + diff
 }

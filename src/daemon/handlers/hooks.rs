@@ -3,13 +3,13 @@
 use super::Api;
 use crate::{
     api::{
-        change::{Change, EntryChange, Operations},
+        change::{ChangeDetails, EntryChange, OperationsSummary},
         problem::{Problem, Remedy, RestoreStep},
         proposal::Proposal,
         report::running::ContentStats,
         request::{Answer, Failure, Request},
         timeline::ProposedEntry,
-        trace::Web,
+        trace::WebTarget,
     },
     control::server::Takeover,
     governance::Governance,
@@ -49,7 +49,7 @@ pub(crate) trait HandlerHooks {
     fn node_key_problems(api: Api<'_>) -> Vec<Problem>;
 
     /// The destination that a name opens in a browser.
-    fn browser_destination(api: Api<'_>, name: &Name) -> Option<Web>;
+    fn browser_destination(api: Api<'_>, name: &Name) -> Option<WebTarget>;
 
     /// Adds the numbers of the features.
     fn complete_stats(node: &Node, stats: &mut ContentStats);
@@ -82,13 +82,13 @@ pub(crate) struct EarlierChange {
 /// What the review of a change needs from features.
 pub(crate) trait ReviewHooks {
     /// Adds what the changed entries of a batch mean as a whole, such as albums.
-    fn summarize_batch(page: &Governance, entries: &[&EntryChange], into: &mut Operations);
+    fn summarize_batch(page: &Governance, entries: &[&EntryChange], into: &mut OperationsSummary);
 
     /// The address at which a browser shows an open change of an entry.
     fn preview_url(api: Api<'_>, entry: &EntryChange) -> Option<String>;
 
     /// Adds details that may take a moment to fetch, such as the changed files of a site.
-    fn add_change_details(api: Api<'_>, page: &Governance, changes: &mut [Change]);
+    fn add_change_details(api: Api<'_>, page: &Governance, changes: &mut [ChangeDetails]);
 
     /// Does the same for the lines of open proposals, each with its page.
     fn add_proposal_details(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>);

@@ -31,7 +31,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         if is_current == Some(false) {
             let page = page.page().name().clone();
             let remedy = Remedy::Host { selector: bare_ascii(&page) };
-            problems.push(Problem::from(PeerProblem::HostAddressOutdated { page }).with(remedy));
+            problems.push(Problem::from(PeerProblem::HostAddressOutdated { page }).with_remedy(remedy));
         }
     }
     problems

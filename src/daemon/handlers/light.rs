@@ -3,10 +3,10 @@
 use super::{Api, survey::NodeSurvey};
 use crate::{
     api::{
-        error::page::{PageError, WholeReason},
-        light::{LightAnswer, LightFacts, LightReport, LightRequest},
-        lookup::{Proof, Step},
-        page::{CopyState, PageAnswer},
+        error::page::{PageError, FullCopyReason},
+        light::{LightCopyAnswer, LightCopyDetails, LightCopyReport, LightCopyRequest},
+        lookup::{LinkProofResult, LookupPathPage},
+        page::{PageCopyState, PageAnswer},
         problem::{Problem, ProblemKind, Remedy, StaleReason},
         report::{PageSummary, peers::JoinState},
         request::{Answer, Failure},
@@ -22,11 +22,11 @@ use crate::{
 
 pub(super) fn handle(
     api: Api<'_>,
-    request: LightRequest,
+    request: LightCopyRequest,
     progress: Progress,
 ) -> Result<Answer, Failure> {
     let (id, copy) = match request {
-        LightRequest::Report { page } => {
+        LightCopyRequest::Report { page } => {
             let all = page.map_or_else(
                 || api.node.light_copies(),
                 |page| Vec::from_iter(api.node.select_light_copy(&page)),
@@ -34,23 +34,23 @@ pub(super) fn handle(
             let copies = all.iter().map(|copy| report_light_copy(api, copy)).collect();
             return Ok(PageAnswer::LightCopies(copies).into());
         }
-        LightRequest::BeforeJoin { name, page } => {
+        LightCopyRequest::BeforeJoin { name, page } => {
             check_light_copy_allowed(api, Some(&name))?;
             let before = api.node.light_choice(&page);
-            let copy = api.node.page(&page).map(|_| CopyState::AlreadyWhole(name));
+            let copy = api.node.page(&page).map(|_| PageCopyState::AlreadyWhole(name));
             if copy.is_none() {
                 store_light_choice(api, &page)?;
             }
             return Ok(PageAnswer::CopyChosen { before, copy }.into());
         }
-        LightRequest::OwnKeys { keys } => {
-            return api.node.add_own_keys(&keys).map(|()| Answer::Light(LightAnswer::KeysStored));
+        LightCopyRequest::OwnKeys { keys } => {
+            return api.node.add_own_keys(&keys).map(|()| Answer::Light(LightCopyAnswer::KeysStored));
         }
-        LightRequest::Restore { page, is_light } => {
+        LightCopyRequest::Restore { page, is_light } => {
             api.node.set_light_choice(&page, is_light)?;
             (page, None)
         }
-        LightRequest::Follow { page, is_light } => {
+        LightCopyRequest::Follow { page, is_light } => {
             let (id, name) = follow_policy::resolve_page_selector(api.node, &page)?;
             let copy = match is_light {
                 true => convert_to_light_copy(api, &id, name.as_ref())?,
@@ -87,21 +87,21 @@ fn store_light_choice(api: Api<'_>, id: &Id) -> Result<(), Failure> {
     Ok(())
 }
 
-fn convert_to_light_copy(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<CopyState, Failure> {
+fn convert_to_light_copy(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<PageCopyState, Failure> {
     check_light_copy_allowed(api, name)?;
     let Some(whole) = api.node.page(id) else {
         store_light_choice(api, id)?;
         let is_here = api.node.has_light_copy(id);
-        return Ok(if is_here { CopyState::Light } else { CopyState::LightOnceFetched });
+        return Ok(if is_here { PageCopyState::Light } else { PageCopyState::LightOnceFetched });
     };
     if let Some(reason) = reason_to_stay_whole(api, &whole) {
         return Err(PageError::StaysWhole { name: whole.page().name().clone(), reason }.into());
     }
     api.node.shrink_to_light_copy(&whole)?;
-    Ok(CopyState::Shrunk)
+    Ok(PageCopyState::Shrunk)
 }
 
-fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason> {
+fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<FullCopyReason> {
     let node = api.node;
     let id = whole.page().id();
     let state = node.lock_state();
@@ -114,17 +114,17 @@ fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<WholeReason>
         progress.is_some_and(|progress| progress.peers.iter().any(|peer| peer.height >= whole.page().height()))
     };
     Some(if whole.page().is_demonstration() {
-        WholeReason::Demonstration
+        FullCopyReason::Demonstration
     } else if node.is_hosted(whole) {
-        WholeReason::SealedHere
+        FullCopyReason::SealedHere
     } else if is_used || node.name_key(&id).is_some() {
-        WholeReason::UsedHere
+        FullCopyReason::UsedHere
     } else if !is_fetched {
-        WholeReason::NotFetched
+        FullCopyReason::NotFetched
     } else if has_trouble {
-        WholeReason::ForkedOrInRepair
+        FullCopyReason::ForkedOrInRepair
     } else if !has_peers() {
-        WholeReason::NoPeerHasIt
+        FullCopyReason::NoPeerHasIt
     } else {
         return None;
     })
@@ -135,18 +135,18 @@ fn convert_to_full_copy(
     id: &Id,
     name: Option<Name>,
     progress: Progress,
-) -> Result<CopyState, Failure> {
+) -> Result<PageCopyState, Failure> {
     let before = api.node.light_choice(id);
     api.node.set_light_choice(id, Some(false))?;
     if api.node.page(id).is_some() {
-        return Ok(CopyState::Whole);
+        return Ok(PageCopyState::Whole);
     }
     let Some((name, peers)) = name.filter(|_| api.node.has_light_copy(id)).zip(api.peers()) else {
-        return Ok(CopyState::WholeOnceFetched(None));
+        return Ok(PageCopyState::WholeOnceFetched(None));
     };
     match peers.join(&Lacking { page: *id, name }, progress) {
-        Ok(joining) if joining.state() == JoinState::Fetched => Ok(CopyState::Whole),
-        Ok(joining) => Ok(CopyState::WholeOnceFetched(Some(joining))),
+        Ok(joining) if joining.state() == JoinState::Fetched => Ok(PageCopyState::Whole),
+        Ok(joining) => Ok(PageCopyState::WholeOnceFetched(Some(joining))),
         Err(why) => {
             api.node.set_light_choice(id, before)?;
             Err(Failure::refused(format!("the page stays a light copy: {why}")))
@@ -154,7 +154,7 @@ fn convert_to_full_copy(
     }
 }
 
-fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Staleness>) {
+fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> (LightCopyReport, Option<Staleness>) {
     let node = api.node;
     let id = copy.id();
     let newest = copy.seal.newest;
@@ -172,7 +172,7 @@ fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Sta
         kept: node.kept(&id),
         ..PageSummary::default()
     };
-    let light = LightFacts {
+    let light = LightCopyDetails {
         seal: newest.id.to_string(),
         sealed: newest.time,
         state_root: newest.state_root.to_string(),
@@ -185,7 +185,7 @@ fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> (LightReport, Option<Sta
         whole_thousandths: progress.filter(|progress| progress.is_snapshot).map(|progress| progress.fetched_thousandths),
     };
     let following = follow_policy::following(Some(summary.name.clone()), &id, node.wishes.of(&id));
-    (LightReport { summary, light, following }, stale)
+    (LightCopyReport { summary, light, following }, stale)
 }
 
 /// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.
@@ -206,23 +206,23 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
             let kind =
                 ProblemKind::LightCopyStale { page: page(), reason: StaleReason::Light(reason) };
             let remedy = copy.forked.map(|_| Remedy::FetchWholePage { page: page() });
-            problems.push(Problem::new(kind).with(remedy));
+            problems.push(Problem::new(kind).with_remedy(remedy));
         }
         if without_peer.contains(&copy.id()) {
             let kind = ProblemKind::LightCopyWithoutPeer { page: page() };
-            problems.push(Problem::new(kind).with(Remedy::ShowPeers));
+            problems.push(Problem::new(kind).with_remedy(Remedy::ShowPeers));
         }
     }
     problems
 }
 
 /// A light copy on the way to a name. Its support is the power that signed its seal.
-pub(super) fn build_lookup_step(api: Api<'_>, copy: &LightCopy, proof: Proof) -> Step {
+pub(super) fn build_lookup_step(api: Api<'_>, copy: &LightCopy, proof: LinkProofResult) -> LookupPathPage {
     let stale = copy.staleness(api.node.timestamp());
     let (power, total) = copy.seal.signed();
     let share = power * u64::from(BASIS_POINTS) / total.max(1);
     let strength_bp = if stale.is_none() { share as u16 } else { 0 };
-    Step {
+    LookupPathPage {
         name: copy.name.clone(),
         page: copy.id(),
         is_light: true,

@@ -7,9 +7,9 @@ use super::{
 use crate::{
     api::{
         error::page::PageError,
-        reader_news::{Candidate, MemberActivity, ReaderNews, SuccessorSupport},
+        reader_news::{SuccessorCandidate, MemberActivity, SuccessorNews, SuccessorSupport},
         request::Failure,
-        shares::Shares,
+        shares::PowerShares,
         successors::{
             TruncatedList, StoredSuccessor, Succession, Successor, SuccessorAnswer, SuccessorRequest,
         },
@@ -68,13 +68,13 @@ pub(super) fn handle(
 }
 
 /// The news for the reader of a light copy. `None` if she is not told.
-pub(super) fn build_reader_news(node: &Node, id: &Id) -> Option<ReaderNews> {
+pub(super) fn build_reader_news(node: &Node, id: &Id) -> Option<SuccessorNews> {
     let report = node.endorsement_report(id)?;
     let copy = node.light_copy(id)?;
     let news = summarize_light_copy(node, &copy, &report);
 
-    let is_news = |candidate: &Candidate| {
-        news.support(candidate) != SuccessorSupport::Few
+    let is_news = |candidate: &SuccessorCandidate| {
+        news.support_for(candidate) != SuccessorSupport::Few
             && !node.is_declined_for_light_copy(id, &candidate.page, candidate.power, report.total_power())
     };
     news.successors.iter().any(is_news).then_some(news)
@@ -105,7 +105,7 @@ fn report_succession(node: &Node, copy: &LightCopy) -> Succession {
         page: id,
         name: copy.name.clone(),
         selector: light_copy_selector(node, copy),
-        shares: report.map_or(Shares::unequal(total_power), member_vote_shares),
+        shares: report.map_or(PowerShares::from_total_power(total_power), member_vote_shares),
         total_power,
         track1_power: quorum(parameters.track1_bp, total_power),
         track2_power: quorum(parameters.track2_bp, total_power),
@@ -135,7 +135,7 @@ fn report_stored_successor(node: &Node, copy: &LightCopy, report: &EndorsementRe
         name: name.clone(),
         height: 0,
         members: roster.len(),
-        shares: Shares::of(roster.iter().map(|(_, power)| power)),
+        shares: PowerShares::of(roster.iter().map(|(_, power)| power)),
         quorum: quorum(genesis.raw().parameters.track2_bp, roster.total()),
         hosted_power: roster.total(),
         able_power: roster.total(),

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     api::{
         links::{CheckedLink, LinkCheck},
-        reader_news::{Candidate, ReaderNews, ReplacedPage},
+        reader_news::{SuccessorCandidate, SuccessorNews, ReplacedPage},
     },
     dns::Lacking,
     governance::Governance,
@@ -35,7 +35,7 @@ pub(super) fn add_endorsements(api: Api<'_>, parent: &Governance, links: &mut [C
 }
 
 /// Fetches the linked page. The new page is fetched only if that page endorses it, because any stranger can request a link.
-fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<ReaderNews> {
+fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<SuccessorNews> {
     let node = api.node;
     let fetch = |page: Id| {
         if let Some(peers) = api.peers().filter(|_| !node.has_light_copy(&page)) {
@@ -60,7 +60,7 @@ fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<Reade
     let mut news = summarize_full_page(node, &whole);
     let is_listed = news.successors.iter().any(|candidate| candidate.page == link.page);
     let weaker = whole.endorsed_successors().into_iter().find(|endorsed| !is_listed && endorsed.page == link.page);
-    news.successors.extend(weaker.map(|endorsed| Candidate {
+    news.successors.extend(weaker.map(|endorsed| SuccessorCandidate {
         page: endorsed.page,
         power: endorsed.power,
         compared: None,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Api;
 use crate::{
     api::{
-        links::{NewLink, Parent, SealChange},
+        links::{NewLink, ParentPage, KnownSealChange},
         trust::LinkWeakness,
     },
     dns::Lacking,
@@ -23,7 +23,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parent that links a page, and its link.
 pub(super) fn find_parent_link(node: &Node, page: &Governance) -> Option<(Id, PageLink)> {
-    let Parent::Stored { page: parent, .. } = node.trusted_or_reported_parent(page.page()) else { return None };
+    let ParentPage::Stored { page: parent, .. } = node.trusted_or_reported_parent(page.page()) else { return None };
     Some((parent, known_seals::served_link(&node.lock_state(), &parent, &page.page().id())?))
 }
 
@@ -87,16 +87,16 @@ pub(super) fn check_seal_change(
     parent: &Governance,
     link: &NewLink,
     asks_peers: bool,
-) -> Option<SealChange> {
+) -> Option<KnownSealChange> {
     let label = link.name.relative_to(parent.page().name()).ok()?;
     let present = parent.ratified(&label).0.page_link().filter(|present| present.page == link.page)?;
     let old = KnownSeal::in_link(&present.beacons);
 
     let new = match KnownSeal::in_link(&link.beacons) {
         same if same == old => return None,
-        None => return Some(SealChange::Removed),
+        None => return Some(KnownSealChange::Removed),
         Some(new) if old.is_some_and(|old| old.height >= new.height) => {
-            return Some(SealChange::Unproved);
+            return Some(KnownSealChange::Unproved);
         }
         Some(new) => new,
     };
@@ -118,8 +118,8 @@ pub(super) fn check_seal_change(
         });
 
     Some(match (is_proved, old) {
-        (true, Some(_)) => SealChange::Proved,
-        (true, None) => SealChange::First,
-        (false, _) => SealChange::Unproved,
+        (true, Some(_)) => KnownSealChange::Proved,
+        (true, None) => KnownSealChange::First,
+        (false, _) => KnownSealChange::Unproved,
     })
 }

@@ -11,7 +11,7 @@ use crate::{
         links::NewLink,
         petition::{
             Petition, PetitionState,
-            mark::{LinkStanding, Mark},
+            mark::{LinkRequestStatus, TriageMark},
         },
     },
     dns::Lacking,
@@ -47,7 +47,7 @@ pub(super) fn add_link_standings(
     for request in requests.iter_mut().filter(|request| request.state == PetitionState::Waiting) {
         let seal = SealUpdateRequest::from_proved_petition(api.node, parent, request);
         if seal.as_ref().is_some_and(|seal| seal.has_independent_history(api.node, request)) {
-            request.link_standing = Some(LinkStanding::FollowedSeal);
+            request.link_standing = Some(LinkRequestStatus::FollowedSeal);
         } else if request.standing.and_then(AuthorRelation::is_from_owner) == Some(true) {
             let mut parts = request.parts.iter();
             request.link_standing =
@@ -59,10 +59,10 @@ pub(super) fn add_link_standings(
 
     // The members of a page ask without knowing of each other, and a moderator should decide only once.
     new_seals.order_by_key(|(seal, request)| {
-        let mark = request.mark();
-        let is_approvable = matches!(mark, Some(Mark::FromOwner | Mark::ProvedSeal));
-        let has_left = request.link_standing == Some(LinkStanding::OwnerLeft);
-        (!is_approvable, Reverse(seal.new.height), has_left, mark != Some(Mark::FromOwner))
+        let mark = request.triage_mark();
+        let is_approvable = matches!(mark, Some(TriageMark::FromOwner | TriageMark::ProvedSeal));
+        let has_left = request.link_standing == Some(LinkRequestStatus::OwnerLeft);
+        (!is_approvable, Reverse(seal.new.height), has_left, mark != Some(TriageMark::FromOwner))
     });
 
     if new_seals.is_empty() {
@@ -73,7 +73,7 @@ pub(super) fn add_link_standings(
     for (seal, request) in new_seals {
         match highest.get(&seal.page) {
             Some(&(height, other)) if height >= seal.new.height => {
-                request.link_standing = Some(LinkStanding::Covered(other));
+                request.link_standing = Some(LinkRequestStatus::Covered(other));
             }
             _ => {
                 highest.insert(seal.page, (seal.new.height, request.id));
@@ -139,7 +139,7 @@ fn judge_owner_request(
     request: &Petition,
     part: &Id,
     owner: &Owner,
-) -> Option<LinkStanding> {
+) -> Option<LinkRequestStatus> {
     let name = owned_name_for_record(owner).unwrap_or_else(|| owner.clone());
     let present = parent.ratified(&name).0.page_link()?;
     let old_seal = KnownSeal::in_link(&present.beacons);
@@ -154,7 +154,7 @@ fn judge_owner_request(
     let drops_seal = kept.is_none() && changes_seal;
 
     let Some(linked) = fetch_linked_page(api, parent, &name, &present) else {
-        return drops_seal.then_some(LinkStanding::OwnerUnchecked);
+        return drops_seal.then_some(LinkRequestStatus::OwnerUnchecked);
     };
 
     if linked.page().roster().power(&request.author).is_some() {
@@ -162,13 +162,13 @@ fn judge_owner_request(
         let old_height = old_seal.map_or(0, |old| old.height);
         let is_disputed = (kept.is_none() || changes_seal)
             && known_seals::has_rival_above(api.node, &present.page, old_height);
-        return is_disputed.then_some(LinkStanding::OwnerUnchecked);
+        return is_disputed.then_some(LinkRequestStatus::OwnerUnchecked);
     }
 
     // After a renewal, nothing may show that she was left out. And she may have handed the name to a second key, which would
     // end the link and then request it again without its seal.
     let has_left = moves_link || drops_seal || was_member(api.node, &linked, &request.author);
-    has_left.then_some(LinkStanding::OwnerLeft)
+    has_left.then_some(LinkRequestStatus::OwnerLeft)
 }
 
 /// The whole copy of the page that a name links to. It is fetched if it is missing.

@@ -6,9 +6,9 @@ use crate::{
         decisions::ProposalRequest,
         error::page::PageError,
         internal::InternalRequest,
-        light::LightRequest,
-        names::NameRequest,
-        report::machines::MachinesOf,
+        light::LightCopyRequest,
+        names::ClaimedNameRequest,
+        report::machines::MachinesQuery,
         request::{Failure, Request},
         review::ReviewRequest,
     },
@@ -90,9 +90,9 @@ pub(super) fn page_needed_by(request: &Request) -> Option<&str> {
         | Invite { page }
         | Admissions { page }
         | Undo { page: Some(page), .. }
-        | Machines(MachinesOf::Page(page))
-        | Name(NameRequest::Claim { parent: Some(page), .. })
-        | Light(LightRequest::Follow { page, .. })
+        | Machines(MachinesQuery::Page(page))
+        | Name(ClaimedNameRequest::Claim { parent: Some(page), .. })
+        | Light(LightCopyRequest::Follow { page, .. })
         | Internal(InternalRequest::Review(
             ReviewRequest::Describe { page, .. } | ReviewRequest::Timeline { page, .. },
         ))

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     api::{
         links::{
-            Parent,
+            ParentPage,
             request::{LinksAnswer, LinksRequest},
         },
         request::Failure,
@@ -38,7 +38,7 @@ pub(super) fn handle(
         LinksRequest::Parent { name } => LinksAnswer::Parent(fetch_parent(api, &name, progress)),
         LinksRequest::WatchedParent { page } => {
             let parent = api.node.page(&page).map(|page| api.node.trusted_or_reported_parent(page.page()));
-            LinksAnswer::Parent(parent.unwrap_or(Parent::None))
+            LinksAnswer::Parent(parent.unwrap_or(ParentPage::None))
         }
         LinksRequest::Beacons { parent, page, invitation } => {
             let fresh = build_link_strings(api, page, invitation.as_deref())?;
@@ -56,13 +56,13 @@ pub(super) fn handle(
     })
 }
 
-fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> Parent {
+fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> ParentPage {
     let deadline = clock::tick() + JOIN_PATIENCE;
     loop {
         resolve::fetch_missing_pages(api, &QueryName::from(name), RecordType::SOA);
 
         let parent = select::parent_page(api.node, name);
-        if parent != Parent::Unavailable || api.peers().is_none() || clock::tick() >= deadline {
+        if parent != ParentPage::Unavailable || api.peers().is_none() || clock::tick() >= deadline {
             return parent;
         }
 

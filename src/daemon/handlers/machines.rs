@@ -9,9 +9,9 @@ use super::{
 };
 use crate::{
     api::{
-        report::machines::{Machines, MachinesOf, NextSeal, PageMachines, SealNeeds},
+        report::machines::{MachinesReport, MachinesQuery, NextSealStatus, PageMachines, SealRequirements},
         request::Failure,
-        shares::Shares,
+        shares::PowerShares,
     },
     governance::{Governance, State, rounds::progress::AwaitedEvent},
     key::{PublicKey, RawKey},
@@ -24,13 +24,13 @@ use crate::{
 const PAGES_MAX: usize = 12;
 const PARTICIPANTS_MAX: usize = 30;
 
-pub(super) fn report_machines(api: Api<'_>, of: &MachinesOf) -> Result<Machines, Failure> {
+pub(super) fn report_machines(api: Api<'_>, of: &MachinesQuery) -> Result<MachinesReport, Failure> {
     let node = api.node;
     let attendance = NodeAttendance::collect(api);
     let (pages, listed) = match of {
-        MachinesOf::Nothing => (Vec::new(), 0),
-        MachinesOf::Page(page) => (vec![node.select(page)?], 0),
-        MachinesOf::Own(keys) => {
+        MachinesQuery::Nothing => (Vec::new(), 0),
+        MachinesQuery::Page(page) => (vec![node.select(page)?], 0),
+        MachinesQuery::Own(keys) => {
             let keys: Vec<PublicKey> =
                 keys.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
             let is_own = |page: &Governance| {
@@ -53,10 +53,10 @@ pub(super) fn report_machines(api: Api<'_>, of: &MachinesOf) -> Result<Machines,
         participants: page.page().roster().len(),
         seal: report_next_seal(api, page, &SeatAvailability::new(page, &attendance)),
     };
-    Ok(Machines { node: node.key().to_string(), pages: pages.iter().map(of_page).collect() })
+    Ok(MachinesReport { node: node.key().to_string(), pages: pages.iter().map(of_page).collect() })
 }
 
-fn report_next_seal(api: Api<'_>, page: &Governance, seats: &SeatAvailability<'_>) -> NextSeal {
+fn report_next_seal(api: Api<'_>, page: &Governance, seats: &SeatAvailability<'_>) -> NextSealStatus {
     let accepted = page.proposals().map(|proposal| page.state(proposal));
     let waiting = accepted.filter(|state| matches!(state, State::Ratified | State::Passed)).count();
     let progress = api.node.seal_progress(&page.page().id());
@@ -73,14 +73,14 @@ fn report_next_seal(api: Api<'_>, page: &Governance, seats: &SeatAvailability<'_
         .speakers_owners_first()
         .filter(|speaker| nodes.remove(&speaker.node.raw()))
         .take(listed);
-    let needs = SealNeeds {
-        shares: Shares::of(page.page().roster().iter().map(|(_, power)| power)),
+    let needs = SealRequirements {
+        shares: PowerShares::of(page.page().roster().iter().map(|(_, power)| power)),
         quorum: seats.quorum,
         delay: operations::explain_missing_seal(api.node, page).filter(|_| waiting > 0),
         // The demonstration has no machines, and its reader need not change that.
         obstacle: (!is_possible && !page.page().is_demonstration()).then(|| seats.list_unable_signers(page)),
     };
-    NextSeal {
+    NextSealStatus {
         waiting,
         sealed,
         due: operations::earliest_seal_time(page),

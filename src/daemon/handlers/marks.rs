@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::{
     api::{
-        petition::{Petition, PetitionState, mark::Related},
+        petition::{Petition, PetitionState, mark::RelatedRequest},
         request::Failure,
     },
     governance::{
@@ -102,8 +102,8 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
         }
         let others =
             related[at].iter().filter(|other| **other != at).map(|other| &requests[*other]);
-        let mut others: Vec<Related> =
-            others.map(|request| Related { id: request.id, author: request.author }).collect();
+        let mut others: Vec<RelatedRequest> =
+            others.map(|request| RelatedRequest { id: request.id, author: request.author }).collect();
         others.order_by_key(|other| other.author == requests[at].author);
         others.truncate(RELATED_REQUESTS_MAX);
         requests[at].related = others;
@@ -116,21 +116,21 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{api::petition::mark::Mark, governance::owners::AuthorRelation};
+    use crate::{api::petition::mark::TriageMark, governance::owners::AuthorRelation};
 
-    fn arranged(requests: &[(u8, &str)]) -> Vec<(u8, Option<Mark>)> {
+    fn arranged(requests: &[(u8, &str)]) -> Vec<(u8, Option<TriageMark>)> {
         let request = |((author, name), id): (&(u8, &str), u8)| {
             Petition::example_for(id, *author, name, AuthorRelation::Free)
         };
         let requests = group_related_requests(requests.iter().zip(0..).map(request).collect());
         assert!(requests.iter().all(|request| request.related.len() <= RELATED_REQUESTS_MAX));
-        requests.iter().map(|request| (request.id.as_bytes()[0], request.mark())).collect()
+        requests.iter().map(|request| (request.id.as_bytes()[0], request.triage_mark())).collect()
     }
 
     #[test]
     fn requests_for_one_name_are_listed_together() {
-        let new = Some(Mark::New);
-        let contested = Some(Mark::Contested);
+        let new = Some(TriageMark::New);
+        let contested = Some(TriageMark::Contested);
         let requests = [
             (1, "shop"),
             (2, "a.users"),
@@ -149,6 +149,6 @@ mod tests {
     fn many_requests_of_one_key_hide_no_rival() {
         let mut requests = vec![(1, "shop"); 20];
         requests.push((2, "shop"));
-        assert!(arranged(&requests).iter().all(|(_, mark)| *mark == Some(Mark::Contested)));
+        assert!(arranged(&requests).iter().all(|(_, mark)| *mark == Some(TriageMark::Contested)));
     }
 }

@@ -6,8 +6,8 @@ use super::{Api, grants, survey::NodeSurvey};
 use crate::{
     api::{
         grants::{
-            Ending, Grant, GrantProblem, Grants, GrantsOf, Holdings, LEFT_GRANTS_DAYS, LeftGrants,
-            MemberAnswer, MemberRequest, ROUTINE_SEARCH_MAX, Right,
+            RevocationMethod, AccessGrant, GrantProblem, GrantList, GrantFilter, MemberGrants, LEFTOVER_GRANTS_DAYS, RemovedMemberGrants,
+            MemberGrantsAnswer, MemberGrantsRequest, SEARCHED_PAGE_SIZE_MAX, GrantedRight,
         },
         problem::{InternalProblem, InternalRemedy, Problem},
         request::Failure,
@@ -17,19 +17,19 @@ use crate::{
     node::state::FormerMember,
 };
 
-pub(super) fn handle(api: Api<'_>, request: MemberRequest) -> Result<MemberAnswer, Failure> {
+pub(super) fn handle(api: Api<'_>, request: MemberGrantsRequest) -> Result<MemberGrantsAnswer, Failure> {
     Ok(match request {
-        MemberRequest::Holdings { page, member } => {
-            MemberAnswer::Holdings(find_holdings(api, &api.node.select(&page)?, member))
+        MemberGrantsRequest::Holdings { page, member } => {
+            MemberGrantsAnswer::Holdings(find_holdings(api, &api.node.select(&page)?, member))
         }
-        MemberRequest::Left { page } => MemberAnswer::Left(list_removed_members_grants(api, &api.node.select(&page)?)),
+        MemberGrantsRequest::Left { page } => MemberGrantsAnswer::Left(list_removed_members_grants(api, &api.node.select(&page)?)),
     })
 }
 
 /// What members would still hold after their removal.
 #[derive(Default)]
 pub(super) struct LastingGrants {
-    pub by_member: BTreeMap<RawKey, Vec<Grant>>,
+    pub by_member: BTreeMap<RawKey, Vec<AccessGrant>>,
     /// Whether a page was too large to search, or had too many grants.
     pub is_incomplete: bool,
 }
@@ -48,7 +48,7 @@ pub(super) fn list_grants_after_removal(api: Api<'_>, page: &Governance, members
     let mut by_member = BTreeMap::new();
     for key in keys.into_iter().filter(|_| !found.listed.is_empty()) {
         let of = build_grant_filter(api, page, vec![key], machines(api, page, &key));
-        by_member.insert(key.raw(), select_member_grants(page, key, &of, &found).lasting());
+        by_member.insert(key.raw(), select_member_grants(page, key, &of, &found).grants_surviving_removal());
     }
     LastingGrants { by_member, is_incomplete: found.has_skipped_page || found.unlisted > 0 }
 }
@@ -61,12 +61,12 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         let is_members = page.is_members_machine(&survey.node.key());
 
         for mut left in list_removed_members_grants(survey.api, page) {
-            left.grants.retain(|grant| is_members || grant.right.ending() == Ending::OnThisMachine);
+            left.grants.retain(|grant| is_members || grant.right.revocation_method() == RevocationMethod::OnThisMachine);
             if !left.grants.is_empty() {
                 let remedy =
                     InternalRemedy::EndGrants { page: left.page.clone(), member: left.member };
                 let problem = InternalProblem::Grants(GrantProblem::Left(left));
-                problems.push(Problem::from(problem).with(remedy));
+                problems.push(Problem::from(problem).with_remedy(remedy));
             }
         }
     }
@@ -74,7 +74,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     problems
 }
 
-fn find_holdings(api: Api<'_>, page: &Governance, member: PublicKey) -> Holdings {
+fn find_holdings(api: Api<'_>, page: &Governance, member: PublicKey) -> MemberGrants {
     let of = build_grant_filter(api, page, vec![member], machines(api, page, &member));
     select_member_grants(page, member, &of, &grants::list_grants(api, &of))
 }
@@ -95,31 +95,31 @@ fn build_grant_filter(
     page: &Governance,
     keys: Vec<PublicKey>,
     mut nodes: Vec<PublicKey>,
-) -> GrantsOf {
+) -> GrantFilter {
     // Anyone can list this machine. Its user knows who has it.
     nodes.retain(|node| *node != api.node.key());
-    GrantsOf { page: Some(page.page().id()), keys, nodes }
+    GrantFilter { page: Some(page.page().id()), keys, nodes }
 }
 
 /// One member's part of the grants that a search has found. `of` selects the member and her machines.
-fn select_member_grants(page: &Governance, member: PublicKey, of: &GrantsOf, found: &Grants) -> Holdings {
-    let is_hers = |grant: &&Grant| {
+fn select_member_grants(page: &Governance, member: PublicKey, of: &GrantFilter, found: &GrantList) -> MemberGrants {
+    let is_hers = |grant: &&AccessGrant| {
         grant.people.contains(&member)
-            || (matches!(grant.right, Right::Machine { .. }) && of.selects(grant))
+            || (matches!(grant.right, GrantedRight::Machine { .. }) && of.matches(grant))
     };
     let listed = found.listed.iter().filter(is_hers).cloned().collect();
 
-    Holdings {
+    MemberGrants {
         page: grants::to_grant_page(page),
         member,
         takes_part: page.page().roster().power(&member).is_some(),
-        grants: Grants { listed, ..*found },
+        grants: GrantList { listed, ..*found },
     }
 }
 
 /// What the members who were removed lately still hold.
-fn list_removed_members_grants(api: Api<'_>, page: &Governance) -> Vec<LeftGrants> {
-    let begin = api.node.now().saturating_sub(LEFT_GRANTS_DAYS * 86_400);
+fn list_removed_members_grants(api: Api<'_>, page: &Governance) -> Vec<RemovedMemberGrants> {
+    let begin = api.node.now().saturating_sub(LEFTOVER_GRANTS_DAYS * 86_400);
     let renewed = api.node.migrated_from(&page.page().id()).map(|(_, since)| since.0);
     let is_recent = |former: &FormerMember| match former.height {
         Some(0) => renewed.is_some_and(|since| since >= begin),
@@ -135,14 +135,14 @@ fn list_removed_members_grants(api: Api<'_>, page: &Governance) -> Vec<LeftGrant
     // One search serves all, because one vote can remove many members.
     let keys = recent.iter().map(|former| former.key).collect();
     let nodes = recent.iter().flat_map(|former| former.machines.iter().copied()).collect();
-    let found = grants::list_grants_of_small_pages(api, &build_grant_filter(api, page, keys, nodes), ROUTINE_SEARCH_MAX);
+    let found = grants::list_grants_of_small_pages(api, &build_grant_filter(api, page, keys, nodes), SEARCHED_PAGE_SIZE_MAX);
 
     let left = |former: FormerMember| {
         let of = build_grant_filter(api, page, vec![former.key], former.machines);
-        LeftGrants {
+        RemovedMemberGrants {
             page: page.page().name().clone(),
             member: former.key,
-            grants: select_member_grants(page, former.key, &of, &found).endable(),
+            grants: select_member_grants(page, former.key, &of, &found).revocable_grants(),
         }
     };
     recent.into_iter().map(left).filter(|left| !left.grants.is_empty()).collect()

@@ -4,7 +4,7 @@ use super::Api;
 use crate::{
     api::{
         error::claim::ClaimError,
-        names::{ClaimReport, ClaimState, FollowedName, NameRequest, Scope},
+        names::{ClaimReport, ClaimState, FollowedName, ClaimedNameRequest, Scope},
         problem::{NameProblem, Problem, ProblemKind, Remedy},
         request::{Answer, Failure, PageSelector},
     },
@@ -32,13 +32,13 @@ use crate::{
 };
 
 /// Handles a request. The response lists the claimed names that it concerns.
-pub(super) fn handle(api: Api<'_>, request: NameRequest) -> Result<Answer, Failure> {
+pub(super) fn handle(api: Api<'_>, request: ClaimedNameRequest) -> Result<Answer, Failure> {
     let node = api.node;
     Ok(Answer::Claims(match request {
-        NameRequest::Claim { name, parent } => vec![claim_name(node, &name, parent.as_ref())?],
-        NameRequest::Release { name } => vec![release_name(node, &name)?],
-        NameRequest::Follow { name, scope } => vec![set_address_following(api, &name, scope)?],
-        NameRequest::List => {
+        ClaimedNameRequest::Claim { name, parent } => vec![claim_name(node, &name, parent.as_ref())?],
+        ClaimedNameRequest::Release { name } => vec![release_name(node, &name)?],
+        ClaimedNameRequest::Follow { name, scope } => vec![set_address_following(api, &name, scope)?],
+        ClaimedNameRequest::List => {
             let mut all: Vec<_> = node.name_keys()?.iter().map(|key| report_claim(node, key)).collect();
             all.sort_by_cached_key(|claim| claim.name.to_string());
             all
@@ -288,7 +288,7 @@ fn check_lost_address(node: &Node, outdated: &OutdatedName) -> Option<Problem> {
         ago: node.timestamp().since(*lost_at),
         can_be_claimed: owner.label_count() == 1 && !owner.is_wildcard(),
     };
-    Some(Problem::new(kind).with(Remedy::SetAddress {
+    Some(Problem::new(kind).with_remedy(Remedy::SetAddress {
         page: page.page().name().clone(),
         owner: owner.to_string(),
         address: *successor,

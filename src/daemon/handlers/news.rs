@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     api::{
-        news::{ClubNews, NewsItem, NewsKind, OwnMachine, RequestAnswer, Verdict},
+        news::{ClubNews, NewsItem, NewsKind, OwnSealingMachine, RequestOutcome, ProposalVerdict},
         petition::{Petition, PetitionState},
         proposal::ProposalState,
         request::Failure,
@@ -126,20 +126,20 @@ fn add_request_answers(node: &Node, keys: &[PublicKey], clubs: &mut Vec<ClubNews
     Ok(())
 }
 
-fn to_request_answer(request: &Petition) -> Option<RequestAnswer> {
+fn to_request_answer(request: &Petition) -> Option<RequestOutcome> {
     use ProposalState::*;
     Some(match (request.state, request.proposal_state) {
         (PetitionState::Refused, _) if request.is_withdrawn() => return None,
-        (PetitionState::Refused, _) => RequestAnswer::Refused(request.reason.clone()),
-        (PetitionState::Expired, _) => RequestAnswer::Expired,
-        (PetitionState::TakenUp, Some(Ratified | Passed | Sealed)) => RequestAnswer::Granted,
+        (PetitionState::Refused, _) => RequestOutcome::Refused(request.reason.clone()),
+        (PetitionState::Expired, _) => RequestOutcome::Expired,
+        (PetitionState::TakenUp, Some(Ratified | Passed | Sealed)) => RequestOutcome::Granted,
         // The later request brings its own news.
         _ if request.is_replaced() => return None,
-        (PetitionState::TakenUp, Some(Open)) => RequestAnswer::Proposed,
-        (PetitionState::TakenUp, Some(Withdrawn | Displaced)) => RequestAnswer::Rejected,
+        (PetitionState::TakenUp, Some(Open)) => RequestOutcome::Proposed,
+        (PetitionState::TakenUp, Some(Withdrawn | Displaced)) => RequestOutcome::Rejected,
         // An outvoted proposal may be one of several that grant the request.
         (PetitionState::TakenUp, Some(Defeated | Faulty | Superseded | Expired | Dropped)) => {
-            RequestAnswer::Rejected
+            RequestOutcome::Rejected
         }
         _ => return None,
     })
@@ -230,9 +230,9 @@ fn news_for_open_operation(
     if !is_author && !own.is_empty() {
         return match page.state(open) {
             State::Ratified | State::Passed if page.find_blocking_operation(open).is_none() => {
-                news_for_non_author(Verdict::Accepted, None)
+                news_for_non_author(ProposalVerdict::Accepted, None)
             }
-            State::Defeated => news_for_non_author(Verdict::Rejected, None),
+            State::Defeated => news_for_non_author(ProposalVerdict::Rejected, None),
             _ => is_asked.then_some(NewsKind::Vote),
         };
     }
@@ -244,10 +244,10 @@ fn news_for_open_operation(
         State::Open => return (!is_author).then_some(NewsKind::Vote),
         State::Waiting => return None,
         State::Passed if page.find_blocking_operation(open).is_some() => return None,
-        State::Ratified | State::Passed => Verdict::Accepted,
-        State::Defeated => Verdict::Rejected,
-        State::Outvoted(_) => Verdict::Replaced,
-        State::Displaced(_) | State::Faulty(_) => Verdict::Dropped,
+        State::Ratified | State::Passed => ProposalVerdict::Accepted,
+        State::Defeated => ProposalVerdict::Rejected,
+        State::Outvoted(_) => ProposalVerdict::Replaced,
+        State::Displaced(_) | State::Faulty(_) => ProposalVerdict::Dropped,
     };
     news_for_verdict(result, Some(open.tally()), is_author)
 }
@@ -260,11 +260,11 @@ fn news_for_ended_operation(page: &Governance, own: &[PublicKey], ended: &Ended)
     }
     let is_defeated = |tally: Tally| tally.is_defeated(Track::One, page.page().parameters());
     let result = match ended.outcome {
-        Outcome::Sealed(_) => Verdict::Accepted,
-        _ if ended.tally.is_some_and(is_defeated) => Verdict::Rejected,
-        Outcome::Superseded { .. } => Verdict::Replaced,
-        Outcome::Expired(_) => Verdict::Expired,
-        Outcome::AuthorGone(_) | Outcome::Impossible(_) => Verdict::Dropped,
+        Outcome::Sealed(_) => ProposalVerdict::Accepted,
+        _ if ended.tally.is_some_and(is_defeated) => ProposalVerdict::Rejected,
+        Outcome::Superseded { .. } => ProposalVerdict::Replaced,
+        Outcome::Expired(_) => ProposalVerdict::Expired,
+        Outcome::AuthorGone(_) | Outcome::Impossible(_) => ProposalVerdict::Dropped,
     };
     if !is_author && !own.is_empty() {
         let seal = page.known_seals().find(|head| head.height == ended.outcome.height());
@@ -274,8 +274,8 @@ fn news_for_ended_operation(page: &Governance, own: &[PublicKey], ended: &Ended)
 }
 
 /// Only its author hears of a proposal that has ended without a decision.
-fn news_for_non_author(result: Verdict, ended_at: Option<Timestamp>) -> Option<NewsKind> {
-    let is_decision = matches!(result, Verdict::Accepted | Verdict::Rejected);
+fn news_for_non_author(result: ProposalVerdict, ended_at: Option<Timestamp>) -> Option<NewsKind> {
+    let is_decision = matches!(result, ProposalVerdict::Accepted | ProposalVerdict::Rejected);
     is_decision.then_some(NewsKind::Decided {
         result,
         is_partial: false,
@@ -285,8 +285,8 @@ fn news_for_non_author(result: Verdict, ended_at: Option<Timestamp>) -> Option<N
 }
 
 /// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
-fn news_for_verdict(result: Verdict, tally: Option<Tally>, is_author: bool) -> Option<NewsKind> {
-    let is_known = result != Verdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
+fn news_for_verdict(result: ProposalVerdict, tally: Option<Tally>, is_author: bool) -> Option<NewsKind> {
+    let is_known = result != ProposalVerdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
     (!is_author || !is_known).then_some(NewsKind::Decided {
         result,
         is_partial: false,
@@ -313,15 +313,15 @@ fn news_for_offline_machines(api: Api<'_>, page: &Governance, own: &[PublicKey])
             || online.as_ref().is_some_and(|online| online.nodes.contains(&machine.raw()))
     };
     let machine_of = |key: &PublicKey| match page.speaker(key) {
-        None => Some(OwnMachine::Unnamed),
-        Some(speaker) if speaker.node == node.key() => Some(OwnMachine::This),
+        None => Some(OwnSealingMachine::Unnamed),
+        Some(speaker) if speaker.node == node.key() => Some(OwnSealingMachine::This),
         // A lender cannot switch her delegate's machine on.
         Some(_) if page.is_seat_lent(key) => None,
-        Some(speaker) => (!is_online(&speaker.node)).then_some(OwnMachine::Offline),
+        Some(speaker) => (!is_online(&speaker.node)).then_some(OwnSealingMachine::Offline),
     };
     let machine = own.iter().find_map(machine_of);
     let members = page.page().roster().iter().map(|(key, _)| *key);
-    let is_missing = |key: &PublicKey| !matches!(machine_of(key), None | Some(OwnMachine::This));
+    let is_missing = |key: &PublicKey| !matches!(machine_of(key), None | Some(OwnSealingMachine::This));
     let offline = members.filter(is_missing).take(OFFLINE_MEMBERS_MAX).collect();
     (own.is_empty() || machine.is_some())
         .then_some(NewsKind::MachineNeeded { own: machine, offline })

@@ -5,9 +5,9 @@ use std::time::Duration;
 use super::{Api, entry_version::find_records_at_version, quorum::SeatAvailability, undone};
 use crate::{
     api::{
-        change::{Diff, EntryChange, PageContext, Subject},
+        change::{ChangeDiff, EntryChange, PageContext, OperationSubject},
         problem::{Problem, ProblemKind},
-        proposal::{Cause, Delay, Proposal, ProposalState, Rival, Vote, VotesNeeded},
+        proposal::{ProposalStateCause, FinalityDelay, Proposal, ProposalState, RivalProposal, Vote, VotesNeeded},
         quorum::QuorumWarning,
         report::{Away, Power},
     },
@@ -95,23 +95,23 @@ pub(super) fn add_seal_delay(
     let now = node.timestamp() - lag;
     let is_due = first.seal_due.is_some_and(|due| due <= now);
     let delay = if !seats.can_reach_quorum() {
-        Delay::Obstacle(Box::new(seats.list_unable_signers(page)))
+        FinalityDelay::Obstacle(Box::new(seats.list_unable_signers(page)))
     } else if let Some(problem) = explain_missing_seal(node, page)
         .or_else(|| Some(Problem::new(ProblemKind::SealPending(seats.seal_progress(page)?))))
     {
-        Delay::Sealing(Box::new(problem))
+        FinalityDelay::Sealing(Box::new(problem))
     } else if api.daemon.is_none() {
         return;
     } else if let Some(due) = first.seal_due.filter(|_| !lag.is_zero() && !is_due) {
         // A client would compare the due time with the machine's clock (S6).
-        Delay::NotDue(due.since(now).as_secs())
+        FinalityDelay::NotDue(due.since(now).as_secs())
     } else if !is_due {
         return;
     } else if seats.own > 0 && node.seal_wait_reason(&page.page().id()) == Some(SealWaitReason::AwaitsResponses)
     {
-        Delay::Recalling
+        FinalityDelay::Recalling
     } else {
-        Delay::Imminent
+        FinalityDelay::Imminent
     };
     waiting.for_each(|operation| operation.delay = Some(delay.clone()));
 }
@@ -164,7 +164,7 @@ pub(crate) fn report_open_operation(page: &Governance, seats: &SeatAvailability,
         awaited: named,
         awaited_more: more,
         seal_due: (waits_for_a_seal && seats.has_quorum_online && !awaits_nodes).then_some(due),
-        delay: awaits_nodes.then_some(Delay::Unhosted),
+        delay: awaits_nodes.then_some(FinalityDelay::Unhosted),
         quorum_warning: quorum_warning(page, seats, proposal),
         votes: list_votes(proposal).map(ballot).collect(),
         batch: find_name_change_batch(page, proposal),
@@ -212,7 +212,7 @@ pub(crate) fn report_ended_operation(node: &Node, page: &Governance, id: &Id) ->
         operation,
         tally,
         closed_state(ended.outcome),
-        Cause::Ended(ended.outcome),
+        ProposalStateCause::Ended(ended.outcome),
     ))
 }
 
@@ -223,7 +223,7 @@ fn build_base_report(
     operation: &Operation,
     tally: Tally,
     state: ProposalState,
-    cause: Cause,
+    cause: ProposalStateCause,
 ) -> Proposal {
     let track = operation.change.track();
     let parameters = page.page().parameters();
@@ -270,7 +270,7 @@ pub(super) const RIVALS_MAX: usize = 3;
 pub(super) const RIVALS_EXAMINED_MAX: usize = 100;
 
 /// The operations that an operation competes with.
-pub(super) fn find_rivals(page: &Governance, proposal: &Open, state: &State) -> Vec<Rival> {
+pub(super) fn find_rivals(page: &Governance, proposal: &Open, state: &State) -> Vec<RivalProposal> {
     if !matches!(state, State::Open | State::Ratified | State::Passed) {
         return Vec::new();
     }
@@ -280,7 +280,7 @@ pub(super) fn find_rivals(page: &Governance, proposal: &Open, state: &State) -> 
             && !page.is_abandoned(other)
             && !page.has_failed_parent(other)
     };
-    let rival = |other: &Open| Rival {
+    let rival = |other: &Open| RivalProposal {
         id: other.statement().id(),
         author: other.statement().author(),
         subject: describe_subject(page, other.operation()),
@@ -338,21 +338,21 @@ fn report_away_delegates(page: &Governance, key: &PublicKey) -> Option<Away> {
 /// The largest page whose missing voters are listed by name (choice: a longer list is not read).
 const VOTER_LIST_ROSTER_MAX: usize = 200;
 
-fn explain_state(page: &Governance, seats: &SeatAvailability, proposal: &Open, state: &State) -> Cause {
+fn explain_state(page: &Governance, seats: &SeatAvailability, proposal: &Open, state: &State) -> ProposalStateCause {
     let shortfall = seats.shortfall;
     match state {
-        State::Open if proposal.is_taken_back() || proposal.is_replaced() => Cause::Withdrawn,
-        State::Open => Cause::NeedsVotes(votes_needed(page, proposal)),
-        State::Ratified => Cause::Ratified { undone_by: undone::find_undoing_change(page, proposal), shortfall },
-        State::Passed => Cause::Passed { shortfall },
+        State::Open if proposal.is_taken_back() || proposal.is_replaced() => ProposalStateCause::Withdrawn,
+        State::Open => ProposalStateCause::NeedsVotes(votes_needed(page, proposal)),
+        State::Ratified => ProposalStateCause::Ratified { undone_by: undone::find_undoing_change(page, proposal), shortfall },
+        State::Passed => ProposalStateCause::Passed { shortfall },
         State::Outvoted(by) => {
             let rival = page.proposal(by).map_or(0, |other| other.tally().approve);
-            Cause::Outvoted { by: *by, is_tie: rival <= proposal.tally().approve }
+            ProposalStateCause::Outvoted { by: *by, is_tie: rival <= proposal.tally().approve }
         }
-        State::Defeated => Cause::Defeated,
-        State::Waiting => Cause::Waiting,
-        State::Displaced(by) => Cause::Displaced(*by),
-        State::Faulty(fault) => Cause::Faulty(fault.clone()),
+        State::Defeated => ProposalStateCause::Defeated,
+        State::Waiting => ProposalStateCause::Waiting,
+        State::Displaced(by) => ProposalStateCause::Displaced(*by),
+        State::Faulty(fault) => ProposalStateCause::Faulty(fault.clone()),
     }
 }
 
@@ -396,21 +396,21 @@ pub(super) fn min_votes_needed(page: &Governance, proposal: &Open) -> Option<usi
 }
 
 /// The subject of an operation, with the record types.
-pub(crate) fn describe_subject(page: &Governance, operation: &Operation) -> Subject {
+pub(crate) fn describe_subject(page: &Governance, operation: &Operation) -> OperationSubject {
     let Change::SetEntry(set) = &operation.change else {
-        return Subject::of(&operation.change, None);
+        return OperationSubject::of(&operation.change, None);
     };
-    Subject::of(&operation.change, Some(&find_records_at_version(page, &set.owner, set.parent)))
+    OperationSubject::of(&operation.change, Some(&find_records_at_version(page, &set.owner, set.parent)))
 }
 
 /// The records that an operation removes, adds and keeps. `None` for an operation on track 2.
-pub(super) fn build_record_diff(page: &Governance, id: Id, operation: &Operation) -> Option<Diff> {
+pub(super) fn build_record_diff(page: &Governance, id: Id, operation: &Operation) -> Option<ChangeDiff> {
     let Change::SetEntry(set) = &operation.change else { return None };
     let before = Some(find_records_at_version(page, &set.owner, set.parent));
     let after = RecordSets::admit(set.sets.clone(), &set.owner, page.page().name());
     let entry = EntryChange { owner: set.owner.clone(), before, after: after.unwrap_or_default() };
     let grant = page.proposal(&id).and_then(Open::sets).and_then(|_| link_grant_context(page, &entry));
-    Some(Diff { id, entry, lists_unchanged: true, grant, site: None })
+    Some(ChangeDiff { id, entry, lists_unchanged: true, grant, site: None })
 }
 
 /// The page, if a change creates a link to a subpage and so grants a name away (U1).

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use crate::{
     api::{
-        owners::{OwnersAnswer, OwnersRequest, OwnersRequests},
+        owners::{OwnersAnswer, OwnersRequest, UndecidedOwnerPetitions},
         request::Failure,
     },
     governance::{
@@ -54,7 +54,7 @@ fn build_registry(node: &Node, page: &Governance, names: &[Owner]) -> OwnerRegis
 }
 
 /// Requests of strangers cost a few lookups each. The page is walked only if an owner's request is undecided.
-fn list_undecided_requests(node: &Node, page: &Governance) -> Result<OwnersRequests, Failure> {
+fn list_undecided_requests(node: &Node, page: &Governance) -> Result<UndecidedOwnerPetitions, Failure> {
     let now = node.now();
     let is_undecided = |row: &Row| match row.fate(now) {
         Fate::Waiting => true,
@@ -104,12 +104,12 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
 }
 
 /// These petitions, with what the rule needs to know of the page.
-fn prepare_rule_input(node: &Node, page: &Governance, rows: &[Row]) -> OwnersRequests {
+fn prepare_rule_input(node: &Node, page: &Governance, rows: &[Row]) -> UndecidedOwnerPetitions {
     let signed =
         |row: &Row| Some((Rdata(row.petition.bytes().into()), requested::find_requested_edit(node, page, row)?));
     let names: Vec<Owner> = rows.iter().map(|row| row.petition.asking().owner.clone()).collect();
 
-    OwnersRequests {
+    UndecidedOwnerPetitions {
         petitions: rows.iter().filter_map(signed).collect(),
         registry: build_registry(node, page, &names),
         moderators: page

@@ -3,7 +3,7 @@
 use super::{entry_version, operations};
 use crate::{
     api::{
-        change::{Diff, EntryChange},
+        change::{ChangeDiff, EntryChange},
         request::Failure,
     },
     governance::{
@@ -52,7 +52,7 @@ pub(super) fn build_record_diff(
     petition: &Petition,
     edit: Option<&Edit>,
     operation: Option<Id>,
-) -> Diff {
+) -> ChangeDiff {
     let owner = &petition.asking().owner;
     // An accepted petition may be ratified already. The diff shows the version that it changed.
     let before = match operation.and_then(|operation| page.proposal(&operation)) {
@@ -63,7 +63,7 @@ pub(super) fn build_record_diff(
     };
     let entry = entry_change_for_display(page.page().name(), petition, edit, before);
     let grant = operations::link_grant_context(page, &entry);
-    Diff { id: petition.id(), entry, lists_unchanged: false, grant, site: None }
+    ChangeDiff { id: petition.id(), entry, lists_unchanged: false, grant, site: None }
 }
 
 /// The ids of the other petitions of a petition's request, as far as they are here.

@@ -15,12 +15,12 @@ use super::{
 };
 use crate::{
     api::{
-        change::{EntryChange, Subject},
+        change::{EntryChange, OperationSubject},
         decisions::ProposalAnswer,
         error::proposal::ProposalError,
         inbox::{Inbox, PageInbox},
         petition::{
-            HostResponse, Origin, Petition as Reported, PetitionList, PetitionState, Purpose,
+            HostResponse, PetitionOrigin, Petition as Reported, PetitionList, PetitionState, PetitionPurpose,
             RequestDraft, RequestPart,
         },
         proposal::ProposalState,
@@ -328,7 +328,7 @@ impl Api<'_> {
                 superseded: superseded::list_superseded(node, &page, &key, now),
             };
             link_checks::check_requested_links(self, &page, &mut awaiting.petitions);
-            awaiting.petitions.retain(|request| !request.is_covered());
+            awaiting.petitions.retain(|request| !request.is_settled_by_other());
             if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
                 pages.push(awaiting);
             }
@@ -437,9 +437,9 @@ fn report_inbox_row(
 ) -> Result<Reported, Failure> {
     let (origin, sent) = match row.source {
         Source::Local => {
-            (Origin::Local, outbox::find_row(node, &row.petition.page(), &row.petition.id())?)
+            (PetitionOrigin::Local, outbox::find_row(node, &row.petition.page(), &row.petition.id())?)
         }
-        Source::Address(address) => (Origin::Peer(address), None),
+        Source::Address(address) => (PetitionOrigin::Peer(address), None),
     };
     let fate = outbox::effective_outcome(row, sent.as_ref(), now);
     let objection = objections::find_for_petition(node, &row.petition)?;
@@ -523,7 +523,7 @@ fn sent_progress<'a>(row: &'a Sent, fate: &'a SentFate) -> PetitionProgress<'a> 
     let received = Timestamp(row.kept);
     let expires = Timestamp(row.expires());
     let responses = host_responses(row).collect();
-    PetitionProgress { origin: Origin::Sent, state, received, operation, refusal, expires, responses }
+    PetitionProgress { origin: PetitionOrigin::Sent, state, received, operation, refusal, expires, responses }
 }
 
 fn host_responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
@@ -542,7 +542,7 @@ fn host_responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
 
 /// How far a petition is, according to an inbox or an outbox.
 pub(crate) struct PetitionProgress<'a> {
-    pub origin: Origin,
+    pub origin: PetitionOrigin,
     pub state: PetitionState,
     pub received: Timestamp,
     pub operation: Option<Id>,
@@ -571,12 +571,12 @@ pub(crate) fn report_with_progress(
     let operation = proposed.or(status.operation.filter(is_current));
     let joins_as = inbox::applicant_name(page, petition);
     let (purpose, lines, link, message) = match &joins_as {
-        Some(_) if petition.lost_key().is_some() => (Purpose::ReplaceKey, Vec::new(), None, ""),
-        Some(name) => (Purpose::Join(name.clone()), Vec::new(), None, ""),
+        Some(_) if petition.lost_key().is_some() => (PetitionPurpose::ReplaceKey, Vec::new(), None, ""),
+        Some(name) => (PetitionPurpose::Join(name.clone()), Vec::new(), None, ""),
         None => {
             let diff = petition_changes::build_record_diff(page, petition, edit, operation);
             (
-                Purpose::Records(Subject::of_entry(&diff.entry)),
+                PetitionPurpose::Records(OperationSubject::of_entry(&diff.entry)),
                 full(&diff),
                 newly_linked_page(&diff.entry),
                 PetitionText::parse(asking).message,

@@ -8,7 +8,7 @@ use super::{Api, references::NameReferences};
 use crate::{
     api::{
         error::plan::PlanError,
-        plan::{Place, PlanAnswer, PlanRequest},
+        plan::{PageToChange, PlanAnswer, PlanRequest},
         request::Failure,
     },
     governance::{Governance, State, agenda, operation::Register},
@@ -89,7 +89,7 @@ pub(crate) fn find_page_and_owner(node: &Node, name: &Name) -> Result<(Governanc
     Ok((page, owner))
 }
 
-fn locate_named_page(api: Api<'_>, selector: String, key: Option<PublicKey>) -> Result<Place, Failure> {
+fn locate_named_page(api: Api<'_>, selector: String, key: Option<PublicKey>) -> Result<PageToChange, Failure> {
     let failure = match api.select_or_fetch_page(&selector) {
         Ok(page) => return Ok(describe_target_page(api, &page, selector, key)),
         Err(failure) => failure,
@@ -97,7 +97,7 @@ fn locate_named_page(api: Api<'_>, selector: String, key: Option<PublicKey>) -> 
 
     // A light copy is enough for a request.
     let copy = api.node.select_light_copy(&selector).ok_or(failure)?;
-    Ok(Place {
+    Ok(PageToChange {
         id: copy.id(),
         name: copy.name.clone(),
         selector,
@@ -107,13 +107,13 @@ fn locate_named_page(api: Api<'_>, selector: String, key: Option<PublicKey>) -> 
     })
 }
 
-fn describe_target_page(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKey>) -> Place {
+fn describe_target_page(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKey>) -> PageToChange {
     let id = page.page().id();
     let roster = page.page().roster();
     let name_key = api.node.name_key(&id).filter(|_| roster.len() == 1);
     let is_hosted_elsewhere = || page.hosted().any(|(_, node)| node != api.node.key());
 
-    Place {
+    PageToChange {
         id,
         name: page.page().name().clone(),
         selector,

@@ -82,7 +82,7 @@ pub(crate) fn collect_sealing_problems(node: &Node) -> Vec<Problem> {
 }
 
 fn find_daemon_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
-    let none = || vec![Problem::new(ProblemKind::NoDaemon).with(Remedy::StartDaemon)];
+    let none = || vec![Problem::new(ProblemKind::NoDaemon).with_remedy(Remedy::StartDaemon)];
     survey.api.daemon.map_or_else(none, DaemonHandle::problems)
 }
 
@@ -131,7 +131,7 @@ fn find_anchor_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     // A page that is trusted by its own name needs no root.
     if node.anchors().is_empty() {
         let remedy = Remedy::JoinPage { name: Name::root(), page: None };
-        problems.push(Problem::new(ProblemKind::NoRoot).with(remedy));
+        problems.push(Problem::new(ProblemKind::NoRoot).with_remedy(remedy));
     }
     for (name, page) in survey.missing_anchors() {
         if !node.is_damaged(&page) {
@@ -194,12 +194,12 @@ fn find_waiting_items(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         let selector = || node.name_selector(page.page());
         if let count @ 1.. = proposals_awaiting_votes(page).len() {
             let kind = ProblemKind::VotesAwaited { selector: selector(), count };
-            problems.push(Problem::new(kind).with(Remedy::ShowProposals { selector: selector() }));
+            problems.push(Problem::new(kind).with_remedy(Remedy::ShowProposals { selector: selector() }));
         }
         // An unreadable inbox is reported when it is opened.
         if let Ok(count @ 1..) = inbox::waiting(node, page, node.now()) {
             let kind = ProblemKind::RequestsWaiting { selector: selector(), count };
-            problems.push(Problem::new(kind).with(Remedy::ShowRequests { selector: selector() }));
+            problems.push(Problem::new(kind).with_remedy(Remedy::ShowRequests { selector: selector() }));
         }
     }
     problems

@@ -8,7 +8,7 @@ use crate::{
         error::claim::ClaimError,
         problem::{InternalProblem, Problem},
         request::{Failure, PageSelector},
-        trust::{Compared, HoleCause, TrustAnswer, TrustFault, TrustProblem, TrustRequest},
+        trust::{KnownSealComparison, HistoryGapCause, TrustAnswer, TrustFault, TrustProblem, TrustRequest},
     },
     clock,
     dns::Lacking,
@@ -69,7 +69,7 @@ fn offer_known_seal(
     selector: &PageSelector,
     known: KnownSeal,
     progress: Progress,
-) -> Result<Option<Compared>, Failure> {
+) -> Result<Option<KnownSealComparison>, Failure> {
     let node = api.node;
     let trusted = || node.anchors().get(&Name::parse(selector).ok()?).copied();
     let page = Id::from_hex(selector).or_else(trusted);
@@ -91,7 +91,7 @@ fn offer_known_seal(
         KnownSealAgreement::Behind | KnownSealAgreement::Unproved => known_seals::set_offered_seal(node, &page, known)?,
         KnownSealAgreement::Contradicts => {}
     }
-    Ok(Some(Compared { page, name, agreement, is_in_use: node.is_page_in_use(&page) }))
+    Ok(Some(KnownSealComparison { page, name, agreement, is_in_use: node.is_page_in_use(&page) }))
 }
 
 /// Waits some seconds for a peer with the proof, and for a copy that is catching up.
@@ -181,7 +181,7 @@ pub(super) fn check_history(api: Api<'_>, page: &Governance, is_full: bool) -> R
     }
     if holes.iter().any(|hole| hole.follows_replay) {
         let noted = node.lock_state().pages.get(&id).and_then(|held| Some(held.holes.as_ref()?.1));
-        return fails(TrustFault::Holes { holes, cause: noted.unwrap_or(HoleCause::NoSource) });
+        return fails(TrustFault::Holes { holes, cause: noted.unwrap_or(HistoryGapCause::NoSource) });
     }
     Ok(())
 }

@@ -3,10 +3,10 @@
 use super::{Api, hooks::ReviewHooks, petitions, proposal_list};
 use crate::{
     api::{
-        change::Subject,
+        change::OperationSubject,
         decisions::{ProposalAnswer, ProposalRequest},
         inbox::Inbox,
-        proposal::{Proposal, ProposalList, all_mut},
+        proposal::{Proposal, ProposalList, all_proposals_mut},
         request::{Failure, PageSelector},
     },
     governance::Governance,
@@ -64,12 +64,12 @@ pub(super) fn add_change_details(
     mut list: ProposalList,
 ) -> Result<ProposalList, Failure> {
     let (ended, open): (Vec<&mut Proposal>, Vec<&mut Proposal>) =
-        all_mut(&mut list.batches, &mut list.proposals).partition(|proposal| proposal.ended_at().is_some());
+        all_proposals_mut(&mut list.batches, &mut list.proposals).partition(|proposal| proposal.end_height().is_some());
     let ids: Vec<Id> = ended.iter().map(|proposal| proposal.id).collect();
     for (one, changed) in ended.into_iter().zip(api.node.find_entry_changes(page.page(), &ids)?) {
         if let Some(changed) = changed {
             (one.subject, one.lines) =
-                (Subject::of_entry(&changed), diff::records(&changed, false, true));
+                (OperationSubject::of_entry(&changed), diff::records(&changed, false, true));
         }
     }
     Features::add_proposal_details(api, open.into_iter().map(|proposal| (page, proposal)).collect());
@@ -82,7 +82,7 @@ fn add_site_files(api: Api<'_>, mut inbox: Inbox) -> Inbox {
     for (waiting, page) in inbox.pages.iter_mut().zip(&pages) {
         let Some(page) = page else { continue };
         proposals
-            .extend(all_mut(&mut waiting.batches, &mut waiting.proposals).map(|proposal| (page, proposal)));
+            .extend(all_proposals_mut(&mut waiting.batches, &mut waiting.proposals).map(|proposal| (page, proposal)));
     }
     Features::add_proposal_details(api, proposals);
     inbox

@@ -7,8 +7,8 @@ use imbl::OrdSet;
 use super::{Api, seal_progress::SealStatus};
 use crate::{
     api::{
-        quorum::{Obstacle, Participants, QuorumWarning, SealProgress, Shortfall},
-        shares::Shares,
+        quorum::{QuorumObstacle, ParticipantSample, QuorumWarning, SealProgress, QuorumShortfall},
+        shares::PowerShares,
     },
     governance::{
         Governance, operation::RosterChange, presence::Presence, rounds::waiting::OnlineNodes,
@@ -240,11 +240,11 @@ impl NodeAttendance<'_> {
         self.sum_power_where(page, roster, |node| !lost.contains_key(node))
     }
 
-    fn quorum_shortfall(&self, page: &Governance, roster: &Roster, quorum: u64) -> Shortfall {
-        let shares = Shares::of(roster.iter().map(|(_, power)| power));
+    fn quorum_shortfall(&self, page: &Governance, roster: &Roster, quorum: u64) -> QuorumShortfall {
+        let shares = PowerShares::of(roster.iter().map(|(_, power)| power));
         let named = self.sum_power_where(page, roster, |_| true);
         let able = self.power_able_to_sign(page, roster);
-        Shortfall { shares, quorum, named, able }
+        QuorumShortfall { shares, quorum, named, able }
     }
 
     /// Whether a machine of a participant is in use, although the node that votes for her is lost.
@@ -254,8 +254,8 @@ impl NodeAttendance<'_> {
     }
 
     /// The participants of this roster whose nodes cannot sign.
-    fn list_unable_signers(&self, page: &Governance, roster: &Roster, quorum: u64) -> Obstacle {
-        let [mut moved, mut lost, mut stranded, mut unnamed] = <[Participants; 4]>::default();
+    fn list_unable_signers(&self, page: &Governance, roster: &Roster, quorum: u64) -> QuorumObstacle {
+        let [mut moved, mut lost, mut stranded, mut unnamed] = <[ParticipantSample; 4]>::default();
         let mut newcomers = 0;
         let mut can_remove_lost = false;
         for (key, power) in roster.iter() {
@@ -281,7 +281,7 @@ impl NodeAttendance<'_> {
                 }
             }
         }
-        Obstacle {
+        QuorumObstacle {
             page: page.page().name().clone(),
             is_demonstration: page.page().is_demonstration(),
             shortfall: self.quorum_shortfall(page, roster, quorum),
@@ -315,7 +315,7 @@ pub(crate) struct SeatAvailability<'a> {
     /// The power that a seal needs.
     pub quorum: u64,
     /// `None` if enough nodes can sign.
-    pub shortfall: Option<Shortfall>,
+    pub shortfall: Option<QuorumShortfall>,
     /// The power of the seats whose nodes can sign, now or when they are next online.
     able: u64,
     /// The nodes that are online. None if no peer of the page has been seen.
@@ -375,7 +375,7 @@ impl SeatAvailability<'_> {
     }
 
     /// The participants whose nodes cannot sign the next seal.
-    pub(crate) fn list_unable_signers(&self, page: &Governance) -> Obstacle {
+    pub(crate) fn list_unable_signers(&self, page: &Governance) -> QuorumObstacle {
         self.attendance.list_unable_signers(page, page.page().roster(), self.quorum)
     }
 

@@ -6,9 +6,9 @@ use super::{
 };
 use crate::{
     api::{
-        links::Parent,
+        links::ParentPage,
         problem::{InternalProblem, InternalRemedy, Problem},
-        reader_news::{OutdatedLink, ReaderNews, SuccessorSupport},
+        reader_news::{OutdatedLink, SuccessorNews, SuccessorSupport},
     },
     governance::{Governance, successors::EndorsedPage},
     key::PublicKey,
@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The news for a reader with these keys. A member of the old page gets a card in its place.
-pub(super) fn list_successor_news(api: Api<'_>, keys: &[PublicKey]) -> Vec<ReaderNews> {
+pub(super) fn list_successor_news(api: Api<'_>, keys: &[PublicKey]) -> Vec<SuccessorNews> {
     let node = api.node;
     let anchors = node.anchors();
     let mut all = Vec::new();
@@ -57,11 +57,11 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 
     let news = list_successor_news(survey.api, &[]).into_iter().map(|news| {
         let remedy = InternalRemedy::ShowSuccessors { selector: news.selector.clone() };
-        Problem::from(InternalProblem::ReaderNews(Box::new(news))).with(remedy)
+        Problem::from(InternalProblem::ReaderNews(Box::new(news))).with_remedy(remedy)
     });
     let links = replaced.iter().filter_map(|old| find_outdated_parent_link(node, old)).map(|link| {
         let remedy = InternalRemedy::AskForLink { page: link.name.clone() };
-        Problem::from(InternalProblem::OutdatedLink(link)).with(remedy)
+        Problem::from(InternalProblem::OutdatedLink(link)).with_remedy(remedy)
     });
     news.chain(links).collect()
 }
@@ -75,7 +75,7 @@ fn find_outdated_parent_link(node: &Node, old: &Governance) -> Option<OutdatedLi
         return None;
     }
 
-    let Parent::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else { return None };
+    let ParentPage::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else { return None };
     if linked != Some(page.id()) {
         return None;
     }

@@ -3,7 +3,7 @@
 use super::{Api, attestations, light};
 use crate::{
     api::lookup::{
-        AnswerRecord, AnswerStatus, Forwarded, Lookup, Note, Origin, Proof, ResponseCode, Step,
+        AnswerRecord, AnswerStatus, ForwardTrace, LookupResult, AnswerNote, AnswerOrigin, LinkProofResult, ResponseCode, LookupPathPage,
     },
     dns::{
         Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.
-pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> Lookup {
+pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> LookupResult {
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     if !offline {
         fetch_missing_pages(api, &path, rtype);
@@ -46,15 +46,15 @@ pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline
     };
     // The last note says why no upstream resolver is queried, so earlier notes need not mention it.
     let note = |error: &ExtendedError| match &*error.text {
-        NOT_ASKED if is_left => Note::NoPage,
-        text => Note::Extended(text.to_owned()),
+        NOT_ASKED if is_left => AnswerNote::NoPage,
+        text => AnswerNote::Extended(text.to_owned()),
     };
-    let mut notes: Vec<Note> = answer.errors.iter().map(note).collect();
-    notes.extend(is_left.then_some(if offline { Note::Offline } else { Note::NoDaemon }));
+    let mut notes: Vec<AnswerNote> = answer.errors.iter().map(note).collect();
+    notes.extend(is_left.then_some(if offline { AnswerNote::Offline } else { AnswerNote::NoDaemon }));
     let forwarded = report_forwarding(&answer);
     let pages = list_lookup_steps(api, &view, name);
     let doubt = pages.last().and_then(|page| light_copy_caveat(api, page, name, &answer));
-    let may_be_absent = matches!(doubt, Some(Note::MayBeAbsent));
+    let may_be_absent = matches!(doubt, Some(AnswerNote::MayBeAbsent));
     notes.extend(doubt);
     let status = if may_be_absent || answer.answer.is_empty() && answer.rcode != Rcode::NOERROR {
         AnswerStatus::NotFound
@@ -67,7 +67,7 @@ pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline
     } else {
         AnswerStatus::Final
     };
-    Lookup {
+    LookupResult {
         name: name.clone(),
         rtype,
         code: to_response_code(answer.rcode),
@@ -82,7 +82,7 @@ pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline
 }
 
 /// What a light copy cannot know about a name without an entry, because it does not see the names below a name (N12).
-pub(super) fn light_copy_caveat(api: Api<'_>, page: &Step, name: &Name, answer: &Answer) -> Option<Note> {
+pub(super) fn light_copy_caveat(api: Api<'_>, page: &LookupPathPage, name: &Name, answer: &Answer) -> Option<AnswerNote> {
     let copy = api.node.light_copy(&page.page).filter(|_| page.is_light)?;
     let owner = name.relative_to(&page.name).ok()?;
     let has_entry =
@@ -95,12 +95,12 @@ pub(super) fn light_copy_caveat(api: Api<'_>, page: &Step, name: &Name, answer: 
         return None;
     }
     if answer.answer.is_empty() {
-        return Some(Note::MayBeAbsent);
+        return Some(AnswerNote::MayBeAbsent);
     }
     let parent = owner.parent()?;
     let wildcard = Owner::from_wire(&[b"\x01*", parent.wire()].concat()).ok()?;
     let is_redirected = answer.answer.iter().any(|part| part.rtype == RecordType::DNAME);
-    (!has_entry(&parent) && !has_entry(&wildcard) && !is_redirected).then_some(Note::FarWildcard)
+    (!has_entry(&parent) && !has_entry(&wildcard) && !is_redirected).then_some(AnswerNote::FarWildcard)
 }
 
 pub(super) fn to_response_code(rcode: Rcode) -> ResponseCode {
@@ -133,16 +133,16 @@ pub(super) fn page_source(api: Api<'_>) -> Option<ServerPageFetcher<'_>> {
 }
 
 /// The upstream resolver or cache that answered, if the pages did not.
-fn report_forwarding(answer: &Answer) -> Option<Forwarded> {
+fn report_forwarding(answer: &Answer) -> Option<ForwardTrace> {
     let origin = match answer.source {
         Source::Nowhere | Source::Page | Source::Special => return None,
-        Source::Override => Origin::Override,
-        Source::Cache => Origin::Cache,
-        Source::Forwarded => Origin::Upstream,
-        Source::Stale => Origin::Expired,
-        Source::Failed => Origin::Failed,
+        Source::Override => AnswerOrigin::Override,
+        Source::Cache => AnswerOrigin::Cache,
+        Source::Forwarded => AnswerOrigin::Upstream,
+        Source::Stale => AnswerOrigin::Expired,
+        Source::Failed => AnswerOrigin::Failed,
     };
-    Some(Forwarded { origin, by: answer.told.as_ref().map(|sent| (sent.by.to_string(), sent.age)) })
+    Some(ForwardTrace { origin, by: answer.told.as_ref().map(|sent| (sent.by.to_string(), sent.age)) })
 }
 
 /// The name servers of a delegation, if the name is below one.
@@ -199,7 +199,7 @@ pub(crate) fn find_answering_entry(view: &View, page: &Governance, owner: &Owner
 }
 
 /// The pages on the way to a name, each with its proof.
-pub(crate) fn list_lookup_steps(api: Api<'_>, view: &View, name: &Name) -> Vec<Step> {
+pub(crate) fn list_lookup_steps(api: Api<'_>, view: &View, name: &Name) -> Vec<LookupPathPage> {
     let node = api.node;
     let walked = view.walk(name);
     let step = |(n, shown): (usize, &&PageView)| {
@@ -218,15 +218,15 @@ fn build_page_step(
     api: Api<'_>,
     view: &View,
     governance: &Governance,
-    proof: Proof,
+    proof: LinkProofResult,
     next: &Name,
-) -> Step {
+) -> LookupPathPage {
     let page = governance.page();
     let owner = next.relative_to(page.name()).map(|owner| find_answering_entry(view, governance, &owner));
     let operation =
         owner.ok().and_then(|owner| governance.chain(&Register::Entry(owner)).last().copied());
     let picture = api.node.picture(governance);
-    Step {
+    LookupPathPage {
         name: page.name().clone(),
         page: page.id(),
         is_light: false,
@@ -245,24 +245,24 @@ fn build_page_step(
 }
 
 /// Verifies the link to this page again (T2, P9).
-fn verify_link_proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> Proof {
-    let Some(above) = above else { return Proof::Anchor };
+fn verify_link_proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) -> LinkProofResult {
+    let Some(above) = above else { return LinkProofResult::Anchor };
     let parent = above.name.clone();
     // The view has only buckets that were verified on arrival.
-    let Some(above) = api.node.page(&above.id) else { return Proof::InBucket { parent } };
-    let Ok(owner) = page.name.relative_to(&parent) else { return Proof::NoParent { parent } };
+    let Some(above) = api.node.page(&above.id) else { return LinkProofResult::InBucket { parent } };
+    let Ok(owner) = page.name.relative_to(&parent) else { return LinkProofResult::NoParent { parent } };
     let (sets, is_soft) = above.ratified(&owner);
     if sets.page_link().map(|link| link.page) != Some(page.id) {
-        return Proof::OtherPage { parent };
+        return LinkProofResult::OtherPage { parent };
     }
     if is_soft {
-        return Proof::NotFinal { parent };
+        return LinkProofResult::NotFinal { parent };
     }
     let state = above.page().state();
     let state_root = above.page().state_root();
     let key = entry_key(&owner);
     match state.prove(&key).check(&state_root, &key, state.get(&key)) {
-        Ok(()) => Proof::Final { parent, state_root },
-        Err(refusal) => Proof::Refused { cause: refusal.to_string() },
+        Ok(()) => LinkProofResult::Final { parent, state_root },
+        Err(refusal) => LinkProofResult::Refused { cause: refusal.to_string() },
     }
 }

@@ -1,4 +1,4 @@
-//! Collects what voters have to know about operations, batches and petitions, as [`Change`]s with their votes.
+//! Collects what voters have to know about operations, batches and petitions, as [`ChangeDetails`]s with their votes.
 
 mod batch;
 mod lent;
@@ -33,11 +33,11 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Diff, EntryChange, Remark, Tense, Thresholds, Withdrawal},
-        links::{CheckedLink, LinkCheck, NewLink, SealChange},
-        request::{Answer, Changes, Failure},
+        change::{ChangeDetails, ChangeContent, ChangeDiff, EntryChange, VoterWarning, ChangeTense, ThresholdChanges, WithdrawalKind},
+        links::{CheckedLink, LinkCheck, NewLink, KnownSealChange},
+        request::{Answer, ChangeReviewAnswer, Failure},
         review::{ReplacedKey, ReviewAnswer, ReviewRequest},
-        sentence::Review,
+        sentence::ChangeReview,
     },
     governance::{
         Governance, Proposal, State,
@@ -70,9 +70,9 @@ pub(super) fn respond(api: Api<'_>, request: ReviewRequest) -> Result<Answer, Fa
     }
 
     Ok(Answer::Review(match changes {
-        ReviewAnswer::Reviews(changes) => ReviewAnswer::Reviews(Review::all(changes)),
+        ReviewAnswer::Reviews(changes) => ReviewAnswer::Reviews(ChangeReview::all(changes)),
         ReviewAnswer::Members { reviews, total } => {
-            ReviewAnswer::Members { reviews: Review::all(reviews), total }
+            ReviewAnswer::Members { reviews: ChangeReview::all(reviews), total }
         }
         ReviewAnswer::Timeline(timeline) => ReviewAnswer::Timeline(timeline.described()),
         changes => return Ok(Answer::Changes(changes)),
@@ -89,13 +89,13 @@ pub(super) fn describe_changes(
     page: &Governance,
     mut ids: Vec<Id>,
     viewers: &[PublicKey],
-) -> Result<Vec<Change>, Failure> {
+) -> Result<Vec<ChangeDetails>, Failure> {
     ids.truncate(REVIEWS_MAX);
     ChangeDescriber::new(api, page).describe_with_details(&ids, viewers)
 }
 
 /// The data for a request.
-pub(crate) fn collect_changes(api: Api<'_>, request: ReviewRequest) -> Result<Changes, Failure> {
+pub(crate) fn collect_changes(api: Api<'_>, request: ReviewRequest) -> Result<ChangeReviewAnswer, Failure> {
     let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
         keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
     };
@@ -183,7 +183,7 @@ struct ChangeDescriber<'a> {
     references: OnceCell<NameReferences>,
     replaced_keys: OnceCell<Vec<ReplacedKey>>,
     /// The same for every request to join.
-    newcomer_thresholds: OnceCell<Thresholds>,
+    newcomer_thresholds: OnceCell<ThresholdChanges>,
 }
 
 impl<'a> ChangeDescriber<'a> {
@@ -221,7 +221,7 @@ impl<'a> ChangeDescriber<'a> {
         self.powers.get_or_init(|| self.page.page().roster().iter().map(|(_, own)| own).collect())
     }
 
-    fn build_change(&self, id: Id, author: PublicKey, tense: Tense, content: Content) -> Change {
+    fn build_change(&self, id: Id, author: PublicKey, tense: ChangeTense, content: ChangeContent) -> ChangeDetails {
         let author = author.raw();
         let page = operations::build_page_context(self.page);
         let previews = Default::default();
@@ -230,7 +230,7 @@ impl<'a> ChangeDescriber<'a> {
         let more_in_seal = Default::default();
         let requests = Default::default();
         let links = Default::default();
-        Change {
+        ChangeDetails {
             id,
             author,
             page,
@@ -249,7 +249,7 @@ impl<'a> ChangeDescriber<'a> {
         }
     }
 
-    fn describe_all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
+    fn describe_all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<ChangeDetails>, Failure> {
         let statements: Vec<Option<Statement>> = ids.iter().map(|id| self.find_statement(id)).collect();
         let ballots = statements.iter().flatten().filter_map(Statement::as_ballot);
         let cited: Vec<Id> = ballots.clone().flat_map(cited_operations).collect();
@@ -267,7 +267,7 @@ impl<'a> ChangeDescriber<'a> {
                     };
                     let diffs = diffs.into_iter().take(LISTED_OPERATIONS_MAX);
                     let diffs = diffs.filter_map(|id| self.build_record_diff(id)).collect();
-                    Some(Change { diffs, ..self.describe_statement(&statement, viewers)? })
+                    Some(ChangeDetails { diffs, ..self.describe_statement(&statement, viewers)? })
                 }),
                 None => self.describe_petition(id)?,
             });
@@ -276,7 +276,7 @@ impl<'a> ChangeDescriber<'a> {
     }
 
     /// [`ChangeDescriber::describe_all`] with the changed files of sites, after asking peers about linked pages.
-    fn describe_with_details(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<Change>, Failure> {
+    fn describe_with_details(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<ChangeDetails>, Failure> {
         let open = ids.iter().filter_map(|id| {
             self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id))
         });
@@ -297,7 +297,7 @@ impl<'a> ChangeDescriber<'a> {
     fn checked_links(&self, operations: &[Id]) -> Vec<CheckedLink> {
         let mut checked = link_checks::check_links(self.api, Some(self.page), self.new_links(operations));
         checked.order_by_key(|link| match link.check {
-            _ if link.seal.is_some_and(SealChange::is_risky) => 0,
+            _ if link.seal.is_some_and(KnownSealChange::is_risky) => 0,
             LinkCheck::Failed(_) => 0,
             LinkCheck::Unchecked => 1,
             LinkCheck::Passed => 2,
@@ -308,12 +308,12 @@ impl<'a> ChangeDescriber<'a> {
         checked
     }
 
-    fn build_record_diff(&self, id: Id) -> Option<Diff> {
+    fn build_record_diff(&self, id: Id) -> Option<ChangeDiff> {
         if let Some(proposal) = self.page.proposal(&id) {
             return operations::build_record_diff(self.page, id, proposal.operation());
         }
         let entry = self.versions.as_ref()?.entry_change(&id)?;
-        Some(Diff { id, entry, lists_unchanged: false, grant: None, site: None })
+        Some(ChangeDiff { id, entry, lists_unchanged: false, grant: None, site: None })
     }
 
     fn find_statement(&self, id: &Id) -> Option<Statement> {
@@ -387,15 +387,15 @@ impl<'a> ChangeDescriber<'a> {
     }
 
     /// Operations that ended so long ago that their outcome is forgotten count as wanted.
-    fn tense_for_operation(&self, id: &Id) -> Tense {
+    fn tense_for_operation(&self, id: &Id) -> ChangeTense {
         match (self.page.proposal(id).map(|open| self.page.state(open)), self.page.outcome(id)) {
-            (Some(State::Ratified), _) | (None, Some(Outcome::Sealed(_))) => Tense::Done,
-            (Some(_), _) => Tense::Wants,
-            (None, _) => Tense::Wanted,
+            (Some(State::Ratified), _) | (None, Some(Outcome::Sealed(_))) => ChangeTense::Done,
+            (Some(_), _) => ChangeTense::Wants,
+            (None, _) => ChangeTense::Wanted,
         }
     }
 
-    fn describe_statement(&self, statement: &Statement, viewers: &[PublicKey]) -> Option<Change> {
+    fn describe_statement(&self, statement: &Statement, viewers: &[PublicKey]) -> Option<ChangeDetails> {
         let size = match statement.as_batch() {
             Some(batch) => batch.operations.len(),
             None => statement.as_operation().map(|_| 1)?,
@@ -406,23 +406,23 @@ impl<'a> ChangeDescriber<'a> {
             all.map_or(&members, |batch| &batch.operations).iter().map(|id| self.tense_for_operation(id));
         let tense = tenses.reduce(|first, other| match (first, other) {
             _ if first == other => first,
-            (Tense::Wants, _) | (_, Tense::Wants) => Tense::Wants,
-            _ => Tense::Wanted,
+            (ChangeTense::Wants, _) | (_, ChangeTense::Wants) => ChangeTense::Wants,
+            _ => ChangeTense::Wanted,
         });
-        let tense = tense.unwrap_or(Tense::Wanted);
+        let tense = tense.unwrap_or(ChangeTense::Wanted);
         let id = statement.id();
         let author = statement.author();
         let mut change = if members.is_empty() {
-            self.build_change(id, author, tense, Content::Counted(size))
+            self.build_change(id, author, tense, ChangeContent::Counted(size))
         } else {
             self.describe_operations(id, author, tense, &members)
         };
         let open: Vec<&Proposal> = members.iter().filter_map(|id| self.page.proposal(id)).collect();
         change.links = self.checked_links(&members);
-        if tense == Tense::Wants {
+        if tense == ChangeTense::Wants {
             change.remarks.extend(remarks::remark_on_earlier_votes(self.page, &open));
             if open.iter().any(|proposal| self.page.is_key_contested(proposal)) {
-                change.remarks.push(Remark::ContestedKey);
+                change.remarks.push(VoterWarning::ContestedKey);
             }
         }
         change.votes = votes::report_votes(self, &open, viewers);
@@ -434,8 +434,8 @@ impl<'a> ChangeDescriber<'a> {
         let item = AgendaItem::find(self.page, &id);
         let is_corrected = item.as_ref().is_some_and(|item| item.correcting_batch().is_some());
         if is_corrected {
-            change.tense = Tense::Wanted;
-            change.withdrawal = Some(Withdrawal::Replaced);
+            change.tense = ChangeTense::Wanted;
+            change.withdrawal = Some(WithdrawalKind::Replaced);
         }
         if let Some(votes) = &mut change.votes
             && item.is_some_and(|item| {
@@ -457,22 +457,22 @@ impl<'a> ChangeDescriber<'a> {
     }
 
     /// `None` for other statements.
-    fn describe_ballot(&self, statement: &Statement) -> Option<Change> {
+    fn describe_ballot(&self, statement: &Statement) -> Option<ChangeDetails> {
         let ballot = statement.as_ballot()?;
         let target = self.single_ballot_target(ballot).and_then(|target| self.describe_statement(&target, &[]));
         let is_all = |meant: &Choice| ballot.rows.iter().all(|(_, choice)| choice == meant);
-        let content = Content::Ballot {
+        let content = ChangeContent::Ballot {
             votes: ballot.rows.len(),
             choice: [Choice::Approve, Choice::Reject, Choice::Withdraw].into_iter().find(is_all),
             target: target.map(Box::new),
             reason: RequestCitation::strip_from_reason(&ballot.reason).to_owned(),
         };
-        let requests = self.find_cited_requests(&cited_operations(ballot), &[statement], Tense::Done);
-        let change = self.build_change(statement.id(), statement.author(), Tense::Done, content);
-        Some(Change { requests, ..change })
+        let requests = self.find_cited_requests(&cited_operations(ballot), &[statement], ChangeTense::Done);
+        let change = self.build_change(statement.id(), statement.author(), ChangeTense::Done, content);
+        Some(ChangeDetails { requests, ..change })
     }
 
-    fn describe_operations(&self, id: Id, author: PublicKey, tense: Tense, ids: &[Id]) -> Change {
+    fn describe_operations(&self, id: Id, author: PublicKey, tense: ChangeTense, ids: &[Id]) -> ChangeDetails {
         let found: Vec<KnownOperation> = ids.iter().map(|id| self.find_operation(id)).collect();
         let mut ranked = batch::rank_operations(self, &author, &found);
         let is_foreign = |id: &&Id| self.author_of(id).is_some_and(|other| other != author);
@@ -483,12 +483,12 @@ impl<'a> ChangeDescriber<'a> {
             Some((entry.owner.clone(), Features::preview_url(self.api, entry)?))
         });
         let previews = previews.take(REVIEW_PARTS_MAX).collect();
-        let undecided = if tense == Tense::Wants { &found[..] } else { &[] };
-        Change {
+        let undecided = if tense == ChangeTense::Wants { &found[..] } else { &[] };
+        ChangeDetails {
             previews,
             remarks: remarks::find_likely_mistakes(self, undecided),
             dead_targets: remarks::find_dangling_references(self, undecided),
-            ..self.build_change(id, author, tense, Content::Operations(Box::new(ranked)))
+            ..self.build_change(id, author, tense, ChangeContent::Operations(Box::new(ranked)))
         }
     }
 
@@ -506,18 +506,18 @@ impl<'a> ChangeDescriber<'a> {
     }
 
     /// A petition is not a proposal yet, so its songs cannot be played and its site has no preview.
-    fn describe_petition(&self, id: &Id) -> Result<Option<Change>, Failure> {
+    fn describe_petition(&self, id: &Id) -> Result<Option<ChangeDetails>, Failure> {
         let page = self.page;
         let Some(StoredPetition { petition, edit, operation }) =
             petition_changes::find_stored_petition(self.api.node, page, id)?
         else {
             return Ok(None);
         };
-        let change = |content| self.build_change(*id, petition.author(), Tense::Wants, content);
+        let change = |content| self.build_change(*id, petition.author(), ChangeTense::Wants, content);
         if petition.joining().is_some() {
             return Ok(Some(change(match petition.lost_key() {
-                Some(lost) => Content::Rejoin { lost: lost.raw() },
-                None => Content::Join {
+                Some(lost) => ChangeContent::Rejoin { lost: lost.raw() },
+                None => ChangeContent::Join {
                     thresholds: roster::thresholds_with_newcomer(self, &petition.author()),
                     taken_name: inbox::conflicting_member_name(page, &petition),
                 },
@@ -545,11 +545,11 @@ impl<'a> ChangeDescriber<'a> {
         ranked.music.playable.clear();
         let remarks = remarks::find_likely_mistakes(self, &entries);
         let dead_targets = remarks::find_dangling_references(self, &entries);
-        Ok(Some(Change {
+        Ok(Some(ChangeDetails {
             diffs,
             remarks,
             dead_targets,
-            ..change(Content::Operations(Box::new(ranked)))
+            ..change(ChangeContent::Operations(Box::new(ranked)))
         }))
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    api::quorum::{Alternatives, NextSigner, SealProgress},
+    api::quorum::{AlternativeSigners, NextSigner, SealProgress},
     governance::{
         Governance,
         rounds::{
@@ -75,12 +75,12 @@ impl SealStatus<'_> {
 }
 
 /// One participant for each of these nodes. None if no seat votes through any of them.
-fn find_node_owners(page: &Governance, nodes: &[RawKey]) -> Option<Alternatives> {
+fn find_node_owners(page: &Governance, nodes: &[RawKey]) -> Option<AlternativeSigners> {
     let mut nodes: BTreeSet<RawKey> = nodes.iter().copied().collect_tree();
     let speakers = page.speakers_owners_first().filter(|speaker| nodes.remove(&speaker.node.raw()));
     let mut first: Vec<_> = speakers.map(|speaker| speaker.participant).collect();
     let more = if first.len() > NAMED_PARTICIPANTS_MAX + 1 { first.split_off(NAMED_PARTICIPANTS_MAX).len() } else { 0 };
-    (!first.is_empty()).then_some(Alternatives { first, more })
+    (!first.is_empty()).then_some(AlternativeSigners { first, more })
 }
 
 #[cfg(test)]

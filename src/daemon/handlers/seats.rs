@@ -15,7 +15,7 @@ use crate::{
         problem::{InternalProblem, Problem},
         request::Failure,
         seats::{
-            LoanTrouble, NodePower, OwnLoan, SeatAnswer, SeatObstacle, SeatOverview, SeatPreview,
+            SeatLoanProblem, NodePower, OwnSeatLoan, SeatAnswer, SeatLoanObstacle, SeatOverview, SeatLoanPreview,
             SeatProblem, SeatRequest,
         },
     },
@@ -178,7 +178,7 @@ fn list_last_seen_times(api: Api<'_>, page: &Governance) -> Vec<(RawKey, Timesta
     heard
 }
 
-fn report_own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option<OwnLoan> {
+fn report_own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option<OwnSeatLoan> {
     let presence = presence_of(page, &lender)?;
     let delegate = PublicKey::admit(presence.seat_lent_to()?).ok()?;
     let sealed = page.sealed_presence(&lender).and_then(Statement::as_presence);
@@ -193,21 +193,21 @@ fn report_own_loan(api: Api<'_>, page: &Governance, lender: PublicKey) -> Option
     let trouble = if is_lost && !SeatAvailability::new(page, &attendance).can_reach_quorum()
         || declared_lost.is_some_and(|node| is_needed_for_quorum(page, &node))
     {
-        Some(LoanTrouble::NoQuorum)
+        Some(SeatLoanProblem::NoQuorum)
     } else if is_lost {
-        Some(LoanTrouble::NodeLost)
+        Some(SeatLoanProblem::NodeLost)
     } else if presence.has_loan_ended(page.page().head().time) {
-        Some(LoanTrouble::Ended)
+        Some(SeatLoanProblem::Ended)
     } else if page.page().roster().power(&delegate).is_none() {
-        Some(LoanTrouble::DelegateLeft)
+        Some(SeatLoanProblem::DelegateLeft)
     } else if presence_of(page, &delegate).is_none_or(|theirs| theirs.node != presence.node) {
-        Some(LoanTrouble::LeftBehind)
+        Some(SeatLoanProblem::LeftBehind)
     } else {
         None
     };
 
     let is_final = sealed.is_some_and(|sealed| sealed.node == presence.node);
-    Some(OwnLoan { lender, delegate, is_final, trouble })
+    Some(OwnSeatLoan { lender, delegate, is_final, trouble })
 }
 
 /// Whether the other nodes hold less than a quorum.
@@ -217,13 +217,13 @@ fn is_needed_for_quorum(page: &Governance, node: &PublicKey) -> bool {
     electorate.power.values().sum::<u64>() < electorate.quorum
 }
 
-fn preview_seat_loan(api: Api<'_>, page: &Governance, lender: PublicKey, delegate: PublicKey) -> SeatPreview {
+fn preview_seat_loan(api: Api<'_>, page: &Governance, lender: PublicKey, delegate: PublicKey) -> SeatLoanPreview {
     let target = find_loan_target_node(api, page, lender, delegate);
     let present = presence_of(page, &lender).and_then(Presence::node);
     let needs_consent =
         target.as_ref().is_ok_and(|target| target.risk.is_some() && Some(target.node) != present);
 
-    SeatPreview { page: page.page().name().clone(), delegate, target, needs_consent }
+    SeatLoanPreview { page: page.page().name().clone(), delegate, target, needs_consent }
 }
 
 /// The node that the delegate's seat names, with the lender's seat added.
@@ -232,25 +232,25 @@ fn find_loan_target_node(
     page: &Governance,
     lender: PublicKey,
     delegate: PublicKey,
-) -> Result<NodePower, SeatObstacle> {
+) -> Result<NodePower, SeatLoanObstacle> {
     let roster = page.page().roster();
     if roster.power(&delegate).is_none() {
-        return Err(SeatObstacle::NotMember);
+        return Err(SeatLoanObstacle::NotMember);
     }
 
-    let node = presence_of(page, &delegate).and_then(Presence::node).ok_or(SeatObstacle::NoNode)?;
+    let node = presence_of(page, &delegate).and_then(Presence::node).ok_or(SeatLoanObstacle::NoNode)?;
     let presence = presence_of(page, &lender);
     if node == api.node.key() || presence.is_some_and(|presence| presence.lists_machine(&node)) {
-        return Err(SeatObstacle::OwnMachine);
+        return Err(SeatLoanObstacle::OwnMachine);
     }
     if !page.is_members_machine(&node) {
-        return Err(SeatObstacle::NoOwner);
+        return Err(SeatLoanObstacle::NoOwner);
     }
     if NodeAttendance::collect(api).lost_for(page, &node).is_some() {
-        return Err(SeatObstacle::NodeLost);
+        return Err(SeatLoanObstacle::NodeLost);
     }
     if find_unsealed_signing_node(api.node, page, &lender).is_some_and(|unsealed| unsealed != node) {
-        return Err(SeatObstacle::Unsealed);
+        return Err(SeatLoanObstacle::Unsealed);
     }
 
     let mut seats = page.seats_by_node().remove(&node).unwrap_or_default();

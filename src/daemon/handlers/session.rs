@@ -11,14 +11,14 @@ use super::{
 };
 use crate::{
     api::{
-        copied_home::CopyAnswer,
+        copied_home::CopiedHomeAnswer,
         error::daemon::DaemonError,
         internal::{InternalAnswer, InternalRequest},
-        page::{ChosenPage, Condition, PageAnswer, PageRow},
+        page::{ForkChoiceResult, PageCondition, PageAnswer, PageRow},
         report::{
             Carried,
-            connections::Connections,
-            peers::{ARE_OFF, OfferedPage},
+            connections::ConnectionsReport,
+            peers::{PEERS_OFF_MESSAGE, OfferedPage},
         },
         request::{Answer, Failure, PageSelector, Request},
     },
@@ -313,7 +313,7 @@ fn respond_internal(
         }
         InternalRequest::Connections => InternalAnswer::Connections(api.peers().map(report_connections)),
         InternalRequest::Copy(request) => {
-            InternalAnswer::Copy(CopyAnswer(api.node.apply_copy_answer(request)?))
+            InternalAnswer::Copy(CopiedHomeAnswer(api.node.apply_copy_answer(request)?))
         }
         InternalRequest::Drafts(authors) => {
             InternalAnswer::Drafts(statements::prepare_drafts(api, authors))
@@ -367,7 +367,7 @@ pub(crate) fn import_and_report(
     api: Api<'_>,
     whole: PageLog,
     progress: Progress,
-) -> Result<(Carried, Condition), Failure> {
+) -> Result<(Carried, PageCondition), Failure> {
     let imported = import::import_bundle(api.node, whole, progress)?;
     let BundleImportResult { page, outcome, statements, seals, bundle_height: brought } = imported;
     let PageRow { summary: page, condition } = api.page_row(&page);
@@ -379,9 +379,9 @@ pub(crate) fn resolve_fork_and_report(
     api: Api<'_>,
     page: &PageSelector,
     digits: &str,
-) -> Result<ChosenPage, Failure> {
+) -> Result<ForkChoiceResult, Failure> {
     let ForkResolution { page, decision, gone } = resolve_fork::resolve_fork(api.node, page, digits)?;
-    Ok(ChosenPage { page: api.page_row(&page), at: history::report_fork_decision(&decision), gone })
+    Ok(ForkChoiceResult { page: api.page_row(&page), at: history::report_fork_decision(&decision), gone })
 }
 
 impl NodeSession {
@@ -514,14 +514,14 @@ fn offered_pages(api: Api<'_>, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>, Fa
     Ok(peers.map(|peers| peers.offered_pages(&keys)).unwrap_or_default())
 }
 
-fn report_connections(peers: &Peers) -> Connections {
+fn report_connections(peers: &Peers) -> ConnectionsReport {
     peers.network_state().connections(peers.routes())
 }
 
 /// The peers of the daemon.
 fn require_peers(api: Api<'_>) -> Result<&Peers, Failure> {
     let peers = require_daemon(api)?.peers();
-    peers.ok_or_else(|| Failure::unreachable(ARE_OFF))
+    peers.ok_or_else(|| Failure::unreachable(PEERS_OFF_MESSAGE))
 }
 
 /// The running daemon.

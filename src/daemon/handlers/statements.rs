@@ -95,7 +95,7 @@ fn count_occupied_slots(page: &Governance, author: &PublicKey) -> Vec<(String, u
         let state = match page.state(proposal) {
             // Its slot is counted for the operation that took it.
             State::Displaced(_) => continue,
-            _ if page.is_abandoned(proposal) => ProposalState::Withdrawn.word(),
+            _ if page.is_abandoned(proposal) => ProposalState::Withdrawn.as_str(),
             state => state.word(),
         };
         *states.entry(state).or_default() += 1;

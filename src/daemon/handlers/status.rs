@@ -11,12 +11,12 @@ use super::{
 };
 use crate::{
     api::{
-        page::{Condition, PageDamage, PageDetails, PageRow},
+        page::{PageCondition, PageDamage, PageDetails, PageRow},
         problem::ProblemKind,
         report::{
             Counted, Following, Kept, PageReport, PageSummary, Participant, running::EncryptedDoors,
         },
-        status::{NodeStatus, WAITING_MAX, WaitingProposal},
+        status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
     daemon::handle::DaemonHandle,
     governance::{Governance, presence::Presence, statement::Statement},
@@ -213,7 +213,7 @@ fn build_page_row(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> 
     let damage = repair.map(|(fault, height)| PageDamage::InRepair { fault, height });
     PageRow {
         summary,
-        condition: Condition { damage, awaited_seal: node.awaited_seal(governance) },
+        condition: PageCondition { damage, awaited_seal: node.awaited_seal(governance) },
     }
 }
 
@@ -254,9 +254,9 @@ fn waiting_operations(survey: &NodeSurvey<'_>, page: &Governance) -> (Vec<Waitin
     let mut proposals = Vec::new();
     for (place, &(operation, batch)) in all.iter().enumerate() {
         let id = batch.unwrap_or(operation.statement().id());
-        if proposals.len() < WAITING_MAX && !proposals.contains(&id) {
+        if proposals.len() < WAITING_PROPOSALS_MAX && !proposals.contains(&id) {
             proposals.push(id);
-        } else if place >= WAITING_MAX {
+        } else if place >= WAITING_PROPOSALS_MAX {
             continue;
         }
 
@@ -272,7 +272,7 @@ fn waiting_operations(survey: &NodeSurvey<'_>, page: &Governance) -> (Vec<Waitin
             awaited_away: open.awaited_away,
         });
     }
-    (rows, all.len().saturating_sub(WAITING_MAX))
+    (rows, all.len().saturating_sub(WAITING_PROPOSALS_MAX))
 }
 
 /// The number of open operations (G10), as in `djdns proposals`.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::{quorum::SeatAvailability, survey::NodeSurvey};
 use crate::{
-    api::problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStop},
+    api::problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStall},
     governance::Governance,
     limits::ROUND_LONG_TIME,
     node::Node,
@@ -26,7 +26,7 @@ pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut 
 
         for proposal in page.oversized_operations() {
             let operation = proposal.statement().id();
-            problems.push(stop_to_problem(PageStop::TooManyBallots { page: name.clone(), operation }));
+            problems.push(stop_to_problem(PageStall::TooManyBallots { page: name.clone(), operation }));
         }
 
         let witness_problem = survey.node.witness_problem(&id);
@@ -46,7 +46,7 @@ pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut 
 
         // A page that does not catch up cannot seal either.
         if let Some((_, stall)) = stalls.iter().find(|(stalled, _)| *stalled == id) {
-            problems.push(stop_to_problem(describe_stall(page, *stall)).with(Remedy::ShowPeers));
+            problems.push(stop_to_problem(describe_stall(page, *stall)).with_remedy(Remedy::ShowPeers));
         } else if let Some(duration) = survey.node.seal_overdue_for(&id)
             && !awaits_witnesses
             && !has_cause(explains_seal_stall)
@@ -71,19 +71,19 @@ pub(super) fn is_seal_overdue(node: &Node, page: &Governance) -> bool {
 }
 
 /// Names the member whose node has shown what is missing. What a node without a seat shows is only its claim.
-fn describe_stall(page: &Governance, Stall { peer, duration }: Stall) -> PageStop {
+fn describe_stall(page: &Governance, Stall { peer, duration }: Stall) -> PageStall {
     let name = page.page().name().clone();
     if !page.is_named(&peer) {
-        return PageStop::ChangesClaimed { page: name, node: peer, duration };
+        return PageStall::ChangesClaimed { page: name, node: peer, duration };
     }
 
     // A node may sign only for seats that were lent to it.
     let mut members = page.members_with_machine(&peer).into_iter().chain(page.seats_of(&peer));
-    PageStop::NotCatchingUp { page: name, peer: members.next().unwrap_or(peer), duration }
+    PageStall::NotCatchingUp { page: name, peer: members.next().unwrap_or(peer), duration }
 }
 
 fn overdue_seal_problem(survey: &NodeSurvey<'_>, page: &Governance, duration: Duration) -> Problem {
-    stop_to_problem(PageStop::SealOverdue {
+    stop_to_problem(PageStall::SealOverdue {
         page: page.page().name().clone(),
         selector: page.endorsed_successors().is_empty().then(|| survey.node.name_selector(page.page())),
         duration,
@@ -91,7 +91,7 @@ fn overdue_seal_problem(survey: &NodeSurvey<'_>, page: &Governance, duration: Du
     })
 }
 
-fn stop_to_problem(stop: PageStop) -> Problem {
+fn stop_to_problem(stop: PageStall) -> Problem {
     InternalProblem::Stop(Box::new(stop)).into()
 }
 

@@ -2,8 +2,8 @@
 
 use crate::{
     api::{
-        reader_news::{Candidate, Differences, ReaderNews},
-        shares::Shares,
+        reader_news::{SuccessorCandidate, DifferenceCounts, SuccessorNews},
+        shares::PowerShares,
         successors::{SuccessorComparison, TruncatedList},
     },
     governance::{Governance, successors::EndorsedPage},
@@ -16,20 +16,20 @@ use crate::{
 pub(super) const ITEMS_MAX: usize = 12;
 
 /// The successors of a whole page.
-pub(super) fn summarize_full_page(node: &Node, old: &Governance) -> ReaderNews {
+pub(super) fn summarize_full_page(node: &Node, old: &Governance) -> SuccessorNews {
     let page = old.page();
     let candidate = |endorsed: &EndorsedPage| {
         let new = node.page(&endorsed.page).filter(|new| !new.page().is_demonstration());
         let compared = new.map(|new| (new.page().name().clone(), node.successor_differences(old, &new)));
-        Candidate { page: endorsed.page, power: endorsed.power, compared }
+        SuccessorCandidate { page: endorsed.page, power: endorsed.power, compared }
     };
 
     let hearing = node.member_activity(old);
-    ReaderNews {
+    SuccessorNews {
         page: page.id(),
         name: page.name().clone(),
         selector: node.name_selector(page),
-        shares: Shares::of(page.roster().iter().map(|(_, power)| power)),
+        shares: PowerShares::of(page.roster().iter().map(|(_, power)| power)),
         hearing,
         successors: hearing
             .rank(old.endorsed_successors())
@@ -41,17 +41,17 @@ pub(super) fn summarize_full_page(node: &Node, old: &Governance) -> ReaderNews {
 }
 
 /// The successors of a light copy's page.
-pub(super) fn summarize_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementReport) -> ReaderNews {
+pub(super) fn summarize_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementReport) -> SuccessorNews {
     let candidate = |endorsed: &EndorsedPage| {
         let compared = report.successor_genesis(&endorsed.page).and_then(|new| {
-            let differences = Differences::from(&compare_with_genesis(report, new)?);
-            Some((new.raw().name.clone(), Differences { records: None, ..differences }))
+            let differences = DifferenceCounts::from(&compare_with_genesis(report, new)?);
+            Some((new.raw().name.clone(), DifferenceCounts { records: None, ..differences }))
         });
-        Candidate { page: endorsed.page, power: endorsed.power, compared }
+        SuccessorCandidate { page: endorsed.page, power: endorsed.power, compared }
     };
 
     let hearing = node.light_copy_member_activity(copy, report);
-    ReaderNews {
+    SuccessorNews {
         page: copy.id(),
         name: copy.name.clone(),
         selector: light_copy_selector(node, copy),
@@ -96,9 +96,9 @@ pub(super) fn compare_with_genesis(report: &EndorsementReport, new: &Genesis) ->
     })
 }
 
-pub(super) fn member_vote_shares(report: &EndorsementReport) -> Shares {
+pub(super) fn member_vote_shares(report: &EndorsementReport) -> PowerShares {
     let members = report.all_members();
-    members.map_or(Shares::unequal(report.total_power()), |all| Shares::of(all.into_values()))
+    members.map_or(PowerShares::from_total_power(report.total_power()), |all| PowerShares::of(all.into_values()))
 }
 
 pub(super) fn light_copy_selector(node: &Node, copy: &LightCopy) -> String {

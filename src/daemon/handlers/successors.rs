@@ -7,9 +7,9 @@ use crate::{
     api::{
         error::page::PageError,
         request::Failure,
-        shares::Shares,
+        shares::PowerShares,
         successors::{
-            SuccessorComparison, Detail, TruncatedList, StoredSuccessor, Succession, Successor, SuccessorAnswer,
+            SuccessorComparison, SuccessorDetailLevel, TruncatedList, StoredSuccessor, Succession, Successor, SuccessorAnswer,
             SuccessorRequest,
         },
     },
@@ -157,7 +157,7 @@ fn resolve_predecessor(node: &Node, page: Governance) -> Governance {
 }
 
 /// The pages that the user chose and that have successors.
-pub(crate) fn list_successions(api: Api<'_>, keys: &[PublicKey], detail: Detail) -> Vec<Succession> {
+pub(crate) fn list_successions(api: Api<'_>, keys: &[PublicKey], detail: SuccessorDetailLevel) -> Vec<Succession> {
     let pages = api.node.pages_with_successors();
     pages.iter().take(PAGES_MAX).map(|page| report_succession(api, page, keys, detail)).collect()
 }
@@ -167,7 +167,7 @@ pub(crate) fn report_succession(
     api: Api<'_>,
     old: &Governance,
     keys: &[PublicKey],
-    detail: Detail,
+    detail: SuccessorDetailLevel,
 ) -> Succession {
     let node = api.node;
     let page = old.page();
@@ -206,7 +206,7 @@ pub(crate) fn report_succession(
         page: page.id(),
         name: page.name().clone(),
         selector: node.name_selector(page),
-        shares: Shares::of(roster.iter().map(|(_, power)| power)),
+        shares: PowerShares::of(roster.iter().map(|(_, power)| power)),
         total_power: roster.total(),
         track1_power: quorum(page.parameters().track1_bp, roster.total()),
         track2_power: quorum(page.parameters().track2_bp, roster.total()),
@@ -280,14 +280,14 @@ struct SuccessorDescriber<'a> {
     node: &'a Node,
     old: &'a Governance,
     keys: &'a [PublicKey],
-    detail: Detail,
+    detail: SuccessorDetailLevel,
     heard: BTreeSet<PublicKey>,
     attendance: NodeAttendance<'a>,
 }
 
 impl SuccessorDescriber<'_> {
     fn list_limit(&self) -> usize {
-        if self.detail == Detail::All { ALL_ITEMS_MAX } else { CARD_ITEMS_MAX }
+        if self.detail == SuccessorDetailLevel::All { ALL_ITEMS_MAX } else { CARD_ITEMS_MAX }
     }
 
     fn describe_successor(&self, endorsed: &EndorsedPage) -> Successor {
@@ -315,13 +315,13 @@ impl SuccessorDescriber<'_> {
         let is_hosted = |key: &PublicKey| new.speaker(key).is_some();
 
         let (comparison, last_seen) =
-            (self.detail != Detail::Summary).then(|| self.compare_with_old_page(new)).unzip();
+            (self.detail != SuccessorDetailLevel::Summary).then(|| self.compare_with_old_page(new)).unzip();
 
         StoredSuccessor {
             name: page.name().clone(),
             height: page.height(),
             members: roster.len(),
-            shares: Shares::of(roster.iter().map(|(_, power)| power)),
+            shares: PowerShares::of(roster.iter().map(|(_, power)| power)),
             quorum: quorum(page.parameters().track2_bp, roster.total()),
             hosted_power: power_of(&is_hosted),
             able_power: power_of(&|key| is_hosted(key) || self.is_likely_to_sign(key)),

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::operations;
 use crate::{
-    api::{inbox::Superseded, report::effect::fingerprint},
+    api::{inbox::SupersededProposal, report::effect::fingerprint},
     governance::{
         Governance, Proposal, State,
         ballot::{Ballot, Choice},
@@ -33,7 +33,7 @@ pub(crate) fn list_superseded(
     page: &Governance,
     author: &PublicKey,
     now: Timestamp,
-) -> Vec<Superseded> {
+) -> Vec<SupersededProposal> {
     let own = || page.proposals().filter(|proposal| proposal.statement().author() == *author);
     let about_to_be = own().filter(|proposal| !proposal.is_replaced()).filter_map(|proposal| {
         let by = find_winning_rival(page, proposal)?;
@@ -50,7 +50,7 @@ fn list_ended_superseded<'a>(
     page: &'a Governance,
     author: &'a PublicKey,
     now: Timestamp,
-) -> impl Iterator<Item = Superseded> + 'a {
+) -> impl Iterator<Item = SupersededProposal> + 'a {
     let begin = now - SUPERSEDED_TOLD;
     let times: BTreeMap<u64, u64> = page
         .known_seals()
@@ -217,10 +217,10 @@ fn build_report_row(
     statement: &Statement,
     by: &Id,
     sealed: Option<(u64, u64)>,
-) -> Option<Superseded> {
+) -> Option<SupersededProposal> {
     let subject = |said: &Statement| Some(operations::describe_subject(page, said.as_operation()?));
     let other = operations::read_statement(node, by);
-    Some(Superseded {
+    Some(SupersededProposal {
         id: statement.id(),
         subject: subject(statement)?,
         by: *by,

@@ -5,7 +5,7 @@ use super::{
     quorum::{NodeAttendance, SeatAvailability},
 };
 use crate::{
-    api::{peers::PeerSummary, problem::Problem, quorum::Obstacle},
+    api::{peers::PeerSummary, problem::Problem, quorum::QuorumObstacle},
     governance::{Governance, State},
     id::Id,
     node::{Node, retention::choice::PageChooser},
@@ -70,7 +70,7 @@ pub fn unsealed_page(page: &Governance, attendance: &NodeAttendance) -> Option<S
 }
 
 /// [`unsealed_page`] as data.
-pub(super) fn find_seal_obstacle(page: &Governance, attendance: &NodeAttendance) -> Option<Obstacle> {
+pub(super) fn find_seal_obstacle(page: &Governance, attendance: &NodeAttendance) -> Option<QuorumObstacle> {
     let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
     let seats = SeatAvailability::new(page, attendance);
     // A seat that moves to this node waits for a seal too.

@@ -3,8 +3,8 @@
 use crate::{
     api::{
         request::Failure,
-        transfer::{TransferAnswer, TransferRequest},
-        tree::Storage,
+        transfer::{PageTransferAnswer, PageTransferRequest},
+        tree::PageStorageState,
     },
     daemon::handlers::Api,
     id::Id,
@@ -17,51 +17,51 @@ use crate::{
 /// The attestations of one page in a file (choice: they fit in one message).
 const ATTESTATIONS_MAX: usize = 1024;
 
-pub(super) fn handle(api: Api<'_>, request: TransferRequest) -> Result<TransferAnswer, Failure> {
+pub(super) fn handle(api: Api<'_>, request: PageTransferRequest) -> Result<PageTransferAnswer, Failure> {
     let node = api.node;
     Ok(match request {
-        TransferRequest::CutOff => TransferAnswer::CutOff(api.peers().and_then(Peers::cut_off)),
-        TransferRequest::HostAddresses => {
-            TransferAnswer::HostAddresses(api.peers().map(Peers::host_addresses))
+        PageTransferRequest::CutOff => PageTransferAnswer::CutOff(api.peers().and_then(Peers::cut_off)),
+        PageTransferRequest::HostAddresses => {
+            PageTransferAnswer::HostAddresses(api.peers().map(Peers::host_addresses))
         }
-        TransferRequest::IsUnsent(id) => TransferAnswer::IsUnsent(has_unsent_statements(api, id)),
-        TransferRequest::Branch(id) => {
+        PageTransferRequest::IsUnsent(id) => PageTransferAnswer::IsUnsent(has_unsent_statements(api, id)),
+        PageTransferRequest::Branch(id) => {
             let mut links = Vec::new();
             for link in scan_linked_pages(&node.select(&id.to_string())?) {
-                links.push((link.page, node.linked_page_storage(&link) == Storage::Whole));
+                links.push((link.page, node.linked_page_storage(&link) == PageStorageState::Whole));
             }
 
             let mut attestations = Vec::new();
             for statement in node.field(&id).statements().keys().take(ATTESTATIONS_MAX) {
                 attestations.extend(node.stored(&id, statement).map(|bytes| Rdata(bytes.into())));
             }
-            TransferAnswer::Branch(links, attestations)
+            PageTransferAnswer::Branch(links, attestations)
         }
-        TransferRequest::UnprovedSubpages { parent, as_snapshots } => {
+        PageTransferRequest::UnprovedSubpages { parent, as_snapshots } => {
             let mut links = scan_linked_pages(&node.select(&parent.to_string())?);
             links.retain(|link| {
                 !known_seals::export_proves_link(node, &parent, &link.page, as_snapshots)
             });
-            TransferAnswer::UnprovedSubpages(links.into_iter().map(|link| link.name).collect())
+            PageTransferAnswer::UnprovedSubpages(links.into_iter().map(|link| link.name).collect())
         }
-        TransferRequest::FollowsLink(id) => {
-            TransferAnswer::FollowsLink(node.is_history_decided_by_link(&node.lock_state(), &id))
+        PageTransferRequest::FollowsLink(id) => {
+            PageTransferAnswer::FollowsLink(node.is_history_decided_by_link(&node.lock_state(), &id))
         }
-        TransferRequest::NoteInTree(id) => {
+        PageTransferRequest::NoteInTree(id) => {
             node.record_imported_with_tree(&id)?;
-            TransferAnswer::Added
+            PageTransferAnswer::Added
         }
-        TransferRequest::AddAttestations(id, signed) => {
+        PageTransferRequest::AddAttestations(id, signed) => {
             // They are verified like a peer's attestations. Without them the page is only stale.
             node.admit(&id, &node.key(), signed.into_iter().map(|bytes| bytes.0.into()).collect());
-            TransferAnswer::Added
+            PageTransferAnswer::Added
         }
-        TransferRequest::ExportIncrement(page, since) => {
+        PageTransferRequest::ExportIncrement(page, since) => {
             let (file, report) = visit::export_increment(node, node.select(&page)?.page().id(), since)?;
-            TransferAnswer::Exported(Rdata(file.into()), Box::new(report))
+            PageTransferAnswer::Exported(Rdata(file.into()), Box::new(report))
         }
-        TransferRequest::ImportIncrement(file) => {
-            TransferAnswer::Imported(Box::new(visit::import_increment(node, &file.0)?))
+        PageTransferRequest::ImportIncrement(file) => {
+            PageTransferAnswer::Imported(Box::new(visit::import_increment(node, &file.0)?))
         }
     })
 }

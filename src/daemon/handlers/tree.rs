@@ -6,7 +6,7 @@ use crate::{
         error::page::PageError,
         problem::{InternalProblem, Problem},
         request::Failure,
-        tree::{Hierarchy, Storage, TreeRequest, TreeRow},
+        tree::{PageHierarchy, PageStorageState, TreeRequest, TreeRow},
     },
     limits::{LEFT_OUT_SUBPAGES_NAMED, TREE_DEFAULT_BYTES, TREE_LINKS_MAX},
     node::{
@@ -28,7 +28,7 @@ pub(super) fn left_out_subpages(node: &Node) -> Vec<Problem> {
     problems
 }
 
-pub(super) fn handle(api: Api<'_>, request: TreeRequest) -> Result<Hierarchy, Failure> {
+pub(super) fn handle(api: Api<'_>, request: TreeRequest) -> Result<PageHierarchy, Failure> {
     let limits = api.node.tree_limits();
     match request {
         TreeRequest::List => Ok(list_hierarchy(api)),
@@ -77,7 +77,7 @@ fn tree_name(api: Api<'_>, selector: &str) -> Result<Name, Failure> {
     Ok(name)
 }
 
-fn set_tree_size_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Result<Hierarchy, Failure> {
+fn set_tree_size_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Result<PageHierarchy, Failure> {
     // A lower limit removes only pages that the tree has kept.
     api.node.ensure_initial_tree_selection();
     api.node.set_tree_limit(name, bytes_max)?;
@@ -87,10 +87,10 @@ fn set_tree_size_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Res
     if let Some(peers) = api.peers() {
         peers.on_trees_changed();
     }
-    Ok(Hierarchy { pages: Vec::new(), trees })
+    Ok(PageHierarchy { pages: Vec::new(), trees })
 }
 
-fn list_hierarchy(api: Api<'_>) -> Hierarchy {
+fn list_hierarchy(api: Api<'_>) -> PageHierarchy {
     let plan = api.node.plan_trees();
     let tops = api.node.branches_at(&Name::root());
 
@@ -103,7 +103,7 @@ fn list_hierarchy(api: Api<'_>) -> Hierarchy {
         }
         stack.extend(branch.children.iter().rev().map(|child| (depth + 1, child)));
     }
-    Hierarchy { pages, trees: plan.trees }
+    PageHierarchy { pages, trees: plan.trees }
 }
 
 fn build_tree_row(api: Api<'_>, branch: &PageSubtree, depth: usize, plan: &TreePlan) -> TreeRow {
@@ -123,13 +123,13 @@ fn build_tree_row(api: Api<'_>, branch: &PageSubtree, depth: usize, plan: &TreeP
     };
 
     match row.storage {
-        Storage::Whole if let Some(page) = node.page(&id) => {
+        PageStorageState::Whole if let Some(page) = node.page(&id) => {
             row.bytes = Some(branch.size.bytes);
             row.is_fresh = Some(attestations::find_stale_reason(api, &page, &node.picture(&page)).is_none());
             row.sealed_at = Some(Timestamp(page.page().head().time));
             row.is_demonstration = page.page().is_demonstration();
         }
-        Storage::Light if let Some(copy) = node.light_copy(&id) => {
+        PageStorageState::Light if let Some(copy) = node.light_copy(&id) => {
             row.is_fresh = Some(copy.staleness(node.timestamp()).is_none());
             row.sealed_at = Some(Timestamp(copy.seal.newest.time));
         }

@@ -8,7 +8,7 @@ use crate::{
         error::page::PageError,
         page::{JoinProgress, PageAnswer},
         problem::FetchProgress,
-        report::replacement::{Comparison, NameSource, Rosters, SomeKeys},
+        report::replacement::{ReplacementComparison, NameSource, RosterComparison, KeySample},
         request::{Answer, Failure},
     },
     daemon::handle::DaemonHandle,
@@ -89,7 +89,7 @@ pub(crate) fn compare_with_current_page(api: Api<'_>, name: &Name, page: Id, pro
     let peers = api.peers();
     let is_temporary = peers.is_some_and(|all| all.is_candidate(&page)) && node.is_page_unused(&page);
     let comparison =
-        Comparison { current, source, needs_consent, fetch: None, is_temporary, rosters };
+        ReplacementComparison { current, source, needs_consent, fetch: None, is_temporary, rosters };
     Ok(PageAnswer::Compared(Box::new(comparison), fetch).into())
 }
 
@@ -199,8 +199,8 @@ impl SignerCollector<'_> {
     }
 }
 
-fn compare_rosters(old: &Page, new: &Page, signers: &BTreeSet<PublicKey>) -> Rosters {
-    let (mut signed, mut unsigned) = <(SomeKeys, SomeKeys)>::default();
+fn compare_rosters(old: &Page, new: &Page, signers: &BTreeSet<PublicKey>) -> RosterComparison {
+    let (mut signed, mut unsigned) = <(KeySample, KeySample)>::default();
     for (key, _) in old.roster().iter() {
         let keys = if signers.contains(key) { &mut signed } else { &mut unsigned };
         keys.count += 1;
@@ -208,7 +208,7 @@ fn compare_rosters(old: &Page, new: &Page, signers: &BTreeSet<PublicKey>) -> Ros
             keys.first.push(key.to_string());
         }
     }
-    Rosters {
+    RosterComparison {
         signed,
         unsigned,
         listed: new.roster().iter().count(),
@@ -262,7 +262,7 @@ mod tests {
     #[test]
     fn long_rosters_are_counted_and_cut() {
         let found = compare_rosters(&page(1..=40, 7), &page(39..=41, 6), &[key(40).public()].into());
-        assert_eq!(found.signed, SomeKeys { count: 1, first: vec![key(40).public().to_string()] });
+        assert_eq!(found.signed, KeySample { count: 1, first: vec![key(40).public().to_string()] });
         assert_eq!((found.unsigned.count, found.unsigned.first.len()), (39, LISTED_KEYS_MAX));
         assert_eq!((found.listed, found.shared, found.is_older), (3, 2, true));
     }

@@ -21,7 +21,7 @@ pub(super) fn find_unchosen_seat_problems(survey: &NodeSurvey<'_>) -> Vec<Proble
             page: first.name().clone(),
             more: pages.len() - 1,
         })
-        .with(Remedy::AnnouncePage { selector: node.name_selector(first) })
+        .with_remedy(Remedy::AnnouncePage { selector: node.name_selector(first) })
     }))
 }
 

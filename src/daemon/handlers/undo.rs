@@ -5,9 +5,9 @@ use std::collections::HashSet;
 use super::{Api, effect, review};
 use crate::{
     api::{
-        report::effect::{ChangedEntry, undo},
+        report::effect::{ChangedEntry, undo_entry_change},
         request::Failure,
-        undo::{Hindrance, UNDO_MARK, Undo, UndoStep},
+        undo::{UndoBlocker, UNDO_BALLOT_REASON, Undo, UndoStep},
     },
     governance::{
         Governance, Proposal, State,
@@ -145,7 +145,7 @@ fn proposals_marked_as_undo(bytes: &[u8], members: &[PublicKey]) -> Vec<Id> {
     let ballot = statement
         .as_ref()
         .and_then(Statement::as_ballot)
-        .filter(|ballot| ballot.reason == UNDO_MARK);
+        .filter(|ballot| ballot.reason == UNDO_BALLOT_REASON);
     ballot.iter().flat_map(|ballot| &ballot.rows).map(|(id, _)| *id).collect()
 }
 
@@ -188,16 +188,16 @@ fn plan_undo_step(
         None => matches!(page.outcome(id), Some(Outcome::Sealed(_)) | None),
     };
     if !ids.iter().any(may_have_passed) {
-        return Ok(UndoStep::Impossible(Hindrance::NeverPassed));
+        return Ok(UndoStep::Impossible(UndoBlocker::NeverPassed));
     }
     let hindrance = match statement.as_operation().map(|operation| &operation.change) {
         Some(Change::SetRoster(set)) => match &set.change {
-            RosterChange::Add(new) => Hindrance::Admitted(new.key),
-            RosterChange::Remove(key) => Hindrance::Removed(*key),
-            _ => Hindrance::NotNames,
+            RosterChange::Add(new) => UndoBlocker::Admitted(new.key),
+            RosterChange::Remove(key) => UndoBlocker::Removed(*key),
+            _ => UndoBlocker::NotNames,
         },
-        Some(Change::SetLink(_)) => Hindrance::NotNames,
-        Some(Change::SetEntry(set)) if set.sets.iter().any(is_link) => Hindrance::NotNames,
+        Some(Change::SetLink(_)) => UndoBlocker::NotNames,
+        Some(Change::SetEntry(set)) if set.sets.iter().any(is_link) => UndoBlocker::NotNames,
         _ => return plan_revert_step(node, page, statement.id(), progress),
     };
     Ok(UndoStep::Impossible(hindrance))
@@ -223,20 +223,20 @@ fn plan_revert_step(
         next = effect.next.filter(|next| *next > after);
     }
     if entries.is_empty() {
-        let hindrance = if has_others { Hindrance::HistoryMissing } else { Hindrance::NeverPassed };
+        let hindrance = if has_others { UndoBlocker::HistoryMissing } else { UndoBlocker::NeverPassed };
         return Ok(UndoStep::Impossible(hindrance));
     }
     let present = |entry: ChangedEntry| (page.ratified(&entry.owner).0.into_vec(), entry);
     let mut changes = 0;
     let mut kept = 0;
     for (now, entry) in entries.into_iter().map(present) {
-        let undone = undo(&entry, &now);
+        let undone = undo_entry_change(&entry, &now);
         changes += usize::from(undone.sets != now);
         kept += usize::from(!undone.kept.is_empty());
     }
     Ok(match (changes, kept) {
-        (0, 0) => UndoStep::Impossible(Hindrance::AlreadyUndone),
-        (0, _) => UndoStep::Impossible(Hindrance::ChangedSince),
+        (0, 0) => UndoStep::Impossible(UndoBlocker::AlreadyUndone),
+        (0, _) => UndoStep::Impossible(UndoBlocker::ChangedSince),
         _ => UndoStep::Revert { kept },
     })
 }

@@ -13,11 +13,11 @@ use crate::{
     api::{
         decisions::ProposalAnswer,
         proposal::{self, Proposal, ProposalList, ProposalState},
-        report::machines::MachinesOf,
+        report::machines::MachinesQuery,
         request::{Failure, FailureKind},
-        sentence::Review,
+        sentence::ChangeReview,
         vote::{
-            BallotDraft, NameScope, NotVotable, Overview, Reviewed, TallyReport, TallyRequest,
+            BallotDraft, NameScope, NotVotableReason, TallyOverview, ReviewPayload, TallyReport, TallyRequest,
             VoteAnswer, VoteRequest,
         },
     },
@@ -63,7 +63,7 @@ fn prepare_ballot(
     page: &Governance,
     voter: RawKey,
     prefixes: &[String],
-) -> Result<Result<Box<BallotDraft>, NotVotable>, Failure> {
+) -> Result<Result<Box<BallotDraft>, NotVotableReason>, Failure> {
     let mut targets = Vec::new();
     for prefix in prefixes {
         let found = match proposal_list::find_proposal_by_prefix(api, page, prefix) {
@@ -77,7 +77,7 @@ fn prepare_ballot(
             return Ok(Err(closed));
         }
 
-        let id = proposal::ids(&found.batches, &found.proposals).next();
+        let id = proposal::vote_target_ids(&found.batches, &found.proposals).next();
         let unknown = || Failure::not_found(format!("no operation has the id `{prefix}`"));
         targets.push(id.ok_or_else(unknown)?);
     }
@@ -114,8 +114,8 @@ fn prepare_ballot(
 }
 
 /// The operation or batch that was found, if it has ended. A batch counts as final if one of its changes is.
-fn closed(page: &Governance, found: &ProposalList) -> Option<NotVotable> {
-    let id = proposal::ids(&found.batches, &found.proposals).next()?;
+fn closed(page: &Governance, found: &ProposalList) -> Option<NotVotableReason> {
+    let id = proposal::vote_target_ids(&found.batches, &found.proposals).next()?;
     if page.proposal(&id).is_some() || page.batch(&id).is_some() {
         return None;
     }
@@ -125,20 +125,20 @@ fn closed(page: &Governance, found: &ProposalList) -> Option<NotVotable> {
         None => Vec::from_iter(found.proposals.iter().map(|proposal| proposal.state)),
     };
     let state = states.iter().find(|state| **state == ProposalState::Sealed).or(states.first())?;
-    Some(NotVotable::Closed { id, state: *state })
+    Some(NotVotableReason::Closed { id, state: *state })
 }
 
 /// An ended proposal that only the log has.
-fn forgotten(api: Api<'_>, page: &Governance, prefix: &str) -> Option<NotVotable> {
+fn forgotten(api: Api<'_>, page: &Governance, prefix: &str) -> Option<NotVotableReason> {
     let id = past::proposal::find(api.node, Some(page), prefix).ok()?.id;
     let state = past::proposal::card(api, page, id).ok()?.state;
-    Some(NotVotable::Closed { id, state: state.unwrap_or(ProposalState::Unknown) })
+    Some(NotVotableReason::Closed { id, state: state.unwrap_or(ProposalState::Unknown) })
 }
 
 /// The petition that a voter has taken for a proposal.
-fn find_mistaken_petition(api: Api<'_>, prefix: &str) -> Option<NotVotable> {
+fn find_mistaken_petition(api: Api<'_>, prefix: &str) -> Option<NotVotableReason> {
     match petitions::find_by_prefix(api.node, prefix, api.node.timestamp()) {
-        Ok(ProposalAnswer::Petition(petition, _)) => Some(NotVotable::Petition(petition)),
+        Ok(ProposalAnswer::Petition(petition, _)) => Some(NotVotableReason::Petition(petition)),
         _ => None,
     }
 }
@@ -170,7 +170,7 @@ fn build_overview(
     page: &Governance,
     list: &ProposalList,
     scope: NameScope,
-) -> Result<Overview, Failure> {
+) -> Result<TallyOverview, Failure> {
     let selector = page.page().id().to_string();
 
     // A change of participants may name a person who is known only from another page.
@@ -178,18 +178,18 @@ fn build_overview(
         scope == NameScope::All || !list.proposals.iter().all(Proposal::changes_records);
     let names = if has_all_names { keys::list_key_names(api.node) } else { keys::list_key_names_on_page(api.node, page) };
 
-    let ids = proposal::ids(&list.batches, &list.proposals).collect();
+    let ids = proposal::vote_target_ids(&list.batches, &list.proposals).collect();
     let changes = review::describe_changes(api, page, ids, &[])?;
     let reviews = if review::fits_message(&changes) {
-        Reviewed::Data(changes)
+        ReviewPayload::Data(changes)
     } else {
-        Reviewed::Sentences(Review::all(changes))
+        ReviewPayload::Sentences(ChangeReview::all(changes))
     };
 
     let mut machines = None;
     if proposal::any_awaits_seal(&list.batches, &list.proposals) {
-        machines = machines::report_machines(api, &MachinesOf::Page(selector))?.pages.pop();
+        machines = machines::report_machines(api, &MachinesQuery::Page(selector))?.pages.pop();
     }
 
-    Ok(Overview { names, has_all_names, reviews, machines })
+    Ok(TallyOverview { names, has_all_names, reviews, machines })
 }

@@ -13,8 +13,8 @@ use crate::{
     api::{
         request::Failure,
         vote_flow::{
-            Carried, Carrier, Carriers, FlowAnswer, FlowRequest, Loan, LoanFault, Received,
-            Standing,
+            DelegatedVotes, VoteHolder, VoteDistribution, VoteFlowAnswer, VoteFlowRequest, OutgoingLoan, LoanFault, IncomingLoan,
+            LoanSummary,
         },
     },
     governance::{Governance, Proposal},
@@ -30,19 +30,19 @@ use crate::{
 /// The pages that are searched (choice: a person is in a few clubs).
 const PAGES_MAX: usize = 32;
 
-pub(super) fn handle(api: Api<'_>, request: FlowRequest) -> Result<FlowAnswer, Failure> {
+pub(super) fn handle(api: Api<'_>, request: VoteFlowRequest) -> Result<VoteFlowAnswer, Failure> {
     Ok(match request {
-        FlowRequest::Standings(keys) => FlowAnswer::Standings(list_loan_summaries(api, &keys)),
-        FlowRequest::Carriers(page) => {
+        VoteFlowRequest::Standings(keys) => VoteFlowAnswer::Standings(list_loan_summaries(api, &keys)),
+        VoteFlowRequest::Carriers(page) => {
             let page = api.node.select(&page)?;
             let flows = PageFlows::new(&page, &NodeAttendance::collect(api), api.node.timestamp());
-            FlowAnswer::Carriers(Box::new(flows.list_delegates()))
+            VoteFlowAnswer::Carriers(Box::new(flows.list_delegates()))
         }
     })
 }
 
 /// The pages with a loan by or to one of the keys, or with a warning.
-fn list_loan_summaries(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
+fn list_loan_summaries(api: Api<'_>, keys: &[PublicKey]) -> Vec<LoanSummary> {
     let node = api.node;
     let attendance = NodeAttendance::collect(api);
     let mut pages = survey::in_order(node);
@@ -58,15 +58,15 @@ fn list_loan_summaries(api: Api<'_>, keys: &[PublicKey]) -> Vec<Standing> {
     for page in pages.iter().take(PAGES_MAX) {
         let flows = PageFlows::new(page, &attendance, node.timestamp());
         let own = keys.iter().filter(|key| page.page().roster().power(key).is_some());
-        let loans: Vec<Loan> = own.clone().filter_map(|key| flows.report_loan(key)).collect();
-        let carried: Vec<Carried> = own.clone().filter_map(|key| flows.report_borrowed_votes(key)).collect();
+        let loans: Vec<OutgoingLoan> = own.clone().filter_map(|key| flows.report_loan(key)).collect();
+        let carried: Vec<DelegatedVotes> = own.clone().filter_map(|key| flows.report_borrowed_votes(key)).collect();
         let lock = flows.absences.lockout_warning(page);
         let silent = silent_voters::warning(node, page, &flows.absences);
         if loans.is_empty() && carried.is_empty() && lock.is_none() && silent.is_none() {
             continue;
         }
 
-        standings.push(Standing {
+        standings.push(LoanSummary {
             page: page.page().name().clone(),
             page_id: page.page().id(),
             selector: node.name_selector(page.page()),
@@ -151,7 +151,7 @@ impl<'p> PageFlows<'p> {
         circles.chain(departed).chain(silent).collect()
     }
 
-    fn report_loan(&self, lender: &PublicKey) -> Option<Loan> {
+    fn report_loan(&self, lender: &PublicKey) -> Option<OutgoingLoan> {
         let until = self.page.lending_presence(lender)?.until;
         let path = self.page.trace_lent_vote(lender, &|_| false);
 
@@ -163,7 +163,7 @@ impl<'p> PageFlows<'p> {
 
         let arriving: u16 = path.ends.iter().map(|(_, share)| share).sum();
         let through = path.passed.iter().filter(|member| *member != lender);
-        Some(Loan {
+        Some(OutgoingLoan {
             lender: *lender,
             id: self.page.presence(lender)?.id(),
             until: (until > 0).then_some(Timestamp(until)),
@@ -175,14 +175,14 @@ impl<'p> PageFlows<'p> {
         })
     }
 
-    fn report_borrowed_votes(&self, delegate: &PublicKey) -> Option<Carried> {
+    fn report_borrowed_votes(&self, delegate: &PublicKey) -> Option<DelegatedVotes> {
         let received = |lender: PublicKey| {
             let loan = self.page.lending_presence(&lender)?;
             let (_, share) = loan.away.iter().find(|(to, _)| *to == delegate.raw())?;
             let id = self.page.presence(&lender)?.id();
-            Some((loan.sequence, Received { lender, id, share: *share }))
+            Some((loan.sequence, IncomingLoan { lender, id, share: *share }))
         };
-        let mut loans: Vec<(u64, Received)> =
+        let mut loans: Vec<(u64, IncomingLoan)> =
             self.page.lenders_to(delegate).filter_map(received).collect();
         if loans.is_empty() {
             return None;
@@ -190,7 +190,7 @@ impl<'p> PageFlows<'p> {
         loans.order_by_key(|(sequence, _)| Reverse(*sequence));
 
         let power = self.page.power_as_sole_voter(delegate)?;
-        Some(Carried {
+        Some(DelegatedVotes {
             delegate: *delegate,
             share: self.share_of_votes(power.own + power.lent),
             loans: loans.iter().take(LOAN_NEWS_MAX).map(|(_, loan)| *loan).collect(),
@@ -199,7 +199,7 @@ impl<'p> PageFlows<'p> {
         })
     }
 
-    fn list_delegates(&self) -> Carriers {
+    fn list_delegates(&self) -> VoteDistribution {
         let page = self.page;
         let lenders: Vec<PublicKey> = page.lenders().collect();
         let mut lenders_of: BTreeMap<RawKey, usize> = BTreeMap::new();
@@ -220,7 +220,7 @@ impl<'p> PageFlows<'p> {
 
         let delegates = voters.iter().filter(|(_, own, all)| all > own);
         let delegates: Vec<PublicKey> = delegates.map(|(key, ..)| *key).collect();
-        let carrier = |(key, own, all): &(PublicKey, u64, u64)| Carrier {
+        let carrier = |(key, own, all): &(PublicKey, u64, u64)| VoteHolder {
             key: *key,
             own: self.share_of_votes(*own),
             share: self.share_of_votes(*all),
@@ -236,7 +236,7 @@ impl<'p> PageFlows<'p> {
         let shown = shown.take_while(|(_, own, all)| *all > first_omitted || all > own).count();
         let (strongest, others) = voters.split_at(shown);
         let total = page.page().roster().total() * POWER_UNITS as u64;
-        Carriers {
+        VoteDistribution {
             members: page.page().roster().len(),
             lenders: lenders.len(),
             strongest: strongest.iter().map(carrier).collect(),

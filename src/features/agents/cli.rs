@@ -34,8 +34,8 @@ use crate::{
     },
     client::{
         Client, ClientError, Result,
-        input::{Input, Limit},
-        propose::plan::Plan,
+        input::{InputSource, InputLimit},
+        propose::plan::EditPlan,
     },
     key::PublicKey,
     os::stdio,
@@ -84,7 +84,7 @@ enum Action {
         /// The agent's name: modeller is modeller.lab.ct in the page lab.ct
         name: String,
         /// The page that lists the agent. Without a page, only agents that know its key can reach it
-        #[arg(long, value_name = "PAGE", value_parser = args::page)]
+        #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector)]
         page: Option<PageSelector>,
         /// A capability by which other agents find it; may be repeated
         #[arg(long = "capability", value_name = "C", requires = "run")]
@@ -96,7 +96,7 @@ enum Action {
         #[arg(long, value_name = "PROGRAM", requires = "capabilities")]
         run: Option<PathBuf>,
         /// Time limit for one task [default: 10m]
-        #[arg(long, value_name = "T", value_parser = args::span, requires = "run")]
+        #[arg(long, value_name = "T", value_parser = args::parse_duration, requires = "run")]
         time: Option<Duration>,
         /// Memory limit for one task [default: 1G]
         #[arg(long, value_name = "S", value_parser = args::size, requires = "run")]
@@ -193,7 +193,7 @@ enum Action {
         #[arg(long, value_name = "AGENT")]
         to: Option<String>,
         /// Give up after this time [default: 1h]
-        #[arg(long, value_name = "T", value_parser = args::span)]
+        #[arg(long, value_name = "T", value_parser = args::parse_duration)]
         within: Option<Duration>,
         /// Do not wait for the result. `djdns agent result` gets it later
         #[arg(long, conflicts_with = "output")]
@@ -212,7 +212,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns agent result 4c5d6e -o out.stl")]
     Result {
         /// Its id, or the first six or more digits
-        #[arg(value_name = "ID", value_parser = args::prefix)]
+        #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         id: String,
         /// Write the result to this file [default: standard output]
         #[arg(short, long, value_name = "FILE")]
@@ -222,7 +222,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns agent cancel 4c5d6e")]
     Cancel {
         /// Its id, or the first six or more digits
-        #[arg(value_name = "ID", value_parser = args::prefix)]
+        #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         id: String,
     },
 }
@@ -289,12 +289,12 @@ impl Agent {
                 check_output(output.as_deref())?;
                 let is_pipe = stdio::is_input_piped();
                 if input.is_none() && is_pipe {
-                    context.note("standard input is not used. To use it, add `--input -`");
+                    context.show_note("standard input is not used. To use it, add `--input -`");
                 }
                 let options = TaskOptions { to, from: from.name, within };
                 let task = match input {
                     Some(path) => {
-                        context.start_task_from(&capability, Input::open(&path)?, &options)?
+                        context.start_task_from(&capability, InputSource::open(&path)?, &options)?
                     }
                     None => context.start_task(&capability, TaskInput::Bytes(&[]), &options)?,
                 };
@@ -307,7 +307,7 @@ impl Agent {
                         false => output::print(&format!("{}\n", task.id)),
                     };
                 }
-                context.note(format!(
+                context.show_note(format!(
                     "task {}. To get the result later, run `djdns agent result {0}`",
                     task.id.short()
                 ));
@@ -328,7 +328,7 @@ impl Agent {
                 if context.json {
                     return output::print_json(&json::task(&task));
                 }
-                context.note(format!("task {}: {}", task.id.short(), task.state_word()));
+                context.show_note(format!("task {}: {}", task.id.short(), task.state_word()));
                 Ok(())
             }
         }
@@ -353,7 +353,7 @@ fn print_removed(context: &Context, count: usize, what: &str) -> Result<()> {
     if context.json {
         return output::print_json(&serde_json::json!({ "removed": count }));
     }
-    context.note(format!("{} {} removed", counted(count, what), agree(count, "is", "are")));
+    context.show_note(format!("{} {} removed", counted(count, what), agree(count, "is", "are")));
     Ok(())
 }
 
@@ -367,11 +367,11 @@ struct Created {
 
 fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casting) -> Result<()> {
     if new.page.is_none() && casting.is_given() {
-        context.note("note: --as, --no-vote and --reason have no effect without --page");
+        context.show_note("note: --as, --no-vote and --reason have no effect without --page");
     }
     // First, because it may ask for a passphrase, and no connection should be open meanwhile.
     let plan = match &new.page {
-        Some(page) => Some(Plan::on_page(context, page, &casting.options())?),
+        Some(page) => Some(EditPlan::for_page(context, page, &casting.options())?),
         None => None,
     };
     let agent = context.new_agent(name, new)?;
@@ -386,13 +386,13 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
     output::print(&format!("{}\n", agent.key))?;
     match operation {
         Some(operation) => {
-            context.note(format!(
+            context.show_note(format!(
                 "{} {}",
                 operation.id.short(),
                 propose::tally(&operation, &People::unnamed())
             ));
         }
-        None if agent.program.is_some() && new.page.is_none() => context.note(
+        None if agent.program.is_some() && new.page.is_none() => context.show_note(
             "no page lists the agent, so it can be reached only by this key\n\
                  To propose a name for it, repeat the command with --page",
         ),
@@ -407,7 +407,7 @@ fn list(context: &mut Context) -> Result<()> {
         return output::print_json(&agents.into_iter().map(json::agent).collect::<Vec<_>>());
     }
     if agents.is_empty() {
-        context.note("you have no agents on this node. Create one with `djdns agent new`");
+        context.show_note("you have no agents on this node. Create one with `djdns agent new`");
         return Ok(());
     }
     let mut table = Table::new(["NAME", "LISTED AS", "CAPABILITIES", "PROGRAM", "UNREAD"]);
@@ -428,15 +428,15 @@ fn remove(context: &mut Context, name: &str, yes: bool) -> Result<()> {
         let page = page.trim_end_matches('.');
         let owner = name.strip_suffix(page).unwrap_or(name).trim_end_matches('.');
         let page = if page.is_empty() { "." } else { page };
-        context.note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
-        context.suggest(&format!("djdns propose {} delete {} AGENT", typed(page), typed(owner)));
+        context.show_note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
+        context.suggest_command(&format!("djdns propose {} delete {} AGENT", typed(page), typed(owner)));
     }
     print_removed(context, 1, "agent")
 }
 
 fn find(context: &mut Context, capability: Option<&str>) -> Result<()> {
     let offers = context.find_agents(capability)?;
-    context.note_pages_left_out()?;
+    context.report_omitted_pages()?;
     if context.json {
         return output::print_json(&offers.into_iter().map(json::offer).collect::<Vec<_>>());
     }
@@ -461,7 +461,7 @@ fn find(context: &mut Context, capability: Option<&str>) -> Result<()> {
 
 fn send(context: &mut Context, to: &str, text: String, from: Option<&str>) -> Result<()> {
     let text = match text.as_str() {
-        "-" => input::stdin_text(Limit {
+        "-" => input::stdin_text(InputLimit {
             bytes: MESSAGE_TEXT_BYTES_MAX as u64,
             of: "a message",
             remedy: "Send several messages",
@@ -472,9 +472,9 @@ fn send(context: &mut Context, to: &str, text: String, from: Option<&str>) -> Re
     if context.json {
         return output::print_json(&json::delivery(sent));
     }
-    context.note(describe_delivery(&sent, "the message"));
+    context.show_note(describe_delivery(&sent, "the message"));
     if sent.state != DeliveryState::Delivered && !context.daemon_runs()? {
-        context.note("no daemon runs here. The message is sent once you start `djdns serve`");
+        context.show_note("no daemon runs here. The message is sent once you start `djdns serve`");
     }
     Ok(())
 }
@@ -512,13 +512,13 @@ fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
         waiting.entry((&sent.to, sent.state)).or_insert((0, sent)).0 += 1;
     }
     for (count, sent) in waiting.into_values() {
-        context.note(match count {
+        context.show_note(match count {
             1 => describe_delivery(sent, "the message"),
             _ => describe_delivery(sent, &format!("{count} messages")),
         });
     }
     if messages.is_empty() {
-        context.note(if all { "there are no messages" } else { "there are no new messages" });
+        context.show_note(if all { "there are no messages" } else { "there are no new messages" });
         return Ok(());
     }
     let has_several = messages.iter().any(|letter| letter.agent != messages[0].agent);
@@ -565,7 +565,7 @@ fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<
             None => task.state_word().to_owned(),
         };
         if state != last {
-            client.note(&state);
+            client.show_note(&state);
             last = state;
         }
     };
@@ -584,7 +584,7 @@ fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<
         };
         if result.is_some() && output.is_none() && text.is_none() {
             context
-                .note("the result is too long for JSON, or is not text. Save it with `djdns agent result ID -o FILE`");
+                .show_note("the result is too long for JSON, or is not text. Save it with `djdns agent result ID -o FILE`");
         }
         let text = text.map(str::to_owned);
         output::print_json(&Finished { task: json::task(&task), text })?;
@@ -638,7 +638,7 @@ fn tasks(context: &mut Context) -> Result<()> {
         return output::print_json(&json::tasks(&tasks));
     }
     if tasks.is_empty() {
-        context.note("there are no tasks. Give a task to an agent with `djdns agent ask`");
+        context.show_note("there are no tasks. Give a task to an agent with `djdns agent ask`");
         return Ok(());
     }
     let mut table = Table::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
@@ -670,14 +670,14 @@ fn tasks(context: &mut Context) -> Result<()> {
 mod tests {
     use super::*;
     use crate::{
-        cli::args::{size_words, span_words},
+        cli::args::{size_words, format_duration},
         features::agents::limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME, TASK_TIME},
     };
 
     #[test]
     fn the_help_has_the_limits() {
-        assert_eq!(span_words(JOB_TIME.as_secs()), "10m");
-        assert_eq!(span_words(TASK_TIME.as_secs()), "1h");
+        assert_eq!(format_duration(JOB_TIME.as_secs()), "10m");
+        assert_eq!(format_duration(TASK_TIME.as_secs()), "1h");
         assert_eq!([JOB_MEMORY, JOB_OUTPUT].map(size_words), ["1G", "64M"]);
     }
 

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     client::{
-        Question,
+        QuestionKind,
         error::{ClientError, Result},
         report_fields as field,
         session::Client,
@@ -114,7 +114,7 @@ impl AgentProgram {
 
     fn request(&self) -> Result<NewProgram> {
         let path = file_names::real_path(&self.path)
-            .map_err(|error| ClientError::file("read", &self.path, &error))?;
+            .map_err(|error| ClientError::from_file_error("read", &self.path, &error))?;
         let path = path.into_os_string().into_string();
         let path = path.map_err(|_| ClientError::invalid("the program's path is not UTF-8"))?;
         Ok(NewProgram {
@@ -188,7 +188,7 @@ impl Client {
         let question = format!(
             "Remove the agent {name} with its key, messages and tasks? Its key cannot be recovered"
         );
-        if !(is_confirmed || self.may_ask(Question::Consent) && self.confirm(&question)?) {
+        if !(is_confirmed || self.may_ask(QuestionKind::Consent) && self.confirm(&question)?) {
             return Err(ClientError::refused(
                 "nothing was removed. Add --yes to remove the agent without a prompt",
             ));
@@ -203,20 +203,20 @@ impl Client {
 fn agent(report: AgentReport) -> Result<Agent> {
     Ok(Agent {
         name: report.name,
-        key: field::key(&report.agent)?,
+        key: field::parse_key(&report.agent)?,
         listed_as: report.listed,
         capabilities: report.capabilities,
         program: report.program.map(PathBuf::from),
         unread: report.unread,
         on_the_way: report.on_the_way,
-        stored_at: report.nodes.iter().map(|node| field::key(node)).collect::<Result<_>>()?,
+        stored_at: report.nodes.iter().map(|node| field::parse_key(node)).collect::<Result<_>>()?,
     })
 }
 
 fn offer(report: Offer) -> Result<AgentOffer> {
     Ok(AgentOffer {
         name: report.name,
-        key: field::key(&report.agent)?,
+        key: field::parse_key(&report.agent)?,
         page: report.page,
         capabilities: report.capabilities,
         description: report.words,

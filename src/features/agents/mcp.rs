@@ -131,7 +131,7 @@ pub(crate) const TOOLS: &[Tool] = &[
 fn find(call: &mut Call) -> Result<Value> {
     let capability = call.text("capability");
     let offers = call.client.find_agents(capability)?;
-    call.client.note_pages_left_out()?;
+    call.client.report_omitted_pages()?;
     let agents = offers.iter().take(MCP_ROWS_MAX).map(|offer| {
         json!({
             "name": offer.name,
@@ -201,7 +201,7 @@ fn start_task(call: &mut Call) -> Result<Value> {
 
 /// The task that the argument `id` names. It is never a task that one of the user's agents received.
 fn named_task(call: &mut Call) -> Result<Task> {
-    let id = crate::client::parse::prefix(call.given("id")).map_err(ClientError::invalid)?;
+    let id = crate::client::parse::parse_id_prefix(call.given("id")).map_err(ClientError::invalid)?;
     call.client.task(&id)
 }
 

@@ -24,7 +24,7 @@ use super::{
     store::{AGENTS, MAIL, MailLog},
 };
 use crate::{
-    api::{carry_over::Binding, problem::StorageProblem, request::Failure},
+    api::{carry_over::PageBoundItem, problem::StorageProblem, request::Failure},
     beacon::{Beacon, Code, beacons_of},
     governance::Governance,
     id::Id,
@@ -293,14 +293,14 @@ impl Node {
     }
 
     /// The own agents of a page. A file that cannot be read is a problem of its own.
-    pub(crate) fn agent_bindings(&self, page: &Id) -> Vec<Binding> {
+    pub(crate) fn agent_bindings(&self, page: &Id) -> Vec<PageBoundItem> {
         if !self.has_agents() {
             return Vec::new();
         }
 
         let found = self.with_agents(|agents| {
             let own = agents.own().filter(|agent| agent.page == Some(*page));
-            own.map(|agent| Binding::Agent { name: agent.name.clone() }).collect::<Vec<_>>()
+            own.map(|agent| PageBoundItem::Agent { name: agent.name.clone() }).collect::<Vec<_>>()
         });
         found.unwrap_or_default()
     }

@@ -6,7 +6,7 @@ use super::api::WebLink;
 use crate::{
     api::{
         report::PageSummary,
-        trace::{Web, WebKind},
+        trace::{WebTarget, WebTargetKind},
     },
     client::Client,
     console::{
@@ -76,9 +76,9 @@ fn service_trouble(console: &mut Console<'_>, link: &WebLink) -> Option<String> 
     if !link.is_service {
         return None;
     }
-    match console.client.web_of(&Name::from_host(&link.host)?).ok()??.kind {
-        WebKind::Service(machine) => machine.short_trouble(),
-        WebKind::Site { .. } => None,
+    match console.client.find_web_target(&Name::from_host(&link.host)?).ok()??.kind {
+        WebTargetKind::Service(machine) => machine.short_trouble(),
+        WebTargetKind::Site { .. } => None,
     }
 }
 
@@ -173,9 +173,9 @@ pub(crate) fn add_site(club: &PageSummary, seats: &[OwnKey]) -> Markup {
 }
 
 /// Whether the site or the service of a name opens.
-pub(crate) fn web_card(console: &mut Console<'_>, name: &Name, web: &Web) -> Markup {
+pub(crate) fn web_card(console: &mut Console<'_>, name: &Name, web: &WebTarget) -> Markup {
     let host = name.to_host();
-    let is_site = matches!(web.kind, WebKind::Site { .. });
+    let is_site = matches!(web.kind, WebTargetKind::Site { .. });
     let state = match web.trouble() {
         Some(_) => badge(Tone::Notice, "does not open"),
         None => badge(Tone::Good, if is_site { "site" } else { "service" }),

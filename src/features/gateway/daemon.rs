@@ -73,7 +73,7 @@ pub(crate) fn bind(
             Err(error) if !listeners.is_empty() && is_address_missing(&error) => {}
             // A browser may choose either address, so it would reach the other program.
             Err(error) => {
-                problems.push(Problem::new(ProblemKind::NoGateway(BindFailure::of_tcp(
+                problems.push(Problem::new(ProblemKind::NoGateway(BindFailure::for_tcp(
                     address, &error,
                 ))));
                 return Ok(Vec::new());

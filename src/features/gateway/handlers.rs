@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::{
         request::Failure,
-        trace::{Web, WebKind},
+        trace::{WebTarget, WebTargetKind},
     },
     daemon::handlers::Api,
     features::{
@@ -54,13 +54,13 @@ pub(crate) fn links(api: Api<'_>) -> Vec<WebLink> {
 }
 
 /// The site or the service that a name leads to.
-pub(crate) fn web_of(api: Api<'_>, name: &Name) -> Option<Web> {
+pub(crate) fn web_of(api: Api<'_>, name: &Name) -> Option<WebTarget> {
     let Lookup::Found(found) = crate::features::web::dns::look_up(&api.node.view().load(), name)
     else {
         return None;
     };
     let kind = match found.destination {
-        Destination::Site(record) => WebKind::Site {
+        Destination::Site(record) => WebTargetKind::Site {
             files: record.files,
             bytes: record.bytes,
             is_complete: sites::handlers::versions::is_complete(api.node, &record),
@@ -69,10 +69,10 @@ pub(crate) fn web_of(api: Api<'_>, name: &Name) -> Option<Web> {
         },
         Destination::Service(record) => {
             let target = Target { node: record.node, page: found.page, name: found.name };
-            WebKind::Service(services::handlers::machine::of(api, &target)?)
+            WebTargetKind::Service(services::handlers::machine::of(api, &target)?)
         }
         Destination::Origin(_) => return None,
     };
     let url = api.daemon.and_then(|daemon| host::name_url(name, daemon.web()?.port()));
-    Some(Web { url, kind })
+    Some(WebTarget { url, kind })
 }

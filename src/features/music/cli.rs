@@ -23,7 +23,7 @@ use crate::{
         output,
         propose::{Casting, batch},
     },
-    client::{Client, ClientError, Question, Result},
+    client::{Client, ClientError, QuestionKind, Result},
     daemon::certificate::machine_addresses,
     features::music::correction::Correction,
     hooks::Features,
@@ -64,7 +64,7 @@ enum Action {
         #[arg(required = true, value_name = "ALBUM")]
         paths: Vec<PathBuf>,
         /// The page that will list the music: its name, or the first digits of its id [default: your only club]
-        #[arg(long, value_name = "PAGE", value_parser = args::page)]
+        #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector)]
         page: Option<PageSelector>,
         /// Store and serve the files, and print their records instead
         #[arg(long)]
@@ -82,7 +82,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns track list music.ct")]
     List {
         /// Only the albums of this page
-        #[arg(value_name = "PAGE", value_parser = args::page)]
+        #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
         page: Option<PageSelector>,
     },
     /// Fetch a track or an album from all peers that have it.
@@ -168,7 +168,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns track keep music.ct --copies 3 --max-size 50G")]
     Keep {
         /// The page: its name, or the first digits of its id
-        #[arg(value_name = "PAGE", value_parser = args::page)]
+        #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
         page: PageSelector,
         /// The number of copies on all nodes together; 0 stops keeping copies [default: 3]
         #[arg(long, value_name = "N")]
@@ -198,13 +198,13 @@ impl Track {
         match self.what {
             Action::Add { paths, page, no_propose, dry_run, yes, casting } => {
                 if no_propose && (page.is_some() || casting.is_given()) {
-                    context.note("note: --page, --as, --no-vote and --reason have no effect with --no-propose");
+                    context.show_note("note: --page, --as, --no-vote and --reason have no effect with --no-propose");
                 }
                 if no_propose {
                     return store(context, &paths);
                 }
 
-                let page = context.club(page).map_err(|_| {
+                let page = context.resolve_club(page).map_err(|_| {
                     ClientError::invalid("the page is missing\nName it with --page, or only store the files with --no-propose")
                 })?;
                 add(
@@ -237,7 +237,7 @@ impl Track {
                 let correction = Correction { title, remove, order, renumber };
                 let proposed = context.correct_album(&album, &correction, &casting.options())?;
                 if proposed.changes.is_empty() && !context.json {
-                    context.note("the album is like that already. Nothing to propose");
+                    context.show_note("the album is like that already. Nothing to propose");
                     return Ok(());
                 }
                 batch::show(context, &proposed, false)
@@ -277,7 +277,7 @@ fn store(context: &mut Context, paths: &[PathBuf]) -> Result<()> {
 
 /// Says what happened to each track.
 fn show_changed(context: &Context, tracks: &[super::client::Track], how: &str) -> Result<()> {
-    tracks.iter().for_each(|track| context.note(format!("{} {how}", track.title)));
+    tracks.iter().for_each(|track| context.show_note(format!("{} {how}", track.title)));
     if context.json { output::print_json(&hashes(tracks)) } else { Ok(()) }
 }
 
@@ -321,7 +321,7 @@ fn keep(
     max_size: Option<u64>,
     yes: bool,
 ) -> Result<()> {
-    let policy = match context.may_ask(Question::Consent) {
+    let policy = match context.may_ask(QuestionKind::Consent) {
         _ if yes => LastCopies::Delete,
         true => LastCopies::Stop,
         false => LastCopies::Leave,
@@ -334,10 +334,10 @@ fn keep(
     }
 
     if freed > 0 {
-        context.note(format!("deleted {} of copies", size(freed)));
+        context.show_note(format!("deleted {} of copies", size(freed)));
     }
     let limit = if bytes_max == u64::MAX { "none".to_owned() } else { size(bytes_max) };
-    context.note(match copies {
+    context.show_note(match copies {
         0 => format!("this node no longer keeps copies of the music of {page} for other nodes"),
         copies => format!(
             "this node helps to keep {copies} copies of the music of {page} while `djdns serve` runs\n\
@@ -399,7 +399,7 @@ fn player(context: &mut Context) -> Result<()> {
     output::print(&(lines.join("\n") + "\n"))?;
     if servers.is_empty() && gateway.is_none() {
         let port = address.map_or(0, |address| address.port());
-        context.note(format!("only this machine can use this address\n\
+        context.show_note(format!("only this machine can use this address\n\
              For devices on your network, list them in `allow` in the configuration, and start the daemon with `--content 0.0.0.0:{port}`\n\
              If your club has a gateway, a phone can use it: see `djdns gateway pass --help`"));
     }

@@ -60,7 +60,7 @@ fn library(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>> {
 
 /// Leads to the form of each page in which the user votes.
 fn add_button(console: &mut Console<'_>) -> Markup {
-    let (true, Ok(pages)) = (console.keys.is_some(), lookup::current(console.client)) else {
+    let (true, Ok(pages)) = (console.keys.is_some(), lookup::list_current_pages(console.client)) else {
         return html! {};
     };
     let own = pages.iter().filter(|page| !page.demonstration).take(PAGES_ASKED);

@@ -195,7 +195,7 @@ pub(crate) fn bind(
     access: &Access,
     problems: &mut Vec<Problem>,
 ) -> Result<Option<Http>, BindFailure> {
-    let bind = |address| Http::bind(address).map_err(|error| BindFailure::of_tcp(address, &error));
+    let bind = |address| Http::bind(address).map_err(|error| BindFailure::for_tcp(address, &error));
     let bound = match listen {
         None => return bind(USUAL).map(Some),
         Some(HttpListen::Off) => return Ok(None),

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api::{
         problem::{BindFailure, BindReason, Problem},
-        report::peers::ARE_OFF,
+        report::peers::PEERS_OFF_MESSAGE,
         request::Failure,
     },
     daemon::{handle::DaemonHandle, handlers::Api},
@@ -187,7 +187,7 @@ fn no_file() -> Failure {
 
 fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
     let running = api.daemon.ok_or(MusicError::NoDaemon)?;
-    running.peers().ok_or_else(|| Failure::unreachable(ARE_OFF))
+    running.peers().ok_or_else(|| Failure::unreachable(PEERS_OFF_MESSAGE))
 }
 
 /// The record of a content, from any page.

@@ -9,8 +9,8 @@ use super::api::{
 use crate::{
     api::{
         problem::BindFailure,
-        sentence::{Clause, Description, Text, Word},
-        totals::Totals,
+        sentence::{Clause, ChangeDescription, RichText, SentencePart},
+        totals::ChangeCounts,
     },
     limits::WISHES_MAX,
     page::name::Name,
@@ -36,11 +36,11 @@ pub(crate) const FILE_LOSSES: Consequences = &[
     (&["player-queue"], "Music players show no earlier queue and bookmarks"),
 ];
 
-pub(crate) fn describe(page: &Name, music: &MusicChange) -> Description {
-    let Totals { added, changed, removed } = music.totals;
+pub(crate) fn describe(page: &Name, music: &MusicChange) -> ChangeDescription {
+    let ChangeCounts { added, changed, removed } = music.totals;
     let to_the_music = |n| Clause::act("make", words![count(n, "change"), " to the music"]);
     let clauses = music.albums.iter().map(clause).collect();
-    let mut description = Description { clauses, ..Description::default() };
+    let mut description = ChangeDescription { clauses, ..ChangeDescription::default() };
     description.summary = (music.totals.sum() > 2).then(|| match music.other_names {
         Some(_) => to_the_music(music.names),
         None if removed + changed > 0 => to_the_music(music.totals.sum()),
@@ -57,7 +57,7 @@ pub(crate) fn describe(page: &Name, music: &MusicChange) -> Description {
         ));
     }
     if let Some((first, more)) = &music.other_names {
-        let names = Text::list([name(page, first).into()], *more, "and");
+        let names = RichText::list([name(page, first).into()], *more, "and");
         description.clauses.push(Clause::act("change", words!["the music records at ", names]));
     }
     if music.stray_files > 0 {
@@ -76,10 +76,10 @@ pub(crate) fn describe(page: &Name, music: &MusicChange) -> Description {
 }
 
 /// The songs of a proposed album, in one line.
-pub(crate) fn songs(album: &ProposedAlbum) -> Text {
-    let songs = album.songs.iter().map(|song| Word::Quoted(song.title.clone()).into());
-    let songs = Text::list(songs, album.more, "and");
-    words!["Songs of ", Word::Quoted(album.title.clone()), ": ", songs]
+pub(crate) fn songs(album: &ProposedAlbum) -> RichText {
+    let songs = album.songs.iter().map(|song| SentencePart::Quoted(song.title.clone()).into());
+    let songs = RichText::list(songs, album.more, "and");
+    words!["Songs of ", SentencePart::Quoted(album.title.clone()), ": ", songs]
 }
 
 fn clause(album: &AlbumChange) -> Clause {
@@ -96,7 +96,7 @@ fn clause(album: &AlbumChange) -> Clause {
                 is_title_new.then(|| "another title".to_owned()),
                 is_artist_new.then(|| "another artist".to_owned()),
             ];
-            let edits = Text::list(edits.into_iter().flatten().map(Text::from), 0, "and");
+            let edits = RichText::list(edits.into_iter().flatten().map(RichText::from), 0, "and");
             if edits.is_empty() {
                 Clause::act("change", words!["the details of ", titled(album)])
             } else {
@@ -107,8 +107,8 @@ fn clause(album: &AlbumChange) -> Clause {
 }
 
 /// "the album “Title” by “Artist”".
-fn titled(AlbumChange { title, artist, .. }: &AlbumChange) -> Text {
-    let by = if artist.is_empty() { Text::default() } else { words![" by ", quoted(artist)] };
+fn titled(AlbumChange { title, artist, .. }: &AlbumChange) -> RichText {
+    let by = if artist.is_empty() { RichText::default() } else { words![" by ", quoted(artist)] };
     if title.is_empty() {
         words!["music without an album", by]
     } else {

@@ -52,7 +52,7 @@ pub(crate) struct Share {
     #[arg(required = true, value_name = "PORT|URL", value_parser = place)]
     place: Option<Place>,
     /// The whole name, such as films.ourclub
-    #[arg(long, required = true, value_name = "NAME", value_parser = args::name)]
+    #[arg(long, required = true, value_name = "NAME", value_parser = args::parse_name)]
     at: Option<Name>,
     /// Admit every node, not only the participants' nodes
     #[arg(long)]
@@ -70,7 +70,7 @@ pub(crate) struct Share {
     #[arg(long)]
     no_check: bool,
     /// Let this service and another name of the club use each other in a browser, as for one login. May be repeated
-    #[arg(long, value_name = "NAME", value_parser = args::name)]
+    #[arg(long, value_name = "NAME", value_parser = args::parse_name)]
     allow_origin: Vec<Name>,
     /// Let this public gateway serve it to phones with a pass, and with --public to the whole internet. May be repeated
     #[arg(long, value_name = "DOMAIN=KEY", value_parser = gateway)]
@@ -118,7 +118,7 @@ enum Action {
 #[command(after_help = "EXAMPLE\n  djdns unshare films.ff.ct --as alice")]
 pub(crate) struct Unshare {
     /// The name, as `djdns share list` shows it
-    #[arg(value_parser = args::name)]
+    #[arg(value_parser = args::parse_name)]
     name: Name,
     /// Keep the SERVICE record, so that sharing again needs no vote
     #[arg(long)]
@@ -187,7 +187,7 @@ impl Share {
                 let name = if self.casting.author.key.is_some() {
                     name.clone()
                 } else {
-                    context.name_in_club(name)
+                    context.qualify_with_club(name)
                 };
                 self.share(place, name)?
             }
@@ -199,7 +199,7 @@ impl Share {
         let earlier = earlier.into_iter().find(|service| service.name == share.name);
         let mut change = context.share_service(share, propose.as_ref()).inspect_err(|error| {
             if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
-                context.note(
+                context.show_note(
                     "note: with --no-propose, a member can propose the name on another machine\n\
                      If you are a member on another machine, run `djdns join INVITATION --recover` here",
                 );
@@ -214,16 +214,16 @@ impl Share {
         let name = typed_page(&change.service.name);
         let page = page_of(service);
         let place = service.share().place();
-        context.note(match self.public {
+        context.show_note(match self.public {
             true => format!("{place} is shared as {name} with everybody who uses djdns"),
             false => format!("{place} is shared as {name} with the members of {page}"),
         });
         if let Some(note) = earlier.and_then(|old| service.share().dropped_options(old.share())) {
-            context.note(note);
+            context.show_note(note);
         }
         for gateway in &self.gateway {
             if !is_certifiable(&service.name) || !is_certifiable(&gateway.domain) {
-                context.note(format!(
+                context.show_note(format!(
                     "warning: {} gets no certificate, because a label has an underscore or a hyphen at either end",
                     gateway.host_of(&service.name)
                 ));
@@ -231,32 +231,32 @@ impl Share {
             }
             let who =
                 if self.public { "Everybody on the internet" } else { "A member with a pass" };
-            context.note(format!(
+            context.show_note(format!(
                 "{who} can open it at https://{}/. The gateway's owner can read and alter these visits",
                 gateway.host_of(&service.name)
             ));
         }
         if service.is_named {
-            context.note(format!("Visitors run `djdns open {name}`, or `djdns pipe {name}`"));
+            context.show_note(format!("Visitors run `djdns open {name}`, or `djdns pipe {name}`"));
         } else if change.proposal.is_some() {
-            context.note("The name leads here once the proposal has enough votes");
+            context.show_note("The name leads here once the proposal has enough votes");
         } else {
-            context.note("The name does not lead here yet. A member proposes that with:");
-            context.suggest(&format!("djdns propose {page} set {name} SERVICE {}", service.node));
+            context.show_note("The name does not lead here yet. A member proposes that with:");
+            context.suggest_command(&format!("djdns propose {page} set {name} SERVICE {}", service.node));
         }
         match &service.share().proxy {
             Some(proxy) => {
                 if let Some(pin) = &proxy.pin {
-                    context.note(format!("The key of its certificate is pinned: {pin}"));
+                    context.show_note(format!("The key of its certificate is pinned: {pin}"));
                 }
                 if proxy.hides_visitors() {
-                    context.note(format!("warning: {TAKEN_FOR_LOCAL}"));
+                    context.show_note(format!("warning: {TAKEN_FOR_LOCAL}"));
                 }
             }
             None if !service.is_listening => {
-                context.note(format!("note: no program listens on {place} of 127.0.0.1 or ::1 yet"));
+                context.show_note(format!("note: no program listens on {place} of 127.0.0.1 or ::1 yet"));
             }
-            None if service.visit() == Some(&Visit::Silent) => context.note(format!(
+            None if service.visit() == Some(&Visit::Silent) => context.show_note(format!(
                 "note: {place} sends no HTTP response. That is fine for a service that needs no browser"
             )),
             None => {}
@@ -264,12 +264,12 @@ impl Share {
         for origin in self.allow_origin.iter().map(Name::to_host) {
             if !Features::is_web_host(context, &origin)? {
                 context
-                    .note(format!("note: the allowed origin {origin} is no site or service yet"));
+                    .show_note(format!("note: the allowed origin {origin} is no site or service yet"));
             }
         }
         advise(context, service);
         if !context.daemon_runs()? {
-            context.note("note: the service is reachable only while `djdns serve` runs");
+            context.show_note("note: the service is reachable only while `djdns serve` runs");
         }
         Ok(())
     }
@@ -305,18 +305,18 @@ impl Share {
 /// Tries services. A failure is only a note, because the services are still shared and listed.
 fn try_services(context: &mut Context, name: Option<&Name>) -> Option<Vec<SharedService>> {
     let tried = context.try_services(name);
-    tried.inspect_err(|error| context.note(format!("note: no visit was tried: {error}"))).ok()
+    tried.inspect_err(|error| context.show_note(format!("note: no visit was tried: {error}"))).ok()
 }
 
 /// Says why visitors do not get a service, and what mends that.
 fn advise(context: &Context, service: &SharedService) {
     if service.visit() == Some(&Visit::SkipsLogin) {
-        context.note(format!("warning: {}", skips_login(service.share())));
+        context.show_note(format!("warning: {}", skips_login(service.share())));
     }
     let Some(fault) = service.visit().and_then(Visit::fault) else { return };
-    context.note(format!("warning: {}", fault.explain(service.share())));
+    context.show_note(format!("warning: {}", fault.explain(service.share())));
     if let Some(mended) = fault.mended(service.share()) {
-        context.suggest(&mended.command());
+        context.suggest_command(&mended.command());
     }
 }
 
@@ -329,7 +329,7 @@ impl Unshare {
         show(context, &change)?;
         let place = change.service.share().place();
         let name = typed_page(&self.name);
-        context.note(format!("{place} is no longer shared as {name}"));
+        context.show_note(format!("{place} is no longer shared as {name}"));
         Ok(())
     }
 }
@@ -352,7 +352,7 @@ fn list(context: &mut Context) -> Result<()> {
         return output::print_json(&rows);
     }
     if services.is_empty() {
-        context.note("this machine shares no services. `djdns share PORT --at NAME` shares one");
+        context.show_note("this machine shares no services. `djdns share PORT --at NAME` shares one");
         return Ok(());
     }
     let mut rows = Table::new(["NAME", "PORT", "FOR", "STATE"]);

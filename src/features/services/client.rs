@@ -15,8 +15,8 @@ use crate::{
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result,
         propose::{
-            entry::{self, Sets},
-            plan::{Plan, intended_records},
+            entry::{self, EntryRecordSets},
+            plan::{EditPlan, records_with_open_changes},
         },
     },
     id::Id,
@@ -132,19 +132,19 @@ impl Client {
     ) -> Result<ShareChange> {
         let checked = self.call(super::calls::prepare(share))?;
         let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
-        let edit = |sets: &mut Sets| {
+        let edit = |sets: &mut EntryRecordSets| {
             if sets.iter().any(|set| set.rtype == RecordType::SITE) {
                 return Err(ClientError::refused(ShareError::IsSite(checked.share.name.clone())));
             }
-            entry::set(sets, RecordType::SERVICE, None, data.clone())
+            entry::set_record(sets, RecordType::SERVICE, None, data.clone())
         };
 
         let mut proposal = None;
         if let Some(options) = propose
             && !(checked.is_named && will_be_named(self, &checked, options))
         {
-            let (plan, owner) = Plan::for_name(self, &checked.share.name, options)?;
-            proposal = Some(plan.change(self, &owner, &edit)?);
+            let (plan, owner) = EditPlan::for_name(self, &checked.share.name, options)?;
+            proposal = Some(plan.change_name(self, &owner, &edit)?);
         }
         let shared = self.call(super::calls::share(checked.share))?;
         Ok(ShareChange { service: SharedService::of(shared)?, proposal })
@@ -163,7 +163,7 @@ impl Client {
         {
             match remove_record(self, &removed, options) {
                 Ok(proposed) => proposal = Some(proposed),
-                Err(error) => self.hint(format!(
+                Err(error) => self.show_hint(format!(
                     "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
                 )),
             }
@@ -222,7 +222,7 @@ impl Client {
 
 /// Whether the name leads to this node once the user's open changes have taken effect.
 fn will_be_named(client: &mut Client, report: &ShareReport, options: &ProposeOptions) -> bool {
-    let Ok(records) = intended_records(client, &report.share.name, options) else {
+    let Ok(records) = records_with_open_changes(client, &report.share.name, options) else {
         return report.is_named;
     };
     let own = ServiceRecord { node: report.node }.to_rdata();
@@ -234,17 +234,17 @@ fn remove_record(
     report: &ShareReport,
     options: &ProposeOptions,
 ) -> Result<Proposal> {
-    let (plan, owner) = Plan::for_name(client, &report.share.name, options)?;
+    let (plan, owner) = EditPlan::for_name(client, &report.share.name, options)?;
     if report.is_named {
-        return plan.change(client, &owner, &|sets| entry::delete(sets, Some(RecordType::SERVICE)));
+        return plan.change_name(client, &owner, &|sets| entry::delete_records(sets, Some(RecordType::SERVICE)));
     }
 
     // The record is only proposed. The record of another machine that it would replace stays.
     let draft = plan
-        .drafts(client, std::slice::from_ref(&owner))?
+        .fetch_entry_drafts(client, std::slice::from_ref(&owner))?
         .pop()
         .ok_or(ClientError::UnexpectedResponse)?;
-    plan.change(client, &owner, &|sets| {
+    plan.change_name(client, &owner, &|sets| {
         sets.retain(|set| set.rtype != RecordType::SERVICE);
         sets.extend(set_of(&draft.ratified, RecordType::SERVICE).cloned());
         sets.order_by_key(|set| set.rtype);

@@ -145,11 +145,11 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
         if share.proxy.is_none() && !is_listening {
             let kind =
                 ProblemKind::ServiceNotListening { service: share.name.clone(), port: share.port };
-            return Some(Problem::new(kind).with(Remedy::Unshare { service: share.name }));
+            return Some(Problem::new(kind).with_remedy(Remedy::Unshare { service: share.name }));
         }
         let fault = last_fault(api.node, &share)?;
         let remedy = fault.mended(&share).map(|mended| Remedy::Share(Box::new(mended)));
-        Some(Problem::new(ProblemKind::ServiceFails { share: Box::new(share), fault }).with(remedy))
+        Some(Problem::new(ProblemKind::ServiceFails { share: Box::new(share), fault }).with_remedy(remedy))
     };
     let reports = shares.into_iter().map(|share| report(api.node, share));
     reports.filter(|report| report.is_named).filter_map(problem).collect()

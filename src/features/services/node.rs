@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     api::{
-        carry_over::{Binding, Replacement},
+        carry_over::{PageBoundItem, PageReplacement},
         request::Failure,
     },
     dns::{Answer, View, Wanted},
@@ -384,15 +384,15 @@ impl SharedServices {
     }
 
     /// The shares of a page.
-    pub(crate) fn bindings(&self, page: &Id) -> Vec<Binding> {
+    pub(crate) fn bindings(&self, page: &Id) -> Vec<PageBoundItem> {
         let shares = self.list().into_iter().filter(|share| share.page == *page);
-        shares.map(|share| Binding::Share { name: share.name }).collect()
+        shares.map(|share| PageBoundItem::Share { name: share.name }).collect()
     }
 
     /// Moves the shares of a page to its successor. A share stays if its new name is in use or too long.
     ///
     /// A gateway keeps its owner, so the gateway of a member who was left out is refused.
-    pub(crate) fn carry_over(&self, node: &Node, pages: &Replacement) -> Result<(), Failure> {
+    pub(crate) fn carry_over(&self, node: &Node, pages: &PageReplacement) -> Result<(), Failure> {
         let _writing = lock(&self.writing);
         let mut shares = self.table.borrow().shares.clone();
         let mut owners = self.table.borrow().owners.clone();
@@ -400,14 +400,14 @@ impl SharedServices {
         let mut moved = Vec::new();
         for share in self.list().into_iter().filter(|share| share.page == pages.old.id) {
             let is_free = |name: &Name| *name == share.name || !shares.contains_key(name);
-            let Some(name) = pages.rename(&share.name).filter(is_free) else { continue };
+            let Some(name) = pages.map_to_new_name(&share.name).filter(is_free) else { continue };
 
             for gateway in &share.gateways {
                 let owner = owners.remove(&(share.name.clone(), gateway.node));
                 owners.extend(owner.map(|owner| ((name.clone(), gateway.node), owner)));
             }
             let origins = share.allowed_origins.iter();
-            let allowed_origins = origins.filter_map(|origin| pages.rename(origin)).collect();
+            let allowed_origins = origins.filter_map(|origin| pages.map_to_new_name(origin)).collect();
 
             shares.remove(&share.name);
             moved.push(share.name.clone());

@@ -21,7 +21,7 @@ use crate::{
         propose::{self, Casting},
         table::{Table, number, text},
     },
-    client::{Result, text::short},
+    client::{Result, text::abbreviate_id},
     page::name::Name,
     text::{bare, shell_word::typed_page},
     util::plural::{counted, size},
@@ -58,7 +58,7 @@ enum Action {
         #[arg(value_name = "FOLDER")]
         folder: PathBuf,
         /// The site's full name, such as www.ourclub
-        #[arg(value_name = "NAME", value_parser = args::name)]
+        #[arg(value_name = "NAME", value_parser = args::parse_name)]
         name: Name,
         /// Check the folder, its links and its rules. Store and propose nothing
         #[arg(long)]
@@ -80,7 +80,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns site unpublish old.ff.ct --as alice")]
     Unpublish {
         /// The site's full name
-        #[arg(value_name = "NAME", value_parser = args::name)]
+        #[arg(value_name = "NAME", value_parser = args::parse_name)]
         name: Name,
         #[command(flatten)]
         casting: Casting,
@@ -112,11 +112,11 @@ impl SiteCommand {
         match self.action {
             Action::Publish { folder, name, dry_run, casting } => {
                 if !folder.exists() && Path::new(&bare(&name)).is_dir() {
-                    context.hint("the folder comes first: `djdns site publish FOLDER NAME`");
+                    context.show_hint("the folder comes first: `djdns site publish FOLDER NAME`");
                 }
 
                 let name =
-                    if casting.author.key.is_some() { name } else { context.name_in_club(&name) };
+                    if casting.author.key.is_some() { name } else { context.qualify_with_club(&name) };
                 let options = PublishOptions { propose: casting.options(), dry_run };
                 let published = context.publish_site(&folder, &name, &options)?;
                 match context.json {
@@ -132,7 +132,7 @@ impl SiteCommand {
                     return output::print_json(&report);
                 }
                 if report.sites.is_empty() {
-                    context.note(
+                    context.show_note(
                         "no page here has a site. Publish one: `djdns site publish FOLDER NAME`",
                     );
                     return Ok(());
@@ -188,7 +188,7 @@ fn show(
     if context.details {
         let version = version.short();
         let stored = size(*new_bytes);
-        context.note(format!("version {version}: stored {stored} that this machine did not have"));
+        context.show_note(format!("version {version}: stored {stored} that this machine did not have"));
     }
     let Some(proposal) = &published.proposal else { return Ok(()) };
     let page = context.site_place(name)?.selector;
@@ -196,7 +196,7 @@ fn show(
     if proposal.votes_needed.is_some() {
         let page = typed_page(&page);
         let id = proposal.id.short();
-        context.note(format!("other members approve it with `djdns vote {page} {id}`"));
+        context.show_note(format!("other members approve it with `djdns vote {page} {id}`"));
     }
     Ok(())
 }
@@ -209,9 +209,9 @@ fn render(report: &SitesReport, context: &Context) -> String {
             text(
                 site.proposal
                     .as_ref()
-                    .map_or("served".to_owned(), |id| format!("proposal {}", short(id))),
+                    .map_or("served".to_owned(), |id| format!("proposal {}", abbreviate_id(id))),
             ),
-            text(short(&site.version)),
+            text(abbreviate_id(&site.version)),
             number(site.files),
             number(size(site.bytes)),
             text(copy(site)),

@@ -23,11 +23,11 @@ use crate::{
     client::{
         Client, ClientError, NoteKind, Proposal, ProposalState, ProposeOptions, Result,
         propose::{
-            entry::{self, Sets},
-            plan::{Plan, intended_records},
+            entry::{self, EntryRecordSets},
+            plan::{EditPlan, records_with_open_changes},
         },
         report_fields as field,
-        timeline::OlderCopy,
+        timeline::PossiblyStaleInput,
     },
     features::agents::daemon::secrets,
     id::Id,
@@ -139,7 +139,7 @@ impl Client {
         report(self, &findings);
         let plan = match options.dry_run {
             true => None,
-            false => Some(Plan::for_name(self, name, &options.propose)?),
+            false => Some(EditPlan::for_name(self, name, &options.propose)?),
         };
         self.release_data_dir();
         let layout = hash(self, &folder)?;
@@ -154,7 +154,7 @@ impl Client {
         };
         let author = match &plan {
             Some((plan, _)) => plan.author(),
-            None => Plan::dry_run(self, &place.selector, &options.propose)
+            None => EditPlan::dry_run(self, &place.selector, &options.propose)
                 .ok()
                 .and_then(|plan| plan.author()),
         };
@@ -167,24 +167,24 @@ impl Client {
             |set: &RecordSet| set.rtype == RecordType::SITE && set.rdata == [data.clone()];
         let is_served = place.sets.iter().any(has_version);
         let is_intended =
-            plan.records(self, std::slice::from_ref(&owner))?.iter().flatten().any(has_version);
+            plan.fetch_records(self, std::slice::from_ref(&owner))?.iter().flatten().any(has_version);
 
         if is_served && is_intended {
-            self.note_of_kind(
+            self.show_note_of_kind(
                 NoteKind::Result,
                 format!("{} already has exactly these files", bare(name)),
             );
         } else if plan.needs_request() {
             suggest_request(self, name, &place, layout.record);
         } else {
-            let proposal = plan.change(self, &owner, &|sets| {
-                entry::set(sets, RecordType::SITE, None, data.clone())
+            let proposal = plan.change_name(self, &owner, &|sets| {
+                entry::set_record(sets, RecordType::SITE, None, data.clone())
             })?;
             published.proposal = unless_claimed(self, &plan, proposal, name, "is served")
                 .filter(|proposal| proposal.state != ProposalState::Withdrawn);
         }
         if !self.daemon_runs()? {
-            self.hint(SiteNote::NoDaemon);
+            self.show_hint(SiteNote::NoDaemon);
         }
         Ok(published)
     }
@@ -201,14 +201,14 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
         let place = self.site_place(name)?;
-        let has_site = |sets: &Sets| sets.iter().any(|set| set.rtype == RecordType::SITE);
-        if !has_site(&place.sets) && !has_site(&intended_records(self, name, options)?) {
+        let has_site = |sets: &EntryRecordSets| sets.iter().any(|set| set.rtype == RecordType::SITE);
+        if !has_site(&place.sets) && !has_site(&records_with_open_changes(self, name, options)?) {
             return Err(SiteActionError::NoSite { name: name.clone() }.into());
         }
 
-        let (plan, owner) = Plan::for_name(self, name, options)?;
+        let (plan, owner) = EditPlan::for_name(self, name, options)?;
         let proposal =
-            plan.change(self, &owner, &|sets| entry::delete(sets, Some(RecordType::SITE)))?;
+            plan.change_name(self, &owner, &|sets| entry::delete_records(sets, Some(RecordType::SITE)))?;
         Ok(unless_claimed(self, &plan, proposal, name, "is removed"))
     }
 
@@ -222,10 +222,10 @@ impl Client {
         for row in &report.sites {
             sites.push(Site {
                 name: Name::parse(&row.name).map_err(|_| ClientError::UnexpectedResponse)?,
-                version: field::id(&row.version)?,
+                version: field::parse_id(&row.version)?,
                 files: row.files as usize,
                 bytes: row.bytes,
-                proposal: row.proposal.as_deref().map(field::id).transpose()?,
+                proposal: row.proposal.as_deref().map(field::parse_id).transpose()?,
                 is_complete: row.copy == CopyState::Complete,
                 url: row.url.clone(),
             });
@@ -253,7 +253,7 @@ impl Client {
         let parts: Vec<_> =
             layout.parts.iter().filter(|(part, _)| missing.remove(&part.root)).collect();
         let total = parts.iter().map(|(part, _)| u64::from(part.size)).sum();
-        let mut progress = self.progress();
+        let mut progress = self.start_progress();
         let mut done = 0;
         for (part, source) in parts {
             let read =
@@ -273,7 +273,7 @@ impl Client {
 /// The proposal, unless the name key has made the change. Then a note says what has become of the site.
 fn unless_claimed(
     client: &Client,
-    plan: &Plan,
+    plan: &EditPlan,
     proposal: Proposal,
     name: &Name,
     result: &str,
@@ -282,7 +282,7 @@ fn unless_claimed(
         return Some(proposal);
     }
 
-    client.note_of_kind(
+    client.show_note_of_kind(
         NoteKind::Result,
         format!("the site of {} {result}. A claimed name needs no vote", bare(name)),
     );
@@ -302,14 +302,14 @@ fn warn_of_undone_work(
     }
 
     let mut sets = place.sets.clone();
-    entry::set(&mut sets, RecordType::SITE, None, Rdata(layout.record.to_rdata().into()))?;
+    entry::set_record(&mut sets, RecordType::SITE, None, Rdata(layout.record.to_rdata().into()))?;
     let files = Some(layout.file_hashes());
     let entry = ProposedEntry { owner: place.owner.clone(), sets, files };
 
     let page = client.page_name(&place.selector)?;
     let remedy = super::text::older_folder_remedy(name);
-    let copy = OlderCopy { subject: "this folder", remedy, page: place.page, name: &page, author };
-    copy.warn(client, [entry]);
+    let copy = PossiblyStaleInput { subject: "this folder", remedy, page: place.page, name: &page, author };
+    copy.warn_of_undone_work(client, [entry]);
     Ok(())
 }
 
@@ -318,7 +318,7 @@ fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
     // Large files are read twice.
     let reads = |size: u64| if size > SITE_PART_BYTES_MAX as u64 { 2 * size } else { size };
     let total = folder.files.iter().map(|file| reads(file.size)).sum();
-    let mut progress = client.progress();
+    let mut progress = client.start_progress();
     let mut done = 0;
     let task = String::from(ProgressTask::Hashing);
     let layout = Layout::of(&folder.files, &mut |file, range, bytes| {
@@ -339,7 +339,7 @@ fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> 
         return Err(SiteActionError::Excluded { name, page, owner, by }.into());
     }
     if has(RecordType::A) || has(RecordType::AAAA) {
-        client.hint(format!(
+        client.show_hint(format!(
             "the addresses of {name} stay, but the gateway will show this site instead of their server"
         ));
     }
@@ -363,14 +363,14 @@ fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
             paths.push("…".to_owned());
         }
         if count > 0 {
-            client.note_of_kind(
+            client.show_note_of_kind(
                 NoteKind::Result,
                 format!("left out {}: {}", counted(count, noun), paths.join(", ")),
             );
         }
     }
     if folder.bytes > place.host_bytes_max {
-        client.advise(advice!(
+        client.warn_with_remedy(advice!(
             "hosts may not keep a copy of this site, because it is larger than {}", size(place.host_bytes_max);
             "Each host can raise `sites-host-size` in [content] in its configuration"
         ));
@@ -393,7 +393,7 @@ fn report(client: &Client, findings: &Findings) {
         client.warn("the folder has no index.html, so the site has no start page");
     }
     for file in misnamed_files {
-        client.advise(SiteNote::Misnamed(file).advice());
+        client.warn_with_remedy(SiteNote::Misnamed(file).advice());
     }
     for (count, note) in [
         (ignored_rules.count(), SiteNote::IgnoredRules(ignored_rules)),
@@ -403,15 +403,15 @@ fn report(client: &Client, findings: &Findings) {
         (service_workers.count(), SiteNote::ServiceWorkers(service_workers)),
     ] {
         if count > 0 {
-            client.advise(note.advice());
+            client.warn_with_remedy(note.advice());
         }
     }
     if let Some(base_path) = base_path {
-        client.advise(SiteNote::BuiltFor(base_path).advice());
+        client.warn_with_remedy(SiteNote::BuiltFor(base_path).advice());
     }
     let Hosts { loaded, mentioned, unsearched_files, .. } = hosts;
     if loaded.count() + mentioned.count() + unsearched_files > 0 {
-        client.note_of_kind(NoteKind::Result, SiteNote::OtherHosts(hosts));
+        client.show_note_of_kind(NoteKind::Result, SiteNote::OtherHosts(hosts));
     }
 }
 
@@ -419,10 +419,10 @@ fn report(client: &Client, findings: &Findings) {
 fn suggest_request(client: &Client, name: &Name, place: &SitePlace, record: SiteRecord) {
     let page = typed_page(&place.selector);
     let called = if page == "." { "the root page".to_owned() } else { format!("the page {page}") };
-    client.note(format!(
+    client.show_note(format!(
         "nothing was proposed: {name} is in {called}, where you are not a participant\n\
          For a site of your club, end the name with the club's name, as in www.ourclub\n\
          If the name is right, ask the participants to publish the stored files:"
     ));
-    client.suggest(&SiteNote::Request { place, record }.to_string());
+    client.suggest_command(&SiteNote::Request { place, record }.to_string());
 }

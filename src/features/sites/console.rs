@@ -6,8 +6,8 @@ use maud::{Markup, html};
 
 use crate::{
     api::{
-        change::{FileChanges, Line, SiteChange, SiteHosts},
-        sentence::Review,
+        change::{FileChanges, DiffLine, SiteChange, SiteExternalHosts},
+        sentence::ChangeReview,
     },
     client::{ClientError, Result},
     console::{
@@ -76,13 +76,13 @@ pub(crate) fn kept_versions(console: &mut Console<'_>, name: &Name) -> Markup {
 }
 
 /// The previews of proposed sites, the other hosts that they use, and how their files change.
-pub(crate) fn proposed(review: &Review) -> Markup {
+pub(crate) fn proposed(review: &ChangeReview) -> Markup {
     let sites = review.diffs.iter().filter_map(|diff| match &diff.site {
         Some(SiteChange::Published { changes, hosts, .. }) => Some((changes, hosts)),
         _ => None,
     });
-    let sites: Vec<(&FileChanges, &SiteHosts)> = sites.collect();
-    let files: Vec<Line> =
+    let sites: Vec<(&FileChanges, &SiteExternalHosts)> = sites.collect();
+    let files: Vec<DiffLine> =
         sites.iter().flat_map(|(changes, _)| diff::file_lines(changes)).collect();
     html! {
         @if !review.previews.is_empty() || !sites.is_empty() {
@@ -106,9 +106,9 @@ pub(crate) fn proposed(review: &Review) -> Markup {
 }
 
 /// Almost every site has links, so only hosts that it may load from ask for a check.
-fn other_hosts(hosts: &SiteHosts) -> Markup {
+fn other_hosts(hosts: &SiteExternalHosts) -> Markup {
     let lines = diff::other_hosts(hosts);
-    let only_mentions = matches!(hosts, SiteHosts::Found(found) if found.loaded.count() == 0);
+    let only_mentions = matches!(hosts, SiteExternalHosts::Found(found) if found.loaded.count() == 0);
     html! {
         @if only_mentions {
             @for line in &lines { p .dim .small { (sentence(line)) } }

@@ -26,10 +26,10 @@ use super::{
 };
 use crate::{
     api::{
-        change::{FileChanges, SiteChange, SiteHosts},
+        change::{FileChanges, SiteChange, SiteExternalHosts},
         error::plan::PlanError,
         request::Failure,
-        totals::Totals,
+        totals::ChangeCounts,
     },
     daemon::{
         handle::DaemonHandle,
@@ -221,7 +221,7 @@ fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
 pub(crate) fn compare_sites(
     api: Api<'_>,
     page: &Governance,
-    changes: &mut [crate::api::change::Change],
+    changes: &mut [crate::api::change::ChangeDetails],
 ) {
     let diffs = changes.iter_mut().flat_map(|change| &mut change.diffs);
     let (sites, diffs): (Vec<_>, Vec<_>) =
@@ -238,7 +238,7 @@ fn compare(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<SiteC
     let change = |site: &Proposed| {
         let Some(after) = site.after else { return SiteChange::Removed };
         let (changes, hosts) =
-            compared.next().unwrap_or_else(|| (unknown.clone(), SiteHosts::NotSearched));
+            compared.next().unwrap_or_else(|| (unknown.clone(), SiteExternalHosts::NotSearched));
         SiteChange::Published {
             files: after.files,
             bytes: after.bytes,
@@ -255,7 +255,7 @@ fn compare_files(
     api: Api<'_>,
     proposed: &[Proposed],
     patience: Duration,
-) -> Vec<(FileChanges, SiteHosts)> {
+) -> Vec<(FileChanges, SiteExternalHosts)> {
     let pairs = proposed.iter().filter_map(|site| Some((site.before, site.after?, site.is_open)));
     let pairs: Vec<_> = pairs.take(SITE_REVIEWS_MAX).collect();
     let running = api.daemon.and_then(|daemon| Some((daemon.runtime(), daemon.sites()?.clone())));
@@ -296,15 +296,15 @@ async fn open_and_search(
     record: SiteRecord,
     is_open: bool,
     patience: Duration,
-) -> (Opened, SiteHosts) {
+) -> (Opened, SiteExternalHosts) {
     let mut opened = late();
-    let mut hosts = SiteHosts::NotSearched;
+    let mut hosts = SiteExternalHosts::NotSearched;
     let steps = async {
         opened = sites.open(&record).await;
         if is_open && let Ok(site) = opened.clone() {
-            hosts = SiteHosts::Pending;
+            hosts = SiteExternalHosts::Pending;
             if let Some(found) = site.hosts().await {
-                hosts = SiteHosts::Found(Box::new(found));
+                hosts = SiteExternalHosts::Found(Box::new(found));
             }
         }
     };
@@ -321,5 +321,5 @@ fn files(before: Option<&Index>, after: &Index, is_old_unreadable: bool) -> File
     changes.sort_by_key(|change| change.kind != ChangeKind::Changed);
     let first = changes.iter().take(SITE_CHANGES_LISTED);
     let first = first.map(|change| (change.kind, change.path.to_owned(), change.size)).collect();
-    FileChanges::Known { totals: Totals { added, changed, removed }, first, is_old_unreadable }
+    FileChanges::Known { totals: ChangeCounts { added, changed, removed }, first, is_old_unreadable }
 }

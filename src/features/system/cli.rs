@@ -17,7 +17,7 @@ use super::client::{
 };
 use crate::{
     cli::{args, context::Context, output},
-    client::{ClientError, Question, Result, session::environment},
+    client::{ClientError, QuestionKind, Result, session::read_env_var},
     clock,
     features::gateway::text::https_command,
     os::platform::Platform,
@@ -264,12 +264,12 @@ enum Ports {
 const OFFERS_MAX: usize = 3;
 
 fn label(text: &str) -> Result<Name, String> {
-    args::name(text.trim_start_matches("*.")).map_err(|refusal| refusal.to_string())
+    args::parse_name(text.trim_start_matches("*.")).map_err(|refusal| refusal.to_string())
 }
 
 fn domain(text: &str) -> Result<Name, String> {
     let bare = text.trim_start_matches('~').trim_start_matches("*.");
-    let name = args::name(bare).map_err(|refusal| refusal.to_string())?;
+    let name = args::parse_name(bare).map_err(|refusal| refusal.to_string())?;
     if !crate::config::patterns::is_ordinary(&name) {
         return Err(format!(
             "`{text}` is not a domain. Repeat the option for each domain: --domain ct --domain club"
@@ -316,14 +316,14 @@ impl System {
             }
             Action::Relay(_) => return systemd::run_relay(&options(false)),
             Action::Update(_) => {
-                context.note(match context.system_update(&options(false))? {
+                context.show_note(match context.system_update(&options(false))? {
                     true => "the service runs this version of djdns",
                     false => "nothing to update: the service is not installed",
                 });
                 return Ok(());
             }
             Action::Prepare(_) => {
-                context.allow_creating();
+                context.allow_creating_data_dir();
                 return context.node_status().map(drop);
             }
             Action::Status(_) => {
@@ -382,7 +382,7 @@ impl System {
             Action::Resume(_) => {
                 // systemd sets this variable for its units (systemd.exec(5)), and some terminals inherit it.
                 let is_unit =
-                    environment("INVOCATION_ID").is_some() && !std::io::stdin().is_terminal();
+                    read_env_var("INVOCATION_ID").is_some() && !std::io::stdin().is_terminal();
                 context.system_resume(!is_unit, &options(false))
             }
         };
@@ -454,12 +454,12 @@ fn offer_https(context: &mut Context, options: &SystemOptions) -> Result<()> {
         let question = format!(
             "Open sites and services below `{label}` by https? This installs a root certificate for that label only"
         );
-        if context.may_ask(Question::Consent) && context.confirm(&question)? {
+        if context.may_ask(QuestionKind::Consent) && context.confirm(&question)? {
             let https = HttpsOptions { labels: vec![name], address: None };
             report(context.system_https(&https, options))?;
         } else {
             let command = https_command(&label);
-            context.note(format!(
+            context.show_note(format!(
                 "note: for programs to find sites and services below `{label}`, run {command}"
             ));
         }

@@ -284,7 +284,7 @@ impl Client {
         }
         may_enable(&root, &desired)?;
         if let Some((status, _)) = daemon {
-            self.note(format!("djdns has {} pages: {}", status.pages, status.health));
+            self.show_note(format!("djdns has {} pages: {}", status.pages, status.health));
         }
 
         let change = enable(self, &root, desired, options.force)?;
@@ -549,7 +549,7 @@ pub(crate) fn restart_service(client: &Client, program: &Path) -> Result<bool> {
         }
         Err(ClientError::RootRequired) => {
             let words = [&program.to_string_lossy(), "system", "update", "--quiet"];
-            restart::run(&[&[privileges::root_tool().unwrap_or("sudo")], &words[..]].concat())?;
+            restart::run_interactive_command(&[&[privileges::root_tool().unwrap_or("sudo")], &words[..]].concat())?;
             Ok(true)
         }
         updated => updated,
@@ -702,11 +702,11 @@ fn runner(client: &Client, root: &Root) -> impl FnMut(&[Vec<String>]) -> Vec<Str
     move |commands| {
         if is_real {
             let (run, skipped) = plan::runnable(commands, has_services);
-            skipped.iter().for_each(|why| client.hint(why));
+            skipped.iter().for_each(|why| client.show_hint(why));
             return probe::run(&run);
         }
         for command in commands {
-            client.note(format!(
+            client.show_note(format!(
                 "command skipped, because this is a test directory: {}",
                 command.join(" ")
             ));
@@ -717,7 +717,7 @@ fn runner(client: &Client, root: &Root) -> impl FnMut(&[Vec<String>]) -> Vec<Str
 
 fn finish(client: &Client, done: &Done) -> Result<()> {
     for note in &done.notes {
-        client.hint(note);
+        client.show_hint(note);
     }
     if !done.failed.is_empty() {
         return Err(ClientError::refused(format!(

@@ -3,7 +3,7 @@
 use std::{env, path::Path};
 
 use crate::{
-    client::{Client, SystemOptions, session::DEFAULT},
+    client::{Client, SystemOptions, session::DEFAULT_DIR_SOURCE},
     console::{Machine, typed_line},
     os::{platform::Platform, systemd},
     page::name::Name,
@@ -34,10 +34,10 @@ pub(crate) fn machine(client: &mut Client) -> Option<Machine> {
     let system = client.system_status(&options).ok()?;
     let asks_djdns = system.asks(&status.dns)?;
     let has_port_53 = status.dns.iter().any(|address| address.ends_with(":53"));
-    let (data_dir, from) = client.data_dir_from().ok()?;
+    let (data_dir, from) = client.data_dir_with_source().ok()?;
     let labels = client.system_https_candidates(&options);
     // The administrator of Windows may be another user, who has another default.
-    let names_dir = from != DEFAULT || Platform::CURRENT == Platform::Windows;
+    let names_dir = from != DEFAULT_DIR_SOURCE || Platform::CURRENT == Platform::Windows;
     let setup = Setup {
         platform: Platform::CURRENT,
         program: env::current_exe().ok()?.to_str()?.to_owned(),

@@ -20,7 +20,7 @@ use super::limits::{ROUTED_SUFFIXES_MAX, ROUTES_INTERVAL, SERVICE_POLL_INTERVAL}
 use crate::{
     api::{
         problem::{Problem, ProblemKind},
-        upstream::ResolverNeeds,
+        upstream::ResolverRequirements,
     },
     clock,
     daemon::attached,
@@ -60,7 +60,7 @@ pub(crate) struct SuffixList {
     pub address: SocketAddr,
     /// Each passes [`is_suffix`].
     pub suffixes: Vec<String>,
-    pub needs: ResolverNeeds,
+    pub needs: ResolverRequirements,
     /// Whether resolv.conf may list the containers' relay. A daemon before 0.7 would take the relay for its upstream.
     pub with_relay: bool,
 }
@@ -78,7 +78,7 @@ impl SuffixList {
 
         let [is_protected, is_encrypted, wants_all_names] =
             NEEDS.map(|need| lines.clone().any(|line| line == need));
-        let needs = ResolverNeeds { is_protected, is_encrypted, wants_all_names };
+        let needs = ResolverRequirements { is_protected, is_encrypted, wants_all_names };
         let with_relay = lines.clone().any(|line| line == RELAY_LINE);
 
         let suffixes = lines.filter(|line| is_suffix(line)).take(ROUTED_SUFFIXES_MAX);
@@ -91,7 +91,7 @@ impl SuffixList {
     }
 
     fn text(&self) -> String {
-        let ResolverNeeds { is_protected, is_encrypted, wants_all_names } = self.needs;
+        let ResolverRequirements { is_protected, is_encrypted, wants_all_names } = self.needs;
 
         let mut text = format!("{}\n{}\n", self.address, self.suffixes.join("\n"));
         for (line, is_set) in NEEDS.iter().zip([is_protected, is_encrypted, wants_all_names]) {
@@ -227,7 +227,7 @@ impl Writer {
         true
     }
 
-    fn publish(&mut self, needs: ResolverNeeds) {
+    fn publish(&mut self, needs: ResolverRequirements) {
         let view = self.node.view().load_full();
         let suffixes = match &self.current {
             Some((list, seen)) if Arc::ptr_eq(seen, &view) => list.suffixes.clone(),
@@ -332,11 +332,11 @@ mod tests {
             has_failed: false,
         };
 
-        writer.publish(ResolverNeeds::default());
+        writer.publish(ResolverRequirements::default());
         assert_eq!(node.task_failures().len(), 1);
 
         fs::create_dir(dir.path().join("new")).unwrap();
-        writer.publish(ResolverNeeds { is_protected: true, ..Default::default() });
+        writer.publish(ResolverRequirements { is_protected: true, ..Default::default() });
         assert!(node.task_failures().is_empty());
         assert!(SuffixList::parse(&fs::read(file).unwrap()).unwrap().needs.is_protected);
     }

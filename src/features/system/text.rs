@@ -7,7 +7,7 @@ use super::api::{
     ServiceStatus, SystemError, SystemState, SystemStatus,
 };
 use crate::{
-    api::upstream::RELAY_ADDRESS,
+    api::upstream::CONTAINER_NAMESERVER,
     features::gateway::text::https_command,
     os::platform::Platform,
     text::{
@@ -154,7 +154,7 @@ impl Display for Advice {
             RestartContainers { engines } => format!(
                 "containers that were started while djdns was the nameserver may resolve no names now\n\
                  Restart them{}\n\
-                 A container with `--dns {RELAY_ADDRESS}` has to be created again without that option",
+                 A container with `--dns {CONTAINER_NAMESERVER}` has to be created again without that option",
                 joined(engines.iter().map(|engine| format!(" with `{}`", engine.restart_containers())), ", and")
             ),
             ContainersNeedOption { engine, has_own } => {
@@ -164,7 +164,7 @@ impl Display for Advice {
                 };
                 format!(
                     "{}'s containers do not get the page names in every network\n\
-                     {cause}. Start a container that needs them with `--dns {RELAY_ADDRESS}`\n\
+                     {cause}. Start a container that needs them with `--dns {CONTAINER_NAMESERVER}`\n\
                      Do not do that for a DNS server, or in a macvlan or ipvlan network",
                     engine.name()
                 )
@@ -172,7 +172,7 @@ impl Display for Advice {
             NetworksCutOff(cut_off) => cut_off.advice().to_string(),
             EngineKeepsLine { engine, settings } => format!(
                 "{}'s containers resolve no names, because they still ask djdns\n\
-                 Remove {RELAY_ADDRESS} from {settings}\n{}",
+                 Remove {CONTAINER_NAMESERVER} from {settings}\n{}",
                 engine.name(),
                 engine.restart()
             ),
@@ -409,7 +409,7 @@ impl NameserverProblem {
                 "Start it with {ENABLE}. If that fails, read its log: {}", journal(unit)
             ),
             RelaySilent => advice!(
-                "containers may resolve no names, because their nameserver {RELAY_ADDRESS} does not answer";
+                "containers may resolve no names, because their nameserver {CONTAINER_NAMESERVER} does not answer";
                 "A firewall or a VPN's kill switch may block it. Allow port 53 of that address"
             ),
             NetworksCutOff(cut_off) => {
@@ -418,7 +418,7 @@ impl NameserverProblem {
             EngineCircle { engine, settings } => advice!(
                 "programs get no answers for internet names, perhaps because queries go in a circle";
                 "{} tells all containers to ask this machine's nameserver, also that server's own container\n\
-                 Remove {RELAY_ADDRESS} from {settings}\n{}", engine.name(), engine.restart()
+                 Remove {CONTAINER_NAMESERVER} from {settings}\n{}", engine.name(), engine.restart()
             ),
 
             Fragile => advice!(

@@ -35,7 +35,7 @@ pub(crate) mod recipes;
 )]
 pub(crate) struct Secret {
     /// A name that this machine has claimed, or a name below it
-    #[arg(value_name = "NAME", value_parser = args::name)]
+    #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
     /// The record types that the secret may change, such as A,AAAA. Default: all types
     #[arg(long, value_name = "TYPES", value_delimiter = ',')]
@@ -97,10 +97,10 @@ impl Secret {
         };
         let recipes = recipes::all(&new, &places);
         if !is_running {
-            context.note("no daemon is running, so the addresses come from the configuration");
+            context.show_note("no daemon is running, so the addresses come from the configuration");
         }
         if !new.is_served {
-            context.note(format!(
+            context.show_note(format!(
                 "updates are refused until the claim of {} is granted",
                 new.grant.zone
             ));

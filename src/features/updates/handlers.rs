@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::api::{NewSecret, SecretAnswer, SecretError, SecretRequest, UpdateSecret};
 use crate::{
     api::{
-        grants::{Holder, Right},
+        grants::{GrantHolder, GrantedRight},
         request::Failure,
     },
     daemon::{
@@ -33,7 +33,7 @@ pub(crate) fn handle(api: Api<'_>, request: SecretRequest) -> Result<SecretAnswe
 pub(crate) fn grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
     for credential in api.node.credentials().unwrap_or_default() {
         let UpdateSecret { id, name, page, .. } = grant(&credential);
-        search.add_local(Some(page), Right::Secret { id, name }, Holder::Anyone, None);
+        search.add_local(Some(page), GrantedRight::Secret { id, name }, GrantHolder::Anyone, None);
     }
 }
 

@@ -9,16 +9,16 @@ use super::{
 };
 use crate::{
     api::{
-        change::{SiteChange, SiteHosts},
-        item::Item,
-        light::LightReport,
+        change::{SiteChange, SiteExternalHosts},
+        item::VotableItem,
+        light::LightCopyReport,
         lookup::AnswerRecord,
-        proposal::ids,
+        proposal::vote_target_ids,
         review::FinalChange,
     },
     client::{
         Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
-        pages::export, parse, review::Reviews, signing::Acquaintances, timeline,
+        pages::export, parse, review::ReviewsById, signing::KeyNames, timeline,
     },
     limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
     text::proposal::choice,
@@ -110,11 +110,11 @@ pub(crate) const TOOLS: &[Tool] = &[
 
 impl Call<'_> {
     fn name(&self) -> Result<Name> {
-        parse::name(self.given("name")).map_err(ClientError::invalid)
+        parse::parse_name(self.given("name")).map_err(ClientError::invalid)
     }
 
     fn page(&self) -> Result<String> {
-        parse::page(self.given("page")).map_err(ClientError::invalid)
+        parse::parse_page_selector(self.given("page")).map_err(ClientError::invalid)
     }
 
     fn record_type(&self) -> Result<Option<RecordType>> {
@@ -143,15 +143,15 @@ fn resolve(call: &mut Call) -> Result<Value> {
 
 fn explain(call: &mut Call) -> Result<Value> {
     let name = call.name()?;
-    let explanation = call.client.explained(&name)?;
-    let people = Acquaintances::with_keys(&mut call.client);
+    let explanation = call.client.fetch_explanation(&name)?;
+    let people = KeyNames::load_with_key_suffixes(&mut call.client);
     let reasons = explanation.sentences(people.people());
     let proposals = explanation.operations.iter().take(MCP_ROWS_MAX).map(|proposal| proposal.id.to_string());
 
     let mut changes = Vec::new();
-    for last in timeline::last_changes(&mut call.client, &explanation) {
+    for last in timeline::fetch_last_changes(&mut call.client, &explanation) {
         let Some(FinalChange { review, time, replaced_keys, .. }) = last.row else { continue };
-        let people = people.with_replaced(&replaced_keys);
+        let people = people.with_replaced_keys(&replaced_keys);
         let mut lines = review.lines(people.reader());
         if let Some(votes) = &review.votes {
             lines.push(votes.line(people.reader()));
@@ -183,7 +183,7 @@ fn summary(page: &Page) -> Value {
 }
 
 /// A light copy cannot count its names, participants and proposals.
-fn light_summary(LightReport { summary: copy, .. }: &LightReport) -> Value {
+fn light_summary(LightCopyReport { summary: copy, .. }: &LightCopyReport) -> Value {
     json!({
         "name": copy.name,
         "id": copy.page_id,
@@ -196,7 +196,7 @@ fn light_summary(LightReport { summary: copy, .. }: &LightReport) -> Value {
 
 fn list_pages(call: &mut Call) -> Result<Value> {
     let pages = call.client.pages()?;
-    let copies = call.client.light_reports(None)?;
+    let copies = call.client.light_copy_reports(None)?;
     let all = pages.iter().map(summary).chain(copies.iter().map(light_summary));
     let shown: Vec<Value> = all.skip(call.offset()).take(MCP_ROWS_MAX).collect();
     Ok(json!({ "pages": shown, "total": pages.len() + copies.len() }))
@@ -206,12 +206,12 @@ fn read_page(call: &mut Call) -> Result<Value> {
     let selector = call.page()?;
     let after = call.text("after");
     let report = call.client.page_report(&selector)?;
-    let page = Page::of(report.summary.clone())?;
+    let page = Page::from_summary(report.summary.clone())?;
     let start = after.map(Cursor::parse).unwrap_or_default();
     let (records, last_name) =
-        export::some_records(&mut call.client, &page, start.after.as_deref(), MCP_ROWS_MAX)?;
+        export::fetch_records_after(&mut call.client, &page, start.after.as_deref(), MCP_ROWS_MAX)?;
 
-    let people = Acquaintances::with_keys(&mut call.client);
+    let people = KeyNames::load_with_key_suffixes(&mut call.client);
     let participants = report.roster.iter().take(if after.is_none() { MCP_ROWS_MAX } else { 0 });
     let participants: Vec<Value> = participants
         .map(|participant| json!({ "key": participant.key, "name": people.name(&participant.key), "power": participant.power }))
@@ -227,33 +227,33 @@ fn read_page(call: &mut Call) -> Result<Value> {
 }
 
 /// The effect of a proposal or a batch, in the sentences of `djdns inbox`.
-fn sentences(id: Id, reviews: &Reviews, people: &Acquaintances) -> Option<Vec<String>> {
+fn sentences(id: Id, reviews: &ReviewsById, people: &KeyNames) -> Option<Vec<String>> {
     let reader = people.reader();
     reviews.get(id).map(|review| review.lines(reader))
 }
 
 /// The other hosts that this node has found in the files of each proposed site.
-fn other_hosts(id: Id, reviews: &Reviews) -> Vec<Value> {
+fn other_hosts(id: Id, reviews: &ReviewsById) -> Vec<Value> {
     let diffs = reviews.get(id).into_iter().flat_map(|review| &review.diffs);
     let sites = diffs.filter_map(|diff| match diff.site.as_ref()? {
-        SiteChange::Published { hosts: SiteHosts::Found(hosts), .. } => Some(json!(hosts)),
+        SiteChange::Published { hosts: SiteExternalHosts::Found(hosts), .. } => Some(json!(hosts)),
         SiteChange::Published { .. } => Some(json!("not known")),
         SiteChange::Removed => None,
     });
     sites.collect()
 }
 
-fn proposal(proposal: &Proposal, reviews: &Reviews, people: &Acquaintances) -> Value {
+fn proposal(proposal: &Proposal, reviews: &ReviewsById, people: &KeyNames) -> Value {
     let summary = sentences(proposal.id, reviews, people);
     let votes = proposal.votes.iter().take(MCP_ROWS_MAX).map(|ballot| {
-        json!({ "voter": people.person(&ballot.voter), "choice": choice(ballot.choice), "reason": ballot.reason })
+        json!({ "voter": people.display_name(&ballot.voter), "choice": choice(ballot.choice), "reason": ballot.reason })
     });
     json!({
         "id": proposal.id.to_string(),
-        "state": proposal.state.word(),
+        "state": proposal.state.as_str(),
         "votes_needed": proposal.votes_needed,
         "untrusted": {
-            "author": people.person(&proposal.author),
+            "author": people.display_name(&proposal.author),
             "summary": summary.unwrap_or_else(|| vec![proposal.subject.named(people.people())]),
             "records": proposal.diff.iter().take(MCP_ROWS_MAX).collect::<Vec<_>>(),
             "other_hosts": other_hosts(proposal.id, reviews),
@@ -273,22 +273,22 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
             list.proposals.drain(..offset.min(list.proposals.len()));
             list
         }
-        None => call.client.proposals_after(&page, all, offset)?,
+        None => call.client.list_proposals_from_offset(&page, all, offset)?,
     };
     let more = list.more + list.proposals.len().saturating_sub(MCP_ROWS_MAX);
     list.proposals.truncate(MCP_ROWS_MAX);
-    let people = Acquaintances::with_keys(&mut call.client);
+    let people = KeyNames::load_with_key_suffixes(&mut call.client);
     list.batches.truncate(MCP_ROWS_MAX);
-    let reviews = call.client.reviews(&page, ids(&list.batches, &list.proposals))?;
+    let reviews = call.client.fetch_reviews(&page, vote_target_ids(&list.batches, &list.proposals))?;
     let batches = list.batches.iter().map(|batch| {
         json!({
             "id": batch.id.to_string(),
             "proposals": batch.size(),
             "votes_needed": batch.votes_needed,
-            "is_offered": Item::Batch(batch).awaits_votes(),
+            "is_offered": VotableItem::Batch(batch).awaits_votes(),
             "conflicts_with": batch.rivals.iter().map(|rival| rival.listed_id().to_string()).collect::<Vec<_>>(),
             "untrusted": {
-                "author": people.person(&batch.author),
+                "author": people.display_name(&batch.author),
                 "summary": sentences(batch.id, &reviews, &people),
                 "other_hosts": other_hosts(batch.id, &reviews),
             },
@@ -323,8 +323,8 @@ fn propose(call: &mut Call) -> Result<Value> {
         _ => return Err(ClientError::invalid("set and add need a `type` and `data`")),
     };
     let proposed = call.client.propose_without_vote(&page, &change, key)?;
-    let reviews = call.client.reviews(&page, [proposed.id])?;
-    let mut result = proposal(&proposed, &reviews, &Acquaintances::with_keys(&mut call.client));
+    let reviews = call.client.fetch_reviews(&page, [proposed.id])?;
+    let mut result = proposal(&proposed, &reviews, &KeyNames::load_with_key_suffixes(&mut call.client));
     result["next_step"] = "People vote on it in the console, or with `djdns inbox`.".into();
     Ok(result)
 }

@@ -90,7 +90,7 @@ impl Node {
         let page = name.clone();
         Some(
             Problem::new(ProblemKind::PageBehind { page, height, signed_height: is_short })
-                .with(remedy),
+                .with_remedy(remedy),
         )
     }
 

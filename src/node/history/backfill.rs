@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api::{
         request::Failure,
-        trust::{FalseSeal, Hole, HoleCause},
+        trust::{FalseSeal, HistoryGap, HistoryGapCause},
     },
     content::budget::{NoSpace, Priority},
     governance::{Governance, known_seal::KnownSeal},
@@ -47,7 +47,7 @@ pub(crate) struct Backfill<'n> {
     page: Governance,
     holes: LogHoles,
     /// Why the holes are still there.
-    cause: HoleCause,
+    cause: HistoryGapCause,
     /// The seals that were added to the log.
     pub seals: usize,
 }
@@ -55,7 +55,7 @@ pub(crate) struct Backfill<'n> {
 impl<'n> Backfill<'n> {
     pub(crate) fn new(node: &'n Node, page: Governance) -> Result<Backfill<'n>, Failure> {
         let holes = LogHoles::read(node, &page.page().id())?;
-        Ok(Backfill { node, page, holes, cause: HoleCause::NoSource, seals: 0 })
+        Ok(Backfill { node, page, holes, cause: HistoryGapCause::NoSource, seals: 0 })
     }
 
     /// Whether another source could help.
@@ -65,18 +65,18 @@ impl<'n> Backfill<'n> {
 
     /// Whether a hole is left because the disk is too full.
     pub(crate) fn lacks_space(&self) -> bool {
-        self.cause == HoleCause::NoSpace && !self.holes.list.is_empty()
+        self.cause == HistoryGapCause::NoSpace && !self.holes.list.is_empty()
     }
 
     pub(crate) fn fill_from_peer(&mut self, source: PeerRequestFn) {
         let id = self.page.page().id();
         let too_little = self.node.lock_state().pages.get(&id).and_then(|held| held.too_little_space);
-        let is_hopeless = |(hole, space): (Hole, u64)| {
+        let is_hopeless = |(hole, space): (HistoryGap, u64)| {
             let needed = space.saturating_add(space / SPACE_GROWTH_DIVISOR);
             self.holes.list.last() == Some(&hole) && self.available_bytes() <= needed
         };
         if too_little.is_some_and(is_hopeless) {
-            self.cause = HoleCause::NoSpace;
+            self.cause = HistoryGapCause::NoSpace;
             return;
         }
 
@@ -113,7 +113,7 @@ impl<'n> Backfill<'n> {
 
     /// Keeps the history from being fetched again and again, only to be discarded.
     fn record_out_of_space(&mut self) {
-        self.cause = HoleCause::NoSpace;
+        self.cause = HistoryGapCause::NoSpace;
 
         let too_little = self.holes.list.last().map(|hole| (*hole, self.available_bytes()));
         self.node.lock_state().update_page(&self.page.page().id(), |held| held.too_little_space = too_little);
@@ -152,7 +152,7 @@ impl<'n> Backfill<'n> {
             if let Err(error) = collect() {
                 left.insert(0, *hole);
                 match error {
-                    CollectError::TooLarge => self.cause = HoleCause::TooLarge,
+                    CollectError::TooLarge => self.cause = HistoryGapCause::TooLarge,
                     CollectError::NoSpace => lacks_space = true,
                     CollectError::Missing => {}
                 }
@@ -168,7 +168,7 @@ impl<'n> Backfill<'n> {
     }
 
     /// Writes the new log. `left` are the holes that it still has.
-    fn write_rebuilt_log(&mut self, founding: Option<RawPage>, segments: Vec<HistorySegment>, left: Vec<Hole>) {
+    fn write_rebuilt_log(&mut self, founding: Option<RawPage>, segments: Vec<HistorySegment>, left: Vec<HistoryGap>) {
         let node = self.node;
         let id = self.page.page().id();
 
@@ -185,7 +185,7 @@ impl<'n> Backfill<'n> {
                 if error.is::<NoSpace>() {
                     self.record_out_of_space();
                 } else if node.store.is_full() {
-                    self.cause = HoleCause::NoSpace;
+                    self.cause = HistoryGapCause::NoSpace;
                 }
             }
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::{
-    api::{request::Failure, trust::Hole},
+    api::{request::Failure, trust::HistoryGap},
     governance::{known_seal::KnownSeal, seal::SealRecord, snapshot::Snapshot},
     id::Id,
     node::{
@@ -19,7 +19,7 @@ use crate::{
 #[derive(Default)]
 pub(crate) struct LogHoles {
     /// Lowest first.
-    pub list: Vec<Hole>,
+    pub list: Vec<HistoryGap>,
     /// The ids of the seals in the snapshots' windows.
     pub(super) seal_ids: BTreeMap<u64, Id>,
     /// The records of the seals of which a snapshot has both the contents and the certificate.
@@ -54,7 +54,7 @@ impl LogHoles {
                 has_replayed = true;
                 height = next;
             } else if let Some(top) = holes.add_passage(&download.passage) {
-                holes.list.push(Hole { above: height, top, follows_replay: has_replayed });
+                holes.list.push(HistoryGap { above: height, top, follows_replay: has_replayed });
                 height = top.height;
             }
         });

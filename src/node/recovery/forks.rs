@@ -124,7 +124,7 @@ fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
     let height = seal.height;
     let other_seal = seal.id();
     let kind = ProblemKind::PageForked { page, name, height, other_seal };
-    Some(Problem::new(kind).with(Remedy::ChooseSeal { page }))
+    Some(Problem::new(kind).with_remedy(Remedy::ChooseSeal { page }))
 }
 
 impl NodeState {
@@ -195,5 +195,5 @@ pub(crate) fn missing_chosen_seal_problem(page: &Governance, decisions: &[Decisi
     let seal = missing.seal;
     let seal_height = missing.height;
     let kind = ProblemKind::ChosenSealMissing { page, height, seal, seal_height };
-    Some(Problem::new(kind).with(Remedy::CarryPage))
+    Some(Problem::new(kind).with_remedy(Remedy::CarryPage))
 }

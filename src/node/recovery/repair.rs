@@ -330,6 +330,6 @@ impl NodeState {
         let height = page.height();
         let page = page.name().clone();
         let kind = ProblemKind::PageInRepair { page, fault, height, lost_height };
-        Some(Problem::new(kind).with(Remedy::CarryPage))
+        Some(Problem::new(kind).with_remedy(Remedy::CarryPage))
     }
 }

@@ -12,7 +12,7 @@ use crate::{
         error::page::PageError,
         report::Kept,
         request::Failure,
-        tree::{Storage, TreeSummary},
+        tree::{PageStorageState, TreeSummary},
     },
     dns::Lacking,
     id::Id,
@@ -186,20 +186,20 @@ impl Node {
         for branch in &selection.kept {
             let id = branch.link.page;
             let storage = self.linked_page_storage(&branch.link);
-            if storage == Storage::OtherName {
+            if storage == PageStorageState::OtherName {
                 continue;
             }
 
             plan.kept.insert(id);
-            if storage == Storage::Whole {
+            if storage == PageStorageState::Whole {
                 summary.stored += 1;
                 summary.bytes += branch.size.bytes;
             } else {
                 summary.missing += 1;
             }
 
-            let may_fetch = storage == Storage::Missing
-                || storage == Storage::Light && self.light_choice(&id) != Some(true);
+            let may_fetch = storage == PageStorageState::Missing
+                || storage == PageStorageState::Light && self.light_choice(&id) != Some(true);
             if may_fetch {
                 plan.missing.push((branch.link.clone(), selection.download_bytes_max(branch)));
             }
@@ -208,23 +208,23 @@ impl Node {
         let excess = selection
             .excess
             .iter()
-            .filter(|branch| self.linked_page_storage(&branch.link) != Storage::OtherName);
+            .filter(|branch| self.linked_page_storage(&branch.link) != PageStorageState::OtherName);
         plan.excess.extend(excess.map(|branch| (branch.link.page, branch.size)));
         plan.trees.push(summary);
     }
 
     /// How the page of a link is stored.
-    pub(crate) fn linked_page_storage(&self, link: &Lacking) -> Storage {
+    pub(crate) fn linked_page_storage(&self, link: &Lacking) -> PageStorageState {
         if self.is_damaged(&link.page) {
-            return Storage::Damaged;
+            return PageStorageState::Damaged;
         }
 
         let state = self.lock_state();
         match state.page_name(&link.page) {
-            None => Storage::Missing,
-            Some(name) if *name != link.name => Storage::OtherName,
-            Some(_) if state.page(&link.page).is_some() => Storage::Whole,
-            Some(_) => Storage::Light,
+            None => PageStorageState::Missing,
+            Some(name) if *name != link.name => PageStorageState::OtherName,
+            Some(_) if state.page(&link.page).is_some() => PageStorageState::Whole,
+            Some(_) => PageStorageState::Light,
         }
     }
 

@@ -5,7 +5,7 @@
 use super::sealer::Sealer;
 use crate::{
     api::{
-        problem::{InternalProblem, Problem, stop::PageStop},
+        problem::{InternalProblem, Problem, stop::PageStall},
         request::Failure,
     },
     governance::{Governance, height::OpenHeight},
@@ -75,7 +75,7 @@ impl Sealer<'_> {
 
         let page = self.page()?;
         let nodes = awaited.into_iter().filter_map(|node| PublicKey::admit(node).ok());
-        let stop = PageStop::AwaitsWitnesses {
+        let stop = PageStall::AwaitsWitnesses {
             page: page.page().name().clone(),
             members: nodes.map(|node| find_node_owner(&page, node)).collect(),
         };

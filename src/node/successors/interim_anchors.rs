@@ -3,7 +3,7 @@
 //! The user had no anchor before, so the parent is to decide again. No name changes its page because of this.
 
 use crate::{
-    api::{links::Parent, report::replacement::NameSource, request::Failure},
+    api::{links::ParentPage, report::replacement::NameSource, request::Failure},
     id::Id,
     node::{
         Node,
@@ -71,7 +71,7 @@ impl Node {
 
     /// Whether the trusted parent has sealed its link to a page. A light copy has only sealed links.
     fn is_link_sealed(&self, name: &Name, page: Id) -> bool {
-        let Parent::Stored { page: parent, linked } = parent_page(self, name) else { return false };
+        let ParentPage::Stored { page: parent, linked } = parent_page(self, name) else { return false };
         let is_sealed = self.page(&parent).is_none_or(|parent| {
             let label = name.relative_to(parent.page().name()).ok();
             let entry = label.and_then(|label| parent.page().entry(&label));

@@ -8,7 +8,7 @@ use std::{
 
 use super::{SUCCESSORS_MAX, contents_fingerprint};
 use crate::{
-    api::{reader_news::Differences, request::Failure},
+    api::{reader_news::DifferenceCounts, request::Failure},
     governance::{
         Governance,
         attest::Attestation,
@@ -48,7 +48,7 @@ pub(super) struct ReaderState {
     /// For each light copy whose page has a successor.
     reports: Mutex<BTreeMap<Id, Arc<EndorsementReport>>>,
     /// By the contents of both pages.
-    differences: Mutex<BTreeMap<[Id; 2], Differences>>,
+    differences: Mutex<BTreeMap<[Id; 2], DifferenceCounts>>,
 }
 
 impl Node {
@@ -123,14 +123,14 @@ impl Node {
     }
 
     /// How a stored successor differs from the old page. Both pages are read only after one of them has changed.
-    pub(crate) fn successor_differences(&self, old: &Governance, new: &Governance) -> Differences {
+    pub(crate) fn successor_differences(&self, old: &Governance, new: &Governance) -> DifferenceCounts {
         let known = &self.successors.readers.differences;
         let contents = [contents_fingerprint(old, &new.page().id()), contents_fingerprint(new, &old.page().id())];
         if let Some(differences) = lock(known).get(&contents) {
             return *differences;
         }
 
-        let differences = Differences::from(&SuccessorComparison::new(old, new, 0));
+        let differences = DifferenceCounts::from(&SuccessorComparison::new(old, new, 0));
         let mut known = lock(known);
         if known.len() >= COMPARISONS_MAX {
             known.clear();

@@ -7,7 +7,7 @@ use std::{
 
 use super::Failure;
 use crate::{
-    api::files::OldMachine,
+    api::files::OldMachineSetup,
     key::PublicKey,
     simulation::{actions::kept, member::DATA_DIR},
     store::{
@@ -26,7 +26,7 @@ pub(super) fn restored(
     is_same_node: bool,
 ) -> Result<FakeDisk, Failure> {
     let disk = backup.reboot(kept());
-    let earlier_nodes = OldMachine::replaced_nodes(&open(&disk)?);
+    let earlier_nodes = OldMachineSetup::replaced_nodes(&open(&disk)?);
 
     for name in file_names(&disk, Path::new("")) {
         // A backup has a folder for the journals of each page.
@@ -44,7 +44,7 @@ pub(super) fn restored(
     mark_restored(&store, is_same_node).map_err(failure)?;
 
     let old =
-        OldMachine { node: Some(old_node.to_string()), earlier_nodes, ..OldMachine::default() };
+        OldMachineSetup { node: Some(old_node.to_string()), earlier_nodes, ..OldMachineSetup::default() };
     store.save(files::OLD_MACHINE, &serde_json::to_vec(&old).map_err(failure)?).map_err(failure)?;
     Ok(disk)
 }

@@ -4,7 +4,7 @@ use std::{net::Ipv4Addr, time::Duration};
 
 use super::{Failure, Life};
 use crate::{
-    api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStop},
+    api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStall},
     daemon::handlers::problems,
     governance::{ballot::Choice, seal::quorum},
     key::PublicKey,
@@ -219,8 +219,8 @@ impl Life<'_> {
 /// The members whom the replacement of a lost node waits for, as `djdns status` reports them.
 fn awaited_members(node: &Node) -> Option<Vec<PublicKey>> {
     for problem in problems::collect_sealing_problems(node) {
-        if let Some(InternalProblem::Stop(stop)) = problem.internal()
-            && let PageStop::AwaitsWitnesses { members, .. } = &**stop
+        if let Some(InternalProblem::Stop(stop)) = problem.as_internal()
+            && let PageStall::AwaitsWitnesses { members, .. } = &**stop
         {
             return Some(members.clone());
         }

@@ -4,8 +4,8 @@ use std::fmt;
 
 use crate::{
     api::{
-        change::{Diff, EntryChange, FileChanges, Line, SiteChange, SiteHosts},
-        totals::Totals,
+        change::{ChangeDiff, EntryChange, FileChanges, DiffLine, SiteChange, SiteExternalHosts},
+        totals::ChangeCounts,
     },
     features::sites::{
         api::SiteError,
@@ -34,19 +34,19 @@ const LINE_CHARS_MAX: usize = 400;
 /// become one line).
 const UNCHANGED_MAX: usize = 2;
 
-impl Line {
-    fn remark(text: impl Into<String>) -> Line {
-        Line { kind: None, text: text.into() }
+impl DiffLine {
+    fn remark(text: impl Into<String>) -> DiffLine {
+        DiffLine { kind: None, text: text.into() }
     }
 
     /// Cuts a long line. The limit and the stated length include the sign.
-    fn cut(self) -> Line {
+    fn cut(self) -> DiffLine {
         let text = shortened(self.to_string(), LINE_CHARS_MAX).split_off("+ ".len());
-        Line { text, ..self }
+        DiffLine { text, ..self }
     }
 }
 
-impl fmt::Display for Line {
+impl fmt::Display for DiffLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let sign = match self.kind {
             Some(ChangeKind::Added) => '+',
@@ -59,12 +59,12 @@ impl fmt::Display for Line {
 }
 
 /// Lines as reports have them.
-pub(crate) fn strings(lines: Vec<Line>) -> Vec<String> {
-    lines.iter().map(Line::to_string).collect()
+pub(crate) fn strings(lines: Vec<DiffLine>) -> Vec<String> {
+    lines.iter().map(DiffLine::to_string).collect()
 }
 
 /// Every line of a diff.
-pub(crate) fn full(diff: &Diff) -> Vec<Line> {
+pub(crate) fn full(diff: &ChangeDiff) -> Vec<DiffLine> {
     let mut lines = records(&diff.entry, diff.lists_unchanged, true);
     lines.extend(grant_notes(diff).into_iter().flatten());
     lines.extend(diff.site.iter().flat_map(site));
@@ -72,7 +72,7 @@ pub(crate) fn full(diff: &Diff) -> Vec<Line> {
 }
 
 /// The lines that add something to the sentence about the change. Music records are hashes, and `--json` has them.
-pub(crate) fn below_sentence(diff: &Diff) -> Vec<Line> {
+pub(crate) fn below_sentence(diff: &ChangeDiff) -> Vec<DiffLine> {
     let mut lines = records(&diff.entry, diff.lists_unchanged, false);
     lines.extend(grant_notes(diff).map(|[_, _, how_to_undo]| how_to_undo));
     lines.extend(diff.site.iter().flat_map(site));
@@ -80,9 +80,9 @@ pub(crate) fn below_sentence(diff: &Diff) -> Vec<Line> {
 }
 
 /// The records that a change removes and adds, and optionally the records that it keeps.
-pub(crate) fn records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<Line> {
+pub(crate) fn records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<DiffLine> {
     let Some(before) = &entry.before else {
-        return vec![Line::remark("the previous records are not stored here")];
+        return vec![DiffLine::remark("the previous records are not stored here")];
     };
     let before = record_texts(&entry.owner, before.as_slice());
     let after = record_texts(&entry.owner, entry.after.as_slice());
@@ -96,19 +96,19 @@ pub(crate) fn records(entry: &EntryChange, with_unchanged: bool, with_music: boo
     let (first, more) = changed.split_at(changed.len().min(LINES_MAX));
     let shown = first.iter().filter(|(_, record)| is_shown(record));
     let line =
-        |(kind, (_, text)): &(_, &(_, String))| Line { kind: Some(*kind), text: text.clone() };
-    let mut lines: Vec<Line> = shown.map(line).map(Line::cut).collect();
+        |(kind, (_, text)): &(_, &(_, String))| DiffLine { kind: Some(*kind), text: text.clone() };
+    let mut lines: Vec<DiffLine> = shown.map(line).map(DiffLine::cut).collect();
     if !more.is_empty() && lines.len() == first.len() {
-        lines.push(Line::remark(format!("and {} more", more.len())));
+        lines.push(DiffLine::remark(format!("and {} more", more.len())));
     }
     if with_unchanged && kept.len() <= UNCHANGED_MAX {
         let kept = kept.into_iter().filter(|record| is_shown(record));
         let stays = |text: &String| format!("{} stays", shortened(text.clone(), LINE_CHARS_MAX));
-        lines.extend(kept.map(|(_, text)| Line::remark(stays(text))));
+        lines.extend(kept.map(|(_, text)| DiffLine::remark(stays(text))));
     } else if with_unchanged {
         let mut types: Vec<String> = kept.iter().map(|(rtype, _)| rtype.to_string()).collect();
         types.dedup();
-        lines.push(Line::remark(format!("{} more records stay: {}", kept.len(), types.join(", "))));
+        lines.push(DiffLine::remark(format!("{} more records stay: {}", kept.len(), types.join(", "))));
     }
     lines
 }
@@ -131,7 +131,7 @@ pub(crate) fn data_text(rtype: RecordType, rdata: &[u8]) -> String {
 }
 
 /// Says what a new link to a subpage grants, and how to take it back (U1).
-fn grant_notes(diff: &Diff) -> Option<[Line; 3]> {
+fn grant_notes(diff: &ChangeDiff) -> Option<[DiffLine; 3]> {
     let page = diff.grant.as_ref()?;
     let owner = &diff.entry.owner;
     let name = typed_page(owner.at(&page.name).ok()?);
@@ -145,37 +145,37 @@ fn grant_notes(diff: &Diff) -> Option<[Line; 3]> {
             "to take them back, with {votes} of the votes: `djdns propose {page} unlink {label}`"
         ),
     ];
-    Some(notes.map(|note| Line::remark(format!("note: {note}"))))
+    Some(notes.map(|note| DiffLine::remark(format!("note: {note}"))))
 }
 
 /// The size of a proposed site, its changed files and its preview.
-pub(crate) fn site(site: &SiteChange) -> Vec<Line> {
+pub(crate) fn site(site: &SiteChange) -> Vec<DiffLine> {
     let SiteChange::Published { files, bytes, .. } = site else {
-        return vec![Line::remark("the site and all its files are removed")];
+        return vec![DiffLine::remark("the site and all its files are removed")];
     };
-    let size = Line::remark(format!("site: {}, {}", counted(*files, "file"), size(*bytes)));
+    let size = DiffLine::remark(format!("site: {}, {}", counted(*files, "file"), size(*bytes)));
     [size].into_iter().chain(site_files(site)).collect()
 }
 
 /// The other hosts and the changed files of a proposed site, and its preview.
-pub(crate) fn site_files(site: &SiteChange) -> Vec<Line> {
+pub(crate) fn site_files(site: &SiteChange) -> Vec<DiffLine> {
     let SiteChange::Published { changes, hosts, preview, .. } = site else { return Vec::new() };
-    let mut lines = Vec::from_iter(file_warning(changes).map(Line::remark));
-    lines.extend(other_hosts(hosts).into_iter().map(Line::remark));
-    lines.extend(file_totals(changes).map(|totals| Line::remark(format!("files: {totals}"))));
+    let mut lines = Vec::from_iter(file_warning(changes).map(DiffLine::remark));
+    lines.extend(other_hosts(hosts).into_iter().map(DiffLine::remark));
+    lines.extend(file_totals(changes).map(|totals| DiffLine::remark(format!("files: {totals}"))));
     lines.extend(file_lines(changes));
-    lines.extend(preview.iter().map(|url| Line::remark(format!("preview: {url}"))));
+    lines.extend(preview.iter().map(|url| DiffLine::remark(format!("preview: {url}"))));
     lines
 }
 
 /// The warning for voters about other hosts. Empty if the files mention none.
-pub(crate) fn other_hosts(hosts: &SiteHosts) -> Vec<String> {
+pub(crate) fn other_hosts(hosts: &SiteExternalHosts) -> Vec<String> {
     match hosts {
-        SiteHosts::NotSearched => Vec::new(),
-        SiteHosts::Pending => {
+        SiteExternalHosts::NotSearched => Vec::new(),
+        SiteExternalHosts::Pending => {
             vec!["it is not known yet whether the site loads from other hosts. Look again in a moment".into()]
         }
-        SiteHosts::Found(hosts) => host_sentences(hosts),
+        SiteExternalHosts::Found(hosts) => host_sentences(hosts),
     }
 }
 
@@ -227,19 +227,19 @@ pub(crate) fn file_warning(changes: &FileChanges) -> Option<String> {
 /// "2 added, 1 changed, 0 removed".
 pub(crate) fn file_totals(changes: &FileChanges) -> Option<String> {
     let FileChanges::Known { totals, .. } = changes else { return None };
-    let Totals { added, changed, removed } = totals;
+    let ChangeCounts { added, changed, removed } = totals;
     Some(format!("{added} added, {changed} changed, {removed} removed"))
 }
 
 /// A line for each of the first changed files.
-pub(crate) fn file_lines(changes: &FileChanges) -> Vec<Line> {
+pub(crate) fn file_lines(changes: &FileChanges) -> Vec<DiffLine> {
     let FileChanges::Known { totals, first, .. } = changes else { return Vec::new() };
-    let lines = first.iter().map(|(kind, path, bytes)| Line {
+    let lines = first.iter().map(|(kind, path, bytes)| DiffLine {
         kind: Some(*kind),
         text: format!("/{path} ({})", size(*bytes)),
     });
     let more = totals.sum().saturating_sub(first.len());
-    lines.chain((more > 0).then(|| Line::remark(format!("and {more} more")))).collect()
+    lines.chain((more > 0).then(|| DiffLine::remark(format!("and {more} more")))).collect()
 }
 
 #[cfg(test)]
@@ -251,7 +251,7 @@ mod tests {
         page::{entry::RecordSets, name::Name},
     };
 
-    fn diff(before: &[(RecordType, &[u8])], after: &[(RecordType, &[u8])]) -> Diff {
+    fn diff(before: &[(RecordType, &[u8])], after: &[(RecordType, &[u8])]) -> ChangeDiff {
         let page = Name::parse("club.").unwrap();
         let owner = Name::parse("www.club.").unwrap().relative_to(&page).unwrap();
         let sets = |records: &[(RecordType, &[u8])]| {
@@ -261,7 +261,7 @@ mod tests {
         let before = Some(sets(before));
         let after = sets(after);
         let entry = EntryChange { owner, before, after };
-        Diff { id: Id::ZERO, entry, lists_unchanged: true, grant: None, site: None }
+        ChangeDiff { id: Id::ZERO, entry, lists_unchanged: true, grant: None, site: None }
     }
 
     #[test]
@@ -283,7 +283,7 @@ mod tests {
     #[test]
     fn below_a_sentence_a_grant_keeps_its_command() {
         let grant = Some(PageContext { name: Name::parse("club.").unwrap(), track2_bp: 7000 });
-        let diff = Diff { grant, ..diff(&[], &[]) };
+        let diff = ChangeDiff { grant, ..diff(&[], &[]) };
         assert_eq!(full(&diff).len(), 3);
         assert_eq!(
             strings(below_sentence(&diff)),

@@ -3,8 +3,8 @@
 use super::{key_text, name, roster::note_outlook};
 use crate::{
     api::{
-        change::{Change, Effect, NotVanished},
-        sentence::{Clause, Description, Text, Word},
+        change::{ChangeDetails, OperationEffect, NotVanished},
+        sentence::{Clause, ChangeDescription, RichText, SentencePart},
     },
     governance::operation::RosterChange,
     page::name::Owner,
@@ -19,12 +19,12 @@ use crate::{
 const NAMED_IN_SENTENCE_MAX: usize = 3;
 
 /// `None` unless there are several effects, which all add a participant with power 1, or all remove a participant.
-pub(super) fn describe(change: &Change, effects: &[Effect]) -> Option<Description> {
+pub(super) fn describe(change: &ChangeDetails, effects: &[OperationEffect]) -> Option<ChangeDescription> {
     let mut admitted = Vec::new();
     let mut removed = Vec::new();
     let mut outlooks = Vec::new();
     for effect in effects {
-        let Effect::Roster(effect) = effect else { return None };
+        let OperationEffect::Roster(effect) = effect else { return None };
         let (people, key) = match &effect.change {
             RosterChange::Add(new) if new.power == 1 => (&mut admitted, new.key),
             RosterChange::Remove(key) => (&mut removed, *key),
@@ -40,11 +40,11 @@ pub(super) fn describe(change: &Change, effects: &[Effect]) -> Option<Descriptio
         _ => return None,
     };
     let page = name(&change.page.name, &Owner::apex());
-    let names = people.iter().map(|key| Text::from(Word::Person(key_text(*key))));
-    let names = Text::list(names, 0, "and");
+    let names = people.iter().map(|key| RichText::from(SentencePart::Person(key_text(*key))));
+    let names = RichText::list(names, 0, "and");
 
     let mut description =
-        Description::of(Clause::act(verb, words![names, preposition, page.clone()]));
+        ChangeDescription::of(Clause::act(verb, words![names, preposition, page.clone()]));
     if people.len() > NAMED_IN_SENTENCE_MAX {
         let count = format!("{} people", number(people.len()));
         description.summary = Some(Clause::act(verb, words![count, preposition, page]));
@@ -74,14 +74,14 @@ pub(super) fn describe(change: &Change, effects: &[Effect]) -> Option<Descriptio
     Some(description)
 }
 
-fn note_not_vanished(NotVanished { named, count }: &NotVanished, description: &mut Description) {
+fn note_not_vanished(NotVanished { named, count }: &NotVanished, description: &mut ChangeDescription) {
     if *count == 0 {
         description.note("As far as this machine knows, all of them have vanished.");
         return;
     }
 
-    let names = named.iter().map(|key| Text::from(Word::Person(key.to_string())));
-    let names = Text::list(names, count.saturating_sub(named.len()), "and");
+    let names = named.iter().map(|key| RichText::from(SentencePart::Person(key.to_string())));
+    let names = RichText::list(names, count.saturating_sub(named.len()), "and");
     let verb = agree(*count, "has", "have");
     description.warn(words![
         format!("As far as this machine knows, {} of them {verb} not vanished: ", number(*count)),

@@ -3,69 +3,69 @@
 use super::{describe, key_text};
 use crate::{
     api::{
-        people::{BatchParts, OwnProposal, Setback},
-        sentence::{Review, Text, Word},
+        people::{BatchOutcomeCounts, ProposalWithSetback, ProposalSetback},
+        sentence::{ChangeReview, RichText, SentencePart},
     },
     text::{sentence::words, shell_word::typed_page},
     util::plural::agree,
 };
 
 /// The sentences about a setback: first what happened, then why. Who has voted is left to the [`card`].
-pub(crate) fn setback(own: &OwnProposal) -> Vec<Text> {
+pub(crate) fn setback(own: &ProposalWithSetback) -> Vec<RichText> {
     let cause = match &own.cause {
         Some(cause) => {
-            words![Word::Possessive(key_text(cause.author)), " proposal ", describe(cause).aim()]
+            words![SentencePart::Possessive(key_text(cause.author)), " proposal ", describe(cause).aim()]
         }
         None => "another proposal".into(),
     };
     let votes = own.change.votes.as_ref();
-    let (result, reason) = match own.reason() {
-        Setback::NeedsMoreVotes => (
+    let (result, reason) = match own.exact_setback() {
+        ProposalSetback::NeedsMoreVotes => (
             "needs more votes than before",
             words!["The votes were counted again when ", cause, " became final."],
         ),
-        Setback::VoteWithdrawn => ("needs more votes", "A member has taken a vote back.".into()),
-        Setback::Blocked => (
+        ProposalSetback::VoteWithdrawn => ("needs more votes", "A member has taken a vote back.".into()),
+        ProposalSetback::Blocked => (
             "has its votes, but has to wait",
             words!["It builds on ", cause, ", which still needs votes."],
         ),
         // The page forgets the voters of a proposal that has ended.
-        Setback::Rejected if votes.is_none() => {
+        ProposalSetback::Rejected if votes.is_none() => {
             ("was rejected", "Too many members voted against it.".into())
         }
-        Setback::Rejected => ("was rejected", Text::default()),
-        Setback::Outranked => {
+        ProposalSetback::Rejected => ("was rejected", RichText::default()),
+        ProposalSetback::Outranked => {
             ("will be dropped", words!["It conflicts with ", cause, ", which takes precedence."])
         }
-        Setback::Superseded => {
+        ProposalSetback::Superseded => {
             ("was dropped", words!["It conflicts with ", cause, ", which became final first."])
         }
-        Setback::ParentFailed => {
+        ProposalSetback::ParentFailed => {
             ("cannot take effect", words!["It builds on ", cause, ", which has failed."])
         }
-        Setback::Expired => ("has expired", "It did not get enough votes within 30 days.".into()),
-        Setback::NotSealedInTime => (
+        ProposalSetback::Expired => ("has expired", "It did not get enough votes within 30 days.".into()),
+        ProposalSetback::NotSealedInTime => (
             "has expired",
             "It had its votes, but too few machines were on to make it final within 30 days."
                 .into(),
         ),
-        Setback::Impossible => (
+        ProposalSetback::Impossible => (
             "cannot take effect",
             "The club has changed since, and the proposal no longer fits.".into(),
         ),
-        Setback::AuthorLeft => {
+        ProposalSetback::AuthorLeft => {
             ("was dropped", "The key that proposed it no longer belongs to a member.".into())
         }
-        Setback::Displaced => (
+        ProposalSetback::Displaced => (
             "was dropped",
             words!["It collided with ", cause, ", which was made on another machine."],
         ),
-        Setback::Incomplete => (
+        ProposalSetback::Incomplete => (
             "is no longer offered",
             "One of its changes was withdrawn or has failed, and the rest would be incomplete."
                 .into(),
         ),
-        Setback::PartlyInEffect => {
+        ProposalSetback::PartlyInEffect => {
             ("needs more votes", "Members have voted on single changes of it.".into())
         }
     };
@@ -75,8 +75,8 @@ pub(crate) fn setback(own: &OwnProposal) -> Vec<Text> {
 }
 
 /// The changes and the votes of a proposal with a setback.
-pub(crate) fn card(own: &OwnProposal) -> Review {
-    let mut review = Review::of(own.change.clone());
+pub(crate) fn card(own: &ProposalWithSetback) -> ChangeReview {
+    let mut review = ChangeReview::of(own.change.clone());
 
     // Unless votes would help, the missing votes and the consequences of passing do not matter.
     if !own.setback.awaits_votes() {
@@ -90,8 +90,8 @@ pub(crate) fn card(own: &OwnProposal) -> Review {
 pub(crate) const OBJECTION: &str = "Your proposal has an objection. It can still pass.";
 
 /// How much of a batch has taken effect, if any has.
-fn progress(own: &OwnProposal) -> Option<Text> {
-    let BatchParts { total, in_effect, .. } = own.parts;
+fn progress(own: &ProposalWithSetback) -> Option<RichText> {
+    let BatchOutcomeCounts { total, in_effect, .. } = own.parts;
     let are = agree(in_effect, "is", "are");
     (in_effect > 0).then(|| {
         format!("Only {in_effect} of the {total} changes of its batch {are} in effect.").into()
@@ -99,9 +99,9 @@ fn progress(own: &OwnProposal) -> Option<Text> {
 }
 
 /// The command that takes a proposal further, if there is one.
-pub(crate) fn remedy(own: &OwnProposal) -> Option<String> {
+pub(crate) fn remedy(own: &ProposalWithSetback) -> Option<String> {
     let id = own.change.id.short();
-    if own.reason() == Setback::PartlyInEffect {
+    if own.exact_setback() == ProposalSetback::PartlyInEffect {
         let page = own.change.page.name.to_string();
         return Some(format!(
             "To complete it, another member runs: `djdns vote {} {id}`",
@@ -113,9 +113,9 @@ pub(crate) fn remedy(own: &OwnProposal) -> Option<String> {
 }
 
 /// What a retry does, as the label of a button.
-pub(crate) fn retry_action(own: &OwnProposal) -> &'static str {
+pub(crate) fn retry_action(own: &ProposalWithSetback) -> &'static str {
     match own.setback {
-        Setback::Blocked => "Propose it on its own",
+        ProposalSetback::Blocked => "Propose it on its own",
         _ if own.parts.in_effect > 0 => "Complete it",
         _ => "Propose it again",
     }

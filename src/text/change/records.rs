@@ -6,7 +6,7 @@ use super::{bare_ascii, diff::data_text, key_text, name, quoted};
 use crate::{
     api::{
         change::{EntryChange, EntryEffect, PageContext},
-        sentence::{Clause, Description, Text, Word},
+        sentence::{Clause, ChangeDescription, RichText, SentencePart},
     },
     key::PublicKey,
     limits::REVIEW_VALUES_MAX,
@@ -28,14 +28,14 @@ use crate::{
 const TTL_NOTED: u32 = 86_400;
 
 /// Never empty, unless only music changes.
-pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> Description {
+pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> ChangeDescription {
     let changed = &effect.entry;
     let entry = Entry::new(page, effect);
     let Entry { owner, after, .. } = entry;
     let types = changed.changed_types();
     let families = families(changed);
 
-    let mut description = Description::default();
+    let mut description = ChangeDescription::default();
     let is_plain = families.iter().all(|rtype| !rtype.is_private());
     if after.is_empty() && is_plain && (!families.is_empty() || types.is_empty()) {
         let with = with_records(page, effect);
@@ -66,12 +66,12 @@ pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> Description 
 }
 
 /// The records of a removed name, as words that follow the name: ", with the address 192.0.2.1".
-pub(super) fn with_records(page: &PageContext, effect: &EntryEffect) -> Text {
+pub(super) fn with_records(page: &PageContext, effect: &EntryEffect) -> RichText {
     let entry = Entry::new(page, effect);
     let held = families(&effect.entry).into_iter();
     let held = held.map(|rtype| entry.things(rtype, &records(entry.before, rtype)));
 
-    let held = Text::list(held, 0, "and");
+    let held = RichText::list(held, 0, "and");
     if held.is_empty() { held } else { words![", with ", held] }
 }
 
@@ -101,7 +101,7 @@ struct Entry<'a> {
     page: &'a PageContext,
     effect: &'a EntryEffect,
     owner: &'a Owner,
-    name: Word,
+    name: SentencePart,
     before: &'a RecordSets,
     after: &'a RecordSets,
 }
@@ -113,7 +113,7 @@ impl<'a> Entry<'a> {
         Entry { page, effect, owner, name: name(&page.name, owner), before, after }
     }
 
-    fn describe(&self, rtype: RecordType, description: &mut Description) {
+    fn describe(&self, rtype: RecordType, description: &mut ChangeDescription) {
         let before = records(self.before, rtype);
         let after = records(self.after, rtype);
         let removed = without(&before, &after);
@@ -201,7 +201,7 @@ impl<'a> Entry<'a> {
     }
 
     /// `None` if the name keeps its page, and only the beacons change.
-    fn link(&self, data: &[u8], description: &mut Description) -> Option<Clause> {
+    fn link(&self, data: &[u8], description: &mut ChangeDescription) -> Option<Clause> {
         let link = PageLink::from_rdata(data)?;
         if self.before.page_link().is_some_and(|old| old.page == link.page) {
             return None;
@@ -216,7 +216,7 @@ impl<'a> Entry<'a> {
         })
     }
 
-    fn describe_ttl(&self, rtype: RecordType, description: &mut Description) {
+    fn describe_ttl(&self, rtype: RecordType, description: &mut ChangeDescription) {
         let Some(after) = self.after.get(rtype) else { return };
         let which = words![format!("the {rtype} records of "), self.name.clone()];
         match self.before.get(rtype) {
@@ -235,7 +235,7 @@ impl<'a> Entry<'a> {
     }
 
     /// Records with their noun: "the addresses 192.0.2.1 and 192.0.2.2".
-    fn things(&self, rtype: RecordType, records: &[Record<'_>]) -> Text {
+    fn things(&self, rtype: RecordType, records: &[Record<'_>]) -> RichText {
         let noun = match rtype {
             RecordType::A => agree(records.len(), "address", "addresses").to_owned(),
             RecordType::CNAME => "alias for".to_owned(),
@@ -246,18 +246,18 @@ impl<'a> Entry<'a> {
         words![format!("the {noun} "), self.values(records)]
     }
 
-    fn values(&self, records: &[Record<'_>]) -> Text {
+    fn values(&self, records: &[Record<'_>]) -> RichText {
         let listed = records.iter().take(REVIEW_VALUES_MAX).map(|(rtype, data)| {
             self.value(*rtype, data).unwrap_or_else(|| quoted(&data_text(*rtype, data)))
         });
-        Text::list(listed, records.len().saturating_sub(REVIEW_VALUES_MAX), "and")
+        RichText::list(listed, records.len().saturating_sub(REVIEW_VALUES_MAX), "and")
     }
 
     /// The data of a record in words. `None` for a type without words, and for malformed data.
-    fn value(&self, rtype: RecordType, data: &[u8]) -> Option<Text> {
+    fn value(&self, rtype: RecordType, data: &[u8]) -> Option<RichText> {
         let text = data_text(rtype, data);
         let fields: Vec<&str> = text.split(' ').collect();
-        let host = |name: &str| Word::Name(bare_ascii(name));
+        let host = |name: &str| SentencePart::Name(bare_ascii(name));
         Some(match (rtype, &fields[..]) {
             (RecordType::A | RecordType::AAAA, [address]) => host(address).into(),
             (RecordType::CNAME | RecordType::DNAME | RecordType::NS | RecordType::PTR, [name]) => {
@@ -285,7 +285,7 @@ impl<'a> Entry<'a> {
             (RecordType::AGENT, _) => {
                 let agent = AgentEntry::from_rdata(data)?;
                 let offers = match agent.capabilities.is_empty() {
-                    true => Text::default(),
+                    true => RichText::default(),
                     false => words![" (offers ", quoted(&agent.capabilities.join(", ")), ")"],
                 };
                 words![agent.agent.stub(), offers]
@@ -295,9 +295,9 @@ impl<'a> Entry<'a> {
     }
 
     /// A node by the participant who hosts the page on it.
-    fn machine(&self, node: &PublicKey) -> Text {
+    fn machine(&self, node: &PublicKey) -> RichText {
         match self.effect.hosts.iter().find(|(host, _)| *host == node.raw()) {
-            Some((_, owner)) => words![Word::Possessive(key_text(*owner)), " machine"],
+            Some((_, owner)) => words![SentencePart::Possessive(key_text(*owner)), " machine"],
             None => {
                 format!("a machine that hosts this page for no member ({})", node.stub()).into()
             }
@@ -306,7 +306,7 @@ impl<'a> Entry<'a> {
 }
 
 /// Says what a link to a subpage grants (U1).
-pub(super) fn warn_of_link(page: &PageContext, owner: &Owner, description: &mut Description) {
+pub(super) fn warn_of_link(page: &PageContext, owner: &Owner, description: &mut ChangeDescription) {
     let votes = percent(page.track2_bp);
     description.warn(words![
         "The owner of that page then controls ",

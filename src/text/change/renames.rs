@@ -3,8 +3,8 @@
 use super::{name, records};
 use crate::{
     api::{
-        change::{Effect, EntryChange, PageContext},
-        sentence::{Clause, Description},
+        change::{OperationEffect, EntryChange, PageContext},
+        sentence::{Clause, ChangeDescription},
     },
     governance::owners::owned_name_for_record,
     page::entry::RecordSets,
@@ -14,15 +14,15 @@ use crate::{
 /// The description of the renames among these effects, and the other effects.
 pub(super) fn describe<'e>(
     page: &PageContext,
-    effects: &'e [Effect],
-) -> (Description, Vec<&'e Effect>) {
-    let mut description = Description::default();
+    effects: &'e [OperationEffect],
+) -> (ChangeDescription, Vec<&'e OperationEffect>) {
+    let mut description = ChangeDescription::default();
     let mut others = Vec::from_iter(effects);
 
     for effect in effects {
-        let Effect::Entry(old) = effect else { continue };
+        let OperationEffect::Entry(old) = effect else { continue };
         let new = others.iter().copied().find_map(|other| match other {
-            Effect::Entry(new) if is_rename(&old.entry, &new.entry) => Some((other, new)),
+            OperationEffect::Entry(new) if is_rename(&old.entry, &new.entry) => Some((other, new)),
             _ => None,
         });
         let Some((new_effect, new)) = new else { continue };
@@ -35,7 +35,7 @@ pub(super) fn describe<'e>(
 
         // The warnings about a new name hold for a renamed name too.
         let notes = records::describe(page, new).notes;
-        description.extend(Description { summary: None, clauses: vec![clause], notes });
+        description.extend(ChangeDescription { summary: None, clauses: vec![clause], notes });
     }
     (description, others)
 }

@@ -3,8 +3,8 @@
 use super::{key_text, name, quoted};
 use crate::{
     api::{
-        change::{EntryChange, RequestObjection, Requested, Requests},
-        sentence::{Clause, Description, Note, Text, Word},
+        change::{EntryChange, RequestObjection, RequestOrigin, CitedRequests},
+        sentence::{Clause, ChangeDescription, DescriptionNote, RichText, SentencePart},
     },
     governance::{
         corrections::REPLACED_REASON,
@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Adds a note for each request, and for the votes by rule.
-pub(super) fn describe(page: &Name, requests: &Requests, description: &mut Description) {
+pub(super) fn describe(page: &Name, requests: &CitedRequests, description: &mut ChangeDescription) {
     description.notes.extend(requests.objections.iter().map(|request_objection| objection(page, request_objection)));
     for request in &requests.listed {
         description.notes.push(requested(page, request));
@@ -31,18 +31,18 @@ pub(super) fn describe(page: &Name, requests: &Requests, description: &mut Descr
         description.note(format!("Not listed here: {}.", count(requests.more, "more request")));
     }
     if !requests.by_rule.is_empty() {
-        let voters = Text::list(requests.by_rule.iter().map(|key| person(*key).into()), 0, "and");
+        let voters = RichText::list(requests.by_rule.iter().map(|key| person(*key).into()), 0, "and");
         let machines = agree(requests.by_rule.len(), "The machine of ", "The machines of ");
         description.note(words![machines, voters, " voted by rule, without a person."]);
     }
 }
 
-fn person(key: RawKey) -> Word {
-    Word::Person(key_text(key))
+fn person(key: RawKey) -> SentencePart {
+    SentencePart::Person(key_text(key))
 }
 
 /// "The request by zoe for shop.ourclub was refused by ben: “…”".
-fn objection(page: &Name, objection: &RequestObjection) -> Note {
+fn objection(page: &Name, objection: &RequestObjection) -> DescriptionNote {
     let RequestObjection { requester, name: owner, refused_by, reason } = objection;
     let subject = match owner {
         Some(owner) => words![" for ", name(page, owner)],
@@ -56,29 +56,29 @@ fn objection(page: &Name, objection: &RequestObjection) -> Note {
         words![" was refused by ", person(*refused_by), ": ", quoted(reason)]
     };
 
-    Note { text: words!["The request by ", person(*requester), subject, end], is_warning: true }
+    DescriptionNote { text: words!["The request by ", person(*requester), subject, end], is_warning: true }
 }
 
 /// "Requested by zoe for shop.ourclub (from the owner, signature checked): “…”".
-fn requested(page: &Name, request: &Requested) -> Note {
-    let Requested { requester, names, words: message, from_owner, claimed_by, .. } = request;
+fn requested(page: &Name, request: &RequestOrigin) -> DescriptionNote {
+    let RequestOrigin { requester, names, words: message, from_owner, claimed_by, .. } = request;
     let start = match claimed_by {
         None => words!["Requested by "],
         Some(voter) => words!["According to ", person(*voter), ", requested by "],
     };
     let listed = names.iter().take(REVIEW_VALUES_MAX).map(|owner| name(page, owner).into());
-    let listed = Text::list(listed, names.len().saturating_sub(REVIEW_VALUES_MAX), "and");
+    let listed = RichText::list(listed, names.len().saturating_sub(REVIEW_VALUES_MAX), "and");
     let listed = if listed.is_empty() { listed } else { words![" for ", listed] };
     let mark = from_owner.map(|is| if is { "from the owner" } else { "not from the owner" });
     let check = if claimed_by.is_none() { "signature checked" } else { "not checked" };
     let marks: Vec<&str> = mark.into_iter().chain([check]).collect();
     let end = if message.is_empty() { words!["."] } else { words![": ", quoted(message)] };
     let text = words![start, person(*requester), listed, format!(" ({})", marks.join(", ")), end];
-    Note { text, is_warning: *from_owner == Some(false) }
+    DescriptionNote { text, is_warning: *from_owner == Some(false) }
 }
 
 /// The change of a record of an owner. `None` for other entries, and if the entry has other records too.
-pub(super) fn of_owner_record(page: &Name, entry: &EntryChange) -> Option<Description> {
+pub(super) fn of_owner_record(page: &Name, entry: &EntryChange) -> Option<ChangeDescription> {
     let owned = name(page, &owned_name_for_record(&entry.owner)?);
     let key = |sets: &RecordSets| match sets.as_slice() {
         [] => Some(None),
@@ -86,7 +86,7 @@ pub(super) fn of_owner_record(page: &Name, entry: &EntryChange) -> Option<Descri
         _ => None,
     };
     let person = |key: PublicKey| person(key.raw());
-    Some(Description::of(match (key(entry.before.as_ref()?)?, key(&entry.after)?) {
+    Some(ChangeDescription::of(match (key(entry.before.as_ref()?)?, key(&entry.after)?) {
         (None, None) => return None,
         (None, Some(new)) => Clause::act("record", words![person(new), " as the owner of ", owned]),
         (Some(old), None) => Clause::act("remove", words![person(old), " as the owner of ", owned]),

@@ -6,8 +6,8 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, PageContext, RosterEffect, RosterOutlook, Tense, Threshold, Thresholds},
-        sentence::{Clause, Description, Text, Word},
+        change::{ChangeDetails, PageContext, RosterEffect, RosterForecast, ChangeTense, VoteThreshold, ThresholdChanges},
+        sentence::{Clause, ChangeDescription, RichText, SentencePart},
     },
     governance::operation::{RosterChange, SetLink},
     key::RawKey,
@@ -19,22 +19,22 @@ use crate::{
     util::plural::percent,
 };
 
-pub(super) fn of_link(page: &PageContext, link: &SetLink) -> Description {
+pub(super) fn of_link(page: &PageContext, link: &SetLink) -> ChangeDescription {
     let name = name(&page.name, &link.owner);
     if link.page.is_empty() {
         let rest = words![name.clone(), " back from its separate page"];
-        let mut description = Description::of(Clause::act("take", rest));
+        let mut description = ChangeDescription::of(Clause::act("take", rest));
         description.warn(words![name, " and all names below it then stop working."]);
         return description;
     }
-    let mut description = Description::of(Clause::act("link", words![name, " to another page"]));
+    let mut description = ChangeDescription::of(Clause::act("link", words![name, " to another page"]));
     warn_of_link(page, &link.owner, &mut description);
     description
 }
 
-pub(super) fn describe(change: &Change, effect: &RosterEffect) -> Description {
+pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeDescription {
     let name = name(&change.page.name, &Owner::apex());
-    let person = |key: RawKey| Word::Person(key_text(key));
+    let person = |key: RawKey| SentencePart::Person(key_text(key));
     let is_open = effect.outlook.is_some();
     let mut description = match &effect.change {
         RosterChange::Add(new) => {
@@ -43,43 +43,43 @@ pub(super) fn describe(change: &Change, effect: &RosterEffect) -> Description {
                 power => format!(", with a vote power of {}", number(power as usize)),
             };
             let rest = words![person(new.key), " to ", name, power];
-            let mut description = Description::of(Clause::act("admit", rest));
+            let mut description = ChangeDescription::of(Clause::act("admit", rest));
             if is_open {
                 description.note(words![
                     "Anyone can choose any name. If in doubt, ask whether ",
-                    Word::Possessive(key_text(new.key)),
+                    SentencePart::Possessive(key_text(new.key)),
                     format!(" key begins with {}", key_stub(new.key))
                 ]);
             }
             description
         }
         RosterChange::Remove(key) if *key == change.author => {
-            Description::of(Clause::act("leave", name.into()))
+            ChangeDescription::of(Clause::act("leave", name.into()))
         }
         RosterChange::Remove(key) => {
-            Description::of(Clause::act("remove", words![person(*key), " from ", name]))
+            ChangeDescription::of(Clause::act("remove", words![person(*key), " from ", name]))
         }
         RosterChange::SetPower(_) if effect.ends_founding => {
             let rest = words!["the founding of ", name, ", so that every member has one vote"];
-            Description::of(Clause::act("end", rest))
+            ChangeDescription::of(Clause::act("end", rest))
         }
         RosterChange::SetPower(new) => {
             let old = effect.old_power.map(|old| format!(" from {}", number(old as usize)));
-            let whose = Word::Possessive(key_text(new.key));
+            let whose = SentencePart::Possessive(key_text(new.key));
             let to = format!(" to {}", number(new.power as usize));
             let rest = words![whose, " vote power", old.unwrap_or_default(), to];
-            Description::of(Clause::act("change", rest))
+            ChangeDescription::of(Clause::act("change", rest))
         }
         // The member's name now belongs to the new key.
-        RosterChange::Replace(keys) if matches!(change.tense, Tense::Done) => {
-            let member = Word::Possessive(key_text(keys.new));
-            Description::of(Clause::act("replace", words![member, " key"]))
+        RosterChange::Replace(keys) if matches!(change.tense, ChangeTense::Done) => {
+            let member = SentencePart::Possessive(key_text(keys.new));
+            ChangeDescription::of(Clause::act("replace", words![member, " key"]))
         }
         RosterChange::Replace(keys) => {
-            let old = Word::Possessive(key_text(keys.old));
+            let old = SentencePart::Possessive(key_text(keys.old));
             let new = key_stub(keys.new);
             let rest = words![old.clone(), format!(" key with the new key {new}")];
-            let mut description = Description::of(Clause::act("replace", rest));
+            let mut description = ChangeDescription::of(Clause::act("replace", rest));
             if is_open {
                 description.warn(words![
                     "The holder of the new key takes over ",
@@ -108,12 +108,12 @@ pub(super) fn describe(change: &Change, effect: &RosterEffect) -> Description {
 
 /// A request to join. `thresholds` is `None` if its author takes part already.
 pub(super) fn of_join(
-    change: &Change,
-    thresholds: Option<&Thresholds>,
+    change: &ChangeDetails,
+    thresholds: Option<&ThresholdChanges>,
     taken_name: Option<&str>,
-) -> Description {
+) -> ChangeDescription {
     let page = name(&change.page.name, &Owner::apex());
-    let mut description = Description::of(Clause::act("join", page.into()));
+    let mut description = ChangeDescription::of(Clause::act("join", page.into()));
     if let Some(thresholds) = thresholds {
         description.note(format!(
             "Anyone can send a request under any name. This person's key begins with {}",
@@ -136,11 +136,11 @@ pub(crate) fn second_member(name: &str) -> String {
 }
 
 /// A request to take the place of a lost key.
-pub(super) fn of_rejoin(change: &Change, lost: RawKey) -> Description {
-    let whose = Word::Possessive(key_text(lost));
+pub(super) fn of_rejoin(change: &ChangeDetails, lost: RawKey) -> ChangeDescription {
+    let whose = SentencePart::Possessive(key_text(lost));
     let page = name(&change.page.name, &Owner::apex());
     let mut description =
-        Description::of(Clause::act("replace", words![whose.clone(), " lost key in ", page]));
+        ChangeDescription::of(Clause::act("replace", words![whose.clone(), " lost key in ", page]));
     description.warn(words![
         "The sender takes over ",
         whose,
@@ -152,7 +152,7 @@ pub(super) fn of_rejoin(change: &Change, lost: RawKey) -> Description {
     description
 }
 
-pub(super) fn note_outlook(outlook: &RosterOutlook, description: &mut Description) {
+pub(super) fn note_outlook(outlook: &RosterForecast, description: &mut ChangeDescription) {
     if outlook.is_held_back {
         description.note(
             "This waits until earlier newcomers have finished joining, and then continues by itself.",
@@ -165,17 +165,17 @@ pub(super) fn note_outlook(outlook: &RosterOutlook, description: &mut Descriptio
         ));
     }
     if let Some(founder) = outlook.founder {
-        let founder = Word::Possessive(key_text(founder));
+        let founder = SentencePart::Possessive(key_text(founder));
         description.note(words!["Until the founding ends, only ", founder, " vote decides."]);
     }
     if let Some((key, share)) = outlook.share {
         let share = format!(" vote then has {} of all vote power.", percent(share));
-        description.note(words![Word::Possessive(key_text(key)), share]);
+        description.note(words![SentencePart::Possessive(key_text(key)), share]);
     }
     note_thresholds(&outlook.thresholds, description);
 }
 
-fn note_thresholds(thresholds: &Thresholds, description: &mut Description) {
+fn note_thresholds(thresholds: &ThresholdChanges, description: &mut ChangeDescription) {
     for (threshold, what) in thresholds.iter().zip(["names", "members or rules"]) {
         let Some((old, new)) = threshold else { continue };
         if old != new {
@@ -190,15 +190,15 @@ fn note_thresholds(thresholds: &Thresholds, description: &mut Description) {
 }
 
 /// "2 of 5", or "2 to 4 of 5" with unequal power.
-fn votes(&Threshold { least, most, participants }: &Threshold) -> String {
+fn votes(&VoteThreshold { least, most, participants }: &VoteThreshold) -> String {
     let range = if least == most { String::new() } else { format!(" to {}", number(most)) };
     format!("{}{range} of {}", number(least), number(participants))
 }
 
 /// A clause for each rule that changes. Without the previous rules, for every rule.
-fn rules(old: Option<&Parameters>, new: &Parameters, page: Word) -> Description {
+fn rules(old: Option<&Parameters>, new: &Parameters, page: SentencePart) -> ChangeDescription {
     let old = old.map(rule_texts);
-    let mut description = Description::default();
+    let mut description = ChangeDescription::default();
     for (n, (rule, value)) in rule_texts(new).into_iter().enumerate() {
         description.clauses.extend(match old.as_ref().map(|old| &old[n].1) {
             Some(old) if *old == value => None,
@@ -218,7 +218,7 @@ fn rules(old: Option<&Parameters>, new: &Parameters, page: Word) -> Description 
         2 => {}
         _ => {
             description.summary =
-                Some(Clause::act("change", Text::from("the rules of ").and(page)));
+                Some(Clause::act("change", RichText::from("the rules of ").and(page)));
         }
     }
     description

@@ -3,13 +3,13 @@
 use std::fmt;
 
 use crate::{
-    api::change::Subject,
+    api::change::OperationSubject,
     governance::operation::RosterChange,
     key::{PublicKey, RawKey},
     text::people::People,
 };
 
-impl Subject {
+impl OperationSubject {
     /// The summary with the names of people. The audit log hashes the summary without names, so the words must not change.
     pub fn named(&self, people: &People) -> String {
         let name = |key: RawKey| {
@@ -17,18 +17,18 @@ impl Subject {
                 .map_or_else(|refusal| refusal.to_string(), |key| people.brief(&key))
         };
         match self {
-            Subject::Entry { owner, is_deletion: true, .. } => format!("delete {owner}"),
-            Subject::Entry { owner, set, removed, .. } => {
+            OperationSubject::Entry { owner, is_deletion: true, .. } => format!("delete {owner}"),
+            OperationSubject::Entry { owner, set, removed, .. } => {
                 let set = set.iter().map(|rtype| format!(" {rtype}"));
                 let types: String =
                     set.chain(removed.iter().map(|rtype| format!(" -{rtype}"))).collect();
                 format!("set {owner}{types}")
             }
-            Subject::Link { owner, page: Some(page) } => {
+            OperationSubject::Link { owner, page: Some(page) } => {
                 format!("relink {owner} to page {}", page.short())
             }
-            Subject::Link { owner, page: None } => format!("unlink {owner}"),
-            Subject::Roster(change) => match &**change {
+            OperationSubject::Link { owner, page: None } => format!("unlink {owner}"),
+            OperationSubject::Roster(change) => match &**change {
                 RosterChange::Add(new) => format!("add {} with power {}", name(new.key), new.power),
                 RosterChange::Remove(key) => format!("remove {}", name(*key)),
                 RosterChange::SetPower(power) => {
@@ -46,7 +46,7 @@ impl Subject {
     }
 }
 
-impl fmt::Display for Subject {
+impl fmt::Display for OperationSubject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.named(&People::unnamed()))
     }

@@ -2,8 +2,8 @@
 
 use crate::{
     api::{
-        change::Subject,
-        effect::{Effect, Irreversible, Previous},
+        change::OperationSubject,
+        effect::{AppliedChanges, IrreversibleReason, PreviousValues},
         error::proposal::ProposalError,
     },
     governance::operation::RosterChange,
@@ -13,25 +13,25 @@ use crate::{
     text::{people::People, shell_word::typed},
 };
 
-impl Effect {
+impl AppliedChanges {
     /// The operation or the batch in one line, without names.
     pub fn summary(&self) -> String {
         match self.batch {
             Some(count) => format!("a batch of {count} operations"),
-            None => self.subject.as_ref().map(Subject::to_string).unwrap_or_default(),
+            None => self.subject.as_ref().map(OperationSubject::to_string).unwrap_or_default(),
         }
     }
 
     /// For each operation that a change of names cannot undo, a sentence with the command that undoes it.
     pub fn obstacles(&self, people: &People) -> Vec<String> {
-        let sentence = |(id, why): &(Id, Irreversible)| match why {
-            Irreversible::NotNames(subject, previous) => format!(
+        let sentence = |(id, why): &(Id, IrreversibleReason)| match why {
+            IrreversibleReason::NotNames(subject, previous) => format!(
                 "{} ({}) cannot be undone by a name change\nRun {}",
                 id.short(),
                 subject.named(people),
                 command(&typed(&self.page), subject, previous)
             ),
-            Irreversible::RecordsNotStored(owner) => {
+            IrreversibleReason::RecordsNotStored(owner) => {
                 let page = self.page.clone();
                 let owner = owner.to_string();
                 ProposalError::RecordsNotStored { page, owner, operation: *id }.to_string()
@@ -42,7 +42,7 @@ impl Effect {
 }
 
 /// The command that undoes a change of participants, parameters or a subpage's owner.
-fn command(page: &str, subject: &Subject, previous: &Previous) -> String {
+fn command(page: &str, subject: &OperationSubject, previous: &PreviousValues) -> String {
     let word = |key: RawKey| PublicKey::admit(key).map_or(String::new(), |key| key.to_string());
     let with_power = |key: RawKey| {
         let power = previous.power.map_or_else(|| "POWER".to_owned(), |power| power.to_string());
@@ -51,15 +51,15 @@ fn command(page: &str, subject: &Subject, previous: &Previous) -> String {
     let agreement = format!("CODE is what `djdns page accept {page}` prints for that key");
     let change = match subject {
         // `propose revert` undoes every other change of an entry.
-        Subject::Entry { owner, .. } => {
+        OperationSubject::Entry { owner, .. } => {
             return format!("`djdns propose {page} unlink {}`", typed(owner));
         }
-        Subject::Link { owner, page: new } => {
+        OperationSubject::Link { owner, page: new } => {
             let old = previous.link.map_or_else(|| "PAGE-ID".to_owned(), |old| old.to_string());
             let verb = if new.is_none() { "link" } else { "relink" };
             return format!("`djdns propose {page} {verb} {} {old}`", typed(owner));
         }
-        Subject::Roster(change) => &**change,
+        OperationSubject::Roster(change) => &**change,
     };
     match change {
         RosterChange::Add(new) => {
@@ -102,16 +102,16 @@ mod tests {
     fn other_changes_name_the_command_that_undoes_them() {
         let key = SecretKey::from_seed(&[1; 32]).public();
         let name = Name::parse("ct").unwrap();
-        let check = |subject: Subject, is_known: bool, expect: &str| {
+        let check = |subject: OperationSubject, is_known: bool, expect: &str| {
             let known =
-                Previous { link: None, power: Some(3), parameters: Some(Parameters::default()) };
-            let previous = if is_known { known } else { Previous::default() };
+                PreviousValues { link: None, power: Some(3), parameters: Some(Parameters::default()) };
+            let previous = if is_known { known } else { PreviousValues::default() };
             assert_eq!(
                 command("ct.", &subject, &previous),
                 format!("`djdns propose ct. {expect}`")
             );
         };
-        let roster = |change| Subject::Roster(Box::new(change));
+        let roster = |change| OperationSubject::Roster(Box::new(change));
         let power = || RosterChange::SetPower(Power { key: key.raw(), power: 9 });
         check(roster(power()), true, &format!("participant power {key}=3"));
         check(roster(power()), false, &format!("participant power {key}=POWER"));
@@ -120,6 +120,6 @@ mod tests {
         check(roster(parameters()), true, "params seal_interval=60");
         check(roster(parameters()), false, "params NAME=VALUE");
         let owner = Owner::parse("ff", &name).unwrap();
-        check(Subject::Link { owner, page: None }, true, "link ff PAGE-ID");
+        check(OperationSubject::Link { owner, page: None }, true, "link ff PAGE-ID");
     }
 }

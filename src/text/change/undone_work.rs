@@ -4,7 +4,7 @@ use super::{name, quoted};
 use crate::{
     api::{
         change::UndoneWork,
-        sentence::{Text, Word},
+        sentence::{RichText, SentencePart},
     },
     key::PublicKey,
     limits::{REVIEW_PEOPLE_MAX, REVIEW_VALUES_MAX},
@@ -20,11 +20,11 @@ use crate::{
 const HEADLINE_PEOPLE_MAX: usize = 2;
 
 /// "ben and cleo".
-pub(crate) fn people(undone: &[UndoneWork]) -> Text {
+pub(crate) fn people(undone: &[UndoneWork]) -> RichText {
     let authors = authors(undone);
     let named = authors.iter().take(HEADLINE_PEOPLE_MAX);
-    let named = named.map(|key| Text::from(Word::Person(key.to_string())));
-    Text::list(named, authors.len().saturating_sub(HEADLINE_PEOPLE_MAX), "and")
+    let named = named.map(|key| RichText::from(SentencePart::Person(key.to_string())));
+    RichText::list(named, authors.len().saturating_sub(HEADLINE_PEOPLE_MAX), "and")
 }
 
 fn authors(undone: &[UndoneWork]) -> Vec<PublicKey> {
@@ -38,7 +38,7 @@ fn authors(undone: &[UndoneWork]) -> Vec<PublicKey> {
 }
 
 /// "ben's changes of www.ourclub and wiki.ourclub", for each author.
-pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Text> {
+pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<RichText> {
     let authors = authors(undone);
 
     let mut texts = Vec::new();
@@ -49,9 +49,9 @@ pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Text> {
 
         let places = own.iter().take(REVIEW_VALUES_MAX).map(|work| place(page, work));
         texts.push(words![
-            Word::Possessive(author.to_string()),
+            SentencePart::Possessive(author.to_string()),
             agree(own.len(), " change of ", " changes of "),
-            Text::list(places, own.len().saturating_sub(REVIEW_VALUES_MAX), "and")
+            RichText::list(places, own.len().saturating_sub(REVIEW_VALUES_MAX), "and")
         ]);
     }
     if authors.len() > REVIEW_PEOPLE_MAX {
@@ -70,13 +70,13 @@ pub(crate) fn file_remedy(page: &str) -> String {
 }
 
 /// The name, or the files of its site.
-fn place(page: &Name, work: &UndoneWork) -> Text {
+fn place(page: &Name, work: &UndoneWork) -> RichText {
     let name = name(page, &work.owner);
     if work.files.is_empty() {
         return name.into();
     }
 
-    let files = Text::list(
+    let files = RichText::list(
         work.files.iter().map(|path| quoted(&format!("/{path}"))),
         work.more_files,
         "and",

@@ -4,11 +4,11 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::{
     api::{
-        error::action::{ActionError, FullSlots, MoreSlots, Sealing},
+        error::action::{ActionError, ExhaustedSlots, SlotIncreaseProposal, FinalityEstimate},
         files::SERVICE_DATA_DIR,
         petition::PetitionState,
         proposal::ProposalState,
-        report::peers::ARE_OFF,
+        report::peers::PEERS_OFF_MESSAGE,
     },
     governance::founding::FRIENDS_MAX,
     page::{entry::EntryRefusal, name::Name},
@@ -88,7 +88,7 @@ impl Display for ActionError {
                 "the long form needs an address at which other nodes reach this node\n\
                  There is none, because {}",
                 if *are_peers_off {
-                    ARE_OFF
+                    PEERS_OFF_MESSAGE
                 } else {
                     "no address has been found. See `djdns status --details`"
                 }
@@ -304,7 +304,7 @@ impl Display for ActionError {
                 let vote = open_proposal.map(|id| {
                     format!(". To vote on it: `djdns vote {} {}`", typed(page), id.short())
                 });
-                format!("the request is already {}{}", state.word(), vote.unwrap_or_default())
+                format!("the request is already {}{}", state.as_str(), vote.unwrap_or_default())
             }
             VoteOnPetition { page, petition, state, proposal, proposal_state } => {
                 let page = typed(page);
@@ -314,7 +314,7 @@ impl Display for ActionError {
                         "which no participant has proposed yet\n\
                          To propose it: `djdns propose {page} --from-request {petition}`"
                     ),
-                    (None, _) => format!("not a proposal. Its state is: {}", state.word()),
+                    (None, _) => format!("not a proposal. Its state is: {}", state.as_str()),
                     (Some(id), None) => format!("proposed as operation {id}"),
                     (Some(id), Some(state))
                         if state == ProposalState::Sealed || state.has_lapsed() =>
@@ -364,7 +364,7 @@ pub(crate) fn host_command(page: &str, own: Option<&str>, node: &str) -> String 
     format!("djdns host {} {option}", typed(page))
 }
 
-impl Display for MoreSlots {
+impl Display for SlotIncreaseProposal {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let page = typed(&self.page);
         let slots = self.slots;
@@ -376,9 +376,9 @@ impl Display for MoreSlots {
     }
 }
 
-impl Display for FullSlots {
+impl Display for ExhaustedSlots {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let FullSlots { name, slots, reserved, occupied, sealing, has_open, more } = self;
+        let ExhaustedSlots { name, slots, reserved, occupied, sealing, has_open, more } = self;
         let states: Vec<String> =
             occupied.iter().map(|(state, count)| format!("{count} {state}")).collect();
         let states = states.join(", ");
@@ -393,14 +393,14 @@ impl Display for FullSlots {
         }
         if let Some(sealing) = sealing {
             let when = match sealing {
-                Sealing::Alone { seconds } => format!("within {seconds} s"),
-                Sealing::WhileOnline { seconds, shares, quorum } => format!(
+                FinalityEstimate::Alone { seconds } => format!("within {seconds} s"),
+                FinalityEstimate::WhileOnline { seconds, shares, quorum } => format!(
                     "within {seconds} s while the machines of {} are on",
-                    shares.members(*quorum)
+                    shares.describe_as_members(*quorum)
                 ),
-                Sealing::AfterSignatures { shares, quorum } => format!(
+                FinalityEstimate::AfterSignatures { shares, quorum } => format!(
                     "once the machines of {} have signed: `djdns proposals {page}` shows the missing signatures",
-                    shares.members(*quorum)
+                    shares.describe_as_members(*quorum)
                 ),
             };
             writeln!(f, "Changes with enough votes become final {when}")?;

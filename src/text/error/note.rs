@@ -1,7 +1,7 @@
 //! The sentences of [`ActionNote`].
 
 use crate::{
-    api::error::note::{ActionNote, Approval, HostingStep, NamedNode},
+    api::error::note::{ActionNote, DuplicateApproval, HostingRemedy, NodeOwnership},
     key::PublicKey,
     text::{
         advice::{Advice, advice},
@@ -14,11 +14,11 @@ use crate::{
 /// A note as text. `person` returns the reader's name for a key.
 pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String) -> Advice {
     use ActionNote::*;
-    let machine = |node: &NamedNode| match node {
-        NamedNode::This => "this machine".into(),
-        NamedNode::Own(name) => format!("your machine {name}"),
-        NamedNode::Of(member) => format!("{}'s machine", person(member)),
-        NamedNode::Unknown(node) => format!("the node {}", node.stub()),
+    let machine = |node: &NodeOwnership| match node {
+        NodeOwnership::This => "this machine".into(),
+        NodeOwnership::Own(name) => format!("your machine {name}"),
+        NodeOwnership::Of(member) => format!("{}'s machine", person(member)),
+        NodeOwnership::Unknown(node) => format!("the node {}", node.stub()),
     };
     match note {
         HostedElsewhere { page } => advice!(
@@ -35,12 +35,12 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
              `djdns host {} --node {new} --old-node-lost`", typed(page)
         ),
         Outlook { page, shares, quorum, step } => {
-            outlook(&typed_page(page), &shares.members(*quorum), step).into()
+            outlook(&typed_page(page), &shares.describe_as_members(*quorum), step).into()
         }
         DelegationOutlasts { name, shares, quorum } => advice!(
             "the delegation ends only with a final change after that time";
             "Changes of {0} become final once the machines of {1} have signed\n\
-             `djdns delegate {0} --back` ends it at any time", typed_page(name), shares.members(*quorum)
+             `djdns delegate {0} --back` ends it at any time", typed_page(name), shares.describe_as_members(*quorum)
         ),
         DelegateLeft { name, delegate } => advice!(
             "{} has left {}, so your vote is not lent to them any more",
@@ -50,11 +50,11 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
         AlreadyProposed { page, proposal, author, approval } => {
             let proposal = proposal.short();
             let vote = match approval {
-                Approval::NotCast => {
+                DuplicateApproval::NotCast => {
                     format!("To vote for it, run `djdns vote {} {proposal}`", typed(page))
                 }
-                Approval::Earlier => "You have approved it already".into(),
-                Approval::Cast => "You approved that proposal instead".into(),
+                DuplicateApproval::Earlier => "You have approved it already".into(),
+                DuplicateApproval::Cast => "You approved that proposal instead".into(),
             };
             advice!("{proposal} by {} already proposes exactly this. {vote}", person(author))
         }
@@ -95,20 +95,20 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
     }
 }
 
-fn outlook(page: &str, members: &str, step: &HostingStep) -> String {
+fn outlook(page: &str, members: &str, step: &HostingRemedy) -> String {
     let so_far =
         |count: usize| format!("so far {count} {} chosen a machine", agree(count, "has", "have"));
     let signed = format!("once the machines of {members} have signed");
     let rest = match step {
-        HostingStep::HostAsOthers { chosen } => format!(
+        HostingRemedy::HostAsOthers { chosen } => format!(
             "once {members} have chosen this machine; {}\nRun `djdns host {page}` as the other members, too",
             so_far(*chosen)
         ),
-        HostingStep::OthersHost { chosen } => format!(
+        HostingRemedy::OthersHost { chosen } => format!(
             "{signed}; {}\nThe other members run `djdns host {page}` on their own machines",
             so_far(*chosen)
         ),
-        HostingStep::Wait => {
+        HostingRemedy::Wait => {
             format!(
                 "{signed}\nThe machines need not be on together: `djdns status` says whose turn it is"
             )

@@ -4,8 +4,8 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::{
     api::{
-        error::page::{PageError, WholeReason},
-        report::peers::ARE_OFF,
+        error::page::{PageError, FullCopyReason},
+        report::peers::PEERS_OFF_MESSAGE,
     },
     id::Id,
     limits::{TREES_MAX, WISHES_MAX},
@@ -89,7 +89,7 @@ impl Display for PageError {
             ),
             MissingWithoutPeers { name, page } => write!(
                 f,
-                "the page {page} is not here, and {ARE_OFF}\n\
+                "the page {page} is not here, and {PEERS_OFF_MESSAGE}\n\
                  To import it from a bundle: `djdns page import {} FILE.bundle`",
                 typed(name)
             ),
@@ -147,9 +147,9 @@ impl Display for PageError {
     }
 }
 
-impl Display for WholeReason {
+impl Display for FullCopyReason {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        use WholeReason::*;
+        use FullCopyReason::*;
         f.write_str(match self {
             Demonstration => "it is a demonstration page, which peers do not serve",
             SealedHere => "participants chose this node to seal it",

@@ -47,7 +47,7 @@ impl fmt::Display for SuccessorError {
             NotOffered { selector, successor, power, shares, hearing } => format!(
                 "the page is split, so nothing was changed: the successor is endorsed by {}\n{}\n\
                  Check its id with members you know. To follow it anyway: `djdns page switch {} {} --replace`",
-                shares.members(*power),
+                shares.describe_as_members(*power),
                 crate::text::reader_news::reasons(hearing, *shares, *successor, *power).join("\n"),
                 typed_page(selector),
                 successor.short()

@@ -1,7 +1,7 @@
 //! Says that a page has stopped for an unknown reason, and what to try.
 
 use crate::{
-    api::problem::stop::PageStop,
+    api::problem::stop::PageStall,
     key::PublicKey,
     page::name::Name,
     text::{
@@ -18,22 +18,22 @@ use crate::{
 /// The awaited members that a message names (choice: one line).
 const NAMED_MAX: usize = 6;
 
-impl PageStop {
+impl PageStall {
     pub(crate) fn advice(&self, people: &People) -> Advice {
         match self {
-            PageStop::NotCatchingUp { page, peer, duration } => advice!(
+            PageStall::NotCatchingUp { page, peer, duration } => advice!(
                 "{} does not catch up: nothing has arrived for {}", bare(page), lasted(duration.as_secs());
                 "The machine of {} has newer changes. A VPN or a router that drops large packets can cause this\n\
                  Try another network. `djdns peers` shows the connections, and `djdns -v serve` logs each failed request",
                 people.person(peer)
             ),
-            PageStop::ChangesClaimed { page, node, duration } => advice!(
+            PageStall::ChangesClaimed { page, node, duration } => advice!(
                 "{} may be out of date: a peer claims newer changes, but nothing has arrived for {}", bare(page), lasted(duration.as_secs());
                 "The peer {} signs no seals, so the claim may be false. If it is true, a VPN or a router may drop large packets\n\
                  Try another network, or be online together with a member's machine. `djdns peers` shows the connections",
                 node.stub()
             ),
-            PageStop::SealOverdue { page, selector, duration, progress } => advice!(
+            PageStall::SealOverdue { page, selector, duration, progress } => advice!(
                 "the next seal of {} is overdue: enough machines have been online for {}", bare(page), lasted(duration.as_secs());
                 "{}A machine that replaces a lost one with many seats may wait for members who are away, and its status names them\n\
                  Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
@@ -44,8 +44,8 @@ impl PageStop {
                     None => "`djdns inbox` shows the successor that members have proposed".to_owned(),
                 }
             ),
-            PageStop::AwaitsWitnesses { page, members } => awaits_witnesses(page, members, people),
-            PageStop::TooManyBallots { page, operation } => advice!(
+            PageStall::AwaitsWitnesses { page, members } => awaits_witnesses(page, members, people),
+            PageStall::TooManyBallots { page, operation } => advice!(
                 "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), bare(page);
                 "One seal cannot hold all the votes that it needs. Other changes still become final\n\
                  Have members vote again without long reasons, or lend their votes to delegates before the change is proposed again"
@@ -55,13 +55,13 @@ impl PageStop {
 
     pub(super) fn headline(&self) -> &'static str {
         match self {
-            PageStop::NotCatchingUp { .. } => "a page does not catch up with its other machines",
-            PageStop::ChangesClaimed { .. } => "a page may be out of date",
-            PageStop::SealOverdue { .. } => "changes to a page do not become final",
-            PageStop::AwaitsWitnesses { .. } => {
+            PageStall::NotCatchingUp { .. } => "a page does not catch up with its other machines",
+            PageStall::ChangesClaimed { .. } => "a page may be out of date",
+            PageStall::SealOverdue { .. } => "changes to a page do not become final",
+            PageStall::AwaitsWitnesses { .. } => {
                 "this machine waits for other machines before it signs"
             }
-            PageStop::TooManyBallots { .. } => "a change has too many votes to become final",
+            PageStall::TooManyBallots { .. } => "a change has too many votes to become final",
         }
     }
 }

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use crate::{
     api::{
-        change::Tense,
+        change::ChangeTense,
         petition::Petition,
         proposal::ProposalState,
-        quorum::{NextSigner, Obstacle, Participants, QuorumWarning, SealProgress},
-        report::machines::NextSeal,
-        review::Group,
-        sentence::{Review, Text, Word},
-        vote::Caution,
+        quorum::{NextSigner, QuorumObstacle, ParticipantSample, QuorumWarning, SealProgress},
+        report::machines::NextSealStatus,
+        review::VoterGroup,
+        sentence::{ChangeReview, RichText, SentencePart},
+        vote::VoteCaution,
     },
     governance::ballot::Choice,
     id::Id,
@@ -59,29 +59,29 @@ pub(crate) const INCOMPLETE: &str =
 pub(crate) const WOULD_SPLIT: &str = "is no longer offered, because a batch has changed the same name";
 
 /// The warning about a target of a vote.
-pub(crate) fn caution(caution: Caution, page: &str) -> String {
+pub(crate) fn caution(caution: VoteCaution, page: &str) -> String {
     let target = caution.target().short();
     let page = typed_page(page);
     match caution {
-        Caution::Part { batch, .. } => format!(
+        VoteCaution::Part { batch, .. } => format!(
             "{target} is only one of the changes of the batch {0}\n\
              To vote on all of them, use the id of the batch: `djdns vote {page} {0}`",
             batch.short()
         ),
-        Caution::Corrected { later, .. } => format!(
+        VoteCaution::Corrected { later, .. } => format!(
             "the author has corrected {target}, so your vote covers only a part of the later batch\n\
              To read it: `djdns proposals {page} --batch {}`",
             later.short()
         ),
-        Caution::Incomplete(_) => format!(
+        VoteCaution::Incomplete(_) => format!(
             "{target} got no vote, because one of its changes was withdrawn or has failed\n\
              Only a part of the batch would take effect. Its author can propose it again"
         ),
-        Caution::WouldSplit(_) => format!(
+        VoteCaution::WouldSplit(_) => format!(
             "{target} got no vote, because a batch has changed the same name\n\
              Only a part of that batch would stay in effect. The author of {target} can propose it again"
         ),
-        Caution::Conflict { rival, .. } => format!(
+        VoteCaution::Conflict { rival, .. } => format!(
             "{target} got no vote, because it conflicts with {}, which you have approved\n\
              A vote for both could apply a part of each",
             rival.short()
@@ -122,11 +122,11 @@ pub(crate) fn withdrawn_already(batch: Id, later: Id, page: &str) -> String {
 }
 
 /// The warning about an approval of a proposal that its author has taken back.
-pub(crate) fn taken_back(id: Id, author: &str, review: Option<&Review>, reader: Reader<'_>) -> String {
+pub(crate) fn taken_back(id: Id, author: &str, review: Option<&ChangeReview>, reader: Reader<'_>) -> String {
     let mut lines = vec![format!("{author} has taken the proposal {} back", id.short())];
     if let Some(review) = review {
         lines.push(words!["It is ", review.description.aim(), "."].line(reader));
-        let parts = review.description.parts(Tense::Wants);
+        let parts = review.description.parts(ChangeTense::Wants);
         lines.extend(parts.iter().map(|part| words!["* ", part.clone()].line(reader)));
     }
 
@@ -173,7 +173,7 @@ pub(crate) fn request_instead(petition: &Petition) -> String {
 }
 
 /// The line about the members without a vote, if there are any.
-pub(crate) fn not_voted(members: &Group, is_open: bool, reader: Reader<'_>) -> Option<String> {
+pub(crate) fn not_voted(members: &VoterGroup, is_open: bool, reader: Reader<'_>) -> Option<String> {
     let label = if is_open { "Not voted yet: " } else { "Did not vote: " };
     (!members.is_empty()).then(|| words![label, members.text("and"), "."].line(reader))
 }
@@ -189,7 +189,7 @@ pub(crate) fn forgotten(id: Id) -> String {
 }
 
 /// The command that goes on from the card of one proposal.
-pub(crate) fn next_step(review: &Review, state: Option<ProposalState>) -> Option<String> {
+pub(crate) fn next_step(review: &ChangeReview, state: Option<ProposalState>) -> Option<String> {
     let id = review.id.short();
     match state? {
         ProposalState::Open if !review.is_taken_back => {
@@ -205,7 +205,7 @@ pub(crate) fn next_step(review: &Review, state: Option<ProposalState>) -> Option
 /// Whose machine the accepted changes of a page wait for. `None` before signing begins.
 pub(crate) fn signatures(
     page: &str,
-    seal: &NextSeal,
+    seal: &NextSealStatus,
     now: Timestamp,
     reader: Reader<'_>,
 ) -> Option<String> {
@@ -220,8 +220,8 @@ pub(crate) fn signatures(
     if seal.awaited.is_empty() {
         text = text.and(". They wait for the machines of other members");
     } else {
-        let owners = seal.awaited.iter().map(|key| Word::Possessive(key.clone()).into());
-        text = words![text, ". They wait for ", Text::list(owners, 0, "or"), " machine"];
+        let owners = seal.awaited.iter().map(|key| SentencePart::Possessive(key.clone()).into());
+        text = words![text, ". They wait for ", RichText::list(owners, 0, "or"), " machine"];
     }
     Some(text.line(reader))
 }
@@ -240,10 +240,10 @@ pub(crate) fn own_machine_awaited(
     ))
 }
 
-impl NextSeal {
+impl NextSealStatus {
     /// Whose machines must sign: "3 of 4 members".
     pub fn signers(&self) -> String {
-        let members = self.needs.as_ref().map(|needs| needs.shares.members(needs.quorum));
+        let members = self.needs.as_ref().map(|needs| needs.shares.describe_as_members(needs.quorum));
         members.unwrap_or_else(|| self.quorum.clone())
     }
 
@@ -260,7 +260,7 @@ impl NextSeal {
     }
 }
 
-pub(crate) fn obstacle(obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
+pub(crate) fn obstacle(obstacle: &QuorumObstacle, reader: Reader<'_>) -> Advice {
     advice("", obstacle, reader)
 }
 
@@ -277,11 +277,11 @@ pub(crate) fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
     }
 }
 
-fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
-    let Obstacle { page, shortfall, moved, lost, stranded, unnamed, .. } = obstacle;
+fn advice(when: &str, obstacle: &QuorumObstacle, reader: Reader<'_>) -> Advice {
+    let QuorumObstacle { page, shortfall, moved, lost, stranded, unnamed, .. } = obstacle;
     let host = format!("djdns host {}", typed_page(page));
     let names = |them| listed(them, reader);
-    let needed = shortfall.shares.members(shortfall.quorum);
+    let needed = shortfall.shares.describe_as_members(shortfall.quorum);
     let fact = format!(
         "{when}changes of {} cannot become final until the machines of {needed} can sign",
         bare(page)
@@ -328,39 +328,39 @@ fn advice(when: &str, obstacle: &Obstacle, reader: Reader<'_>) -> Advice {
     Advice::new(fact, lines.join("\n"))
 }
 
-fn listed(Participants { count, first }: &Participants, reader: Reader<'_>) -> String {
+fn listed(ParticipantSample { count, first }: &ParticipantSample, reader: Reader<'_>) -> String {
     // A name, and never "you": the verbs are in the third person.
     let names = first.iter().map(|(key, unseen_for)| {
         let unseen = unseen_for.map(|seconds| format!(" (not seen for {})", lasted(seconds)));
         words![reader.people.unchecked(*key), unseen.unwrap_or_default()]
     });
-    Text::list(names, count.saturating_sub(first.len()), "and").line(reader)
+    RichText::list(names, count.saturating_sub(first.len()), "and").line(reader)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{
-        api::{quorum::Shortfall, shares::Shares},
+        api::{quorum::QuorumShortfall, shares::PowerShares},
         key::SecretKey,
         page::name::Name,
     };
 
     #[test]
     fn an_obstacle_has_names_and_no_raw_power() {
-        let mut lost = Participants::default();
+        let mut lost = ParticipantSample::default();
         let ann = SecretKey::from_seed(&[1; 32]).public();
         let people = People::new([(ann.to_string(), "ann".to_owned())]);
         lost.add(ann.raw(), Some(8 * 86_400));
-        let shares = Shares::of([1_000_000, 1, 1]);
-        let stuck = Obstacle {
-            stranded: Participants::default(),
+        let shares = PowerShares::of([1_000_000, 1, 1]);
+        let stuck = QuorumObstacle {
+            stranded: ParticipantSample::default(),
             page: Name::parse("ourclub").unwrap(),
             is_demonstration: false,
-            shortfall: Shortfall { shares, quorum: 700_002, named: 1_000_002, able: 2 },
-            moved: Participants::default(),
+            shortfall: QuorumShortfall { shares, quorum: 700_002, named: 1_000_002, able: 2 },
+            moved: ParticipantSample::default(),
             lost,
-            unnamed: Participants::default(),
+            unnamed: ParticipantSample::default(),
             newcomers: 0,
             can_remove_lost: false,
         };

@@ -3,12 +3,12 @@
 //! The thief has the old key too. So that key only proposes and requests, and people decide.
 
 use super::{
-    Listing, ROWS_MAX, RetiredKey, Subject,
-    review::{Review, TheftAnswers, can_be_proposed_to_end},
+    MachineListing, ROWS_MAX, RetiredKey, SuspectKind,
+    review::{OldKeyAudit, TheftAnswers, is_revocable_by_proposal},
 };
 use crate::{
     api::{
-        grants::{Ending, Grant, GrantPage, Holder, Right},
+        grants::{RevocationMethod, AccessGrant, GrantPage, GrantHolder, GrantedRight},
         report::PageSummary,
     },
     client::{
@@ -20,10 +20,10 @@ use crate::{
             ring::{Keyring, StoredKey},
             standing::{is_in_sync, is_indispensable},
         },
-        machine_list::list_machine,
+        machine_list::add_machine,
         pages::lookup,
-        presence::update_node,
-        propose::{entry::Sets, plan::Plan},
+        presence::update_sealing_node,
+        propose::{entry::EntryRecordSets, plan::EditPlan},
     },
     governance::owners::{OwnerRecord, direct, owner_record_name},
     hooks::Features,
@@ -37,7 +37,7 @@ use crate::{
 };
 
 /// The reason that voters and moderators read.
-const REASON: &str =
+const REVOCATION_REASON: &str =
     "I am replacing my key, which a thief may have. Please check with me in person";
 
 /// A proposal to replace the user's key in one club.
@@ -53,14 +53,14 @@ pub struct KeyProposal {
 }
 
 /// The unlocked keys of a replacement. The old key is missing if its file is gone.
-pub(crate) struct KeyPair {
+pub(crate) struct OldAndNewKey {
     pub old: Option<SecretKey>,
     pub new: SecretKey,
 }
 
 /// Where a new key takes over from an old key.
 #[derive(Default)]
-pub(crate) struct Progress {
+pub(crate) struct RetirementProgress {
     pub proposals: Vec<KeyProposal>,
     /// The first failure to propose the new key.
     pub failure: Option<ClientError>,
@@ -78,10 +78,10 @@ impl Client {
         let all = self.retired_keys().keys;
         let mut unmatched = None;
         let mut is_answered = false;
-        let mut progress = Progress::default();
+        let mut progress = RetirementProgress::default();
 
         for mut key in all {
-            let review = self.review_key(&mut key)?;
+            let review = self.audit_retired_key(&mut key)?;
             match self.ask_about_suspects(&mut key, &review, answers) {
                 Ok(()) => is_answered = true,
                 // The answer may be about the machine of another old key.
@@ -92,10 +92,10 @@ impl Client {
             }
             self.store_retired_key(&key)?;
 
-            let pair = self.unlock_pair(&key)?;
+            let pair = self.unlock_old_and_new_key(&key)?;
             self.finish_replacements_with(Some(&pair.new))?;
-            let review = self.review_key(&mut key)?;
-            self.retire(&mut key, &review, &pair, &mut progress)?;
+            let review = self.audit_retired_key(&mut key)?;
+            self.retire_key(&mut key, &review, &pair, &mut progress)?;
         }
 
         if !is_answered {
@@ -110,22 +110,22 @@ impl Client {
         let Ok(ring) = Keyring::open(self) else { return false };
 
         self.retired_keys().keys.iter().any(|key| {
-            ring.set_aside_key(&key.old).is_some()
-                && self.clubs_of(&key.old).is_ok_and(|clubs| clubs.contains(&page))
+            ring.find_archived_key(&key.old).is_some()
+                && self.list_clubs_of_key(&key.old).is_ok_and(|clubs| clubs.contains(&page))
         })
     }
 
     /// The files of the old key, if it still exists, and of the new key.
-    fn stored_pair(&self, key: &RetiredKey) -> Result<(Option<StoredKey>, StoredKey)> {
+    fn load_old_and_new_key(&self, key: &RetiredKey) -> Result<(Option<StoredKey>, StoredKey)> {
         let ring = Keyring::open(self)?;
-        let old = ring.of(&key.old)?.or_else(|| ring.set_aside_key(&key.old));
-        let new = ring.of(&key.new)?.ok_or_else(|| ring.missing(Some(&key.new.to_string())))?;
+        let old = ring.find_by_public_key(&key.old)?.or_else(|| ring.find_archived_key(&key.old));
+        let new = ring.find_by_public_key(&key.new)?.ok_or_else(|| ring.missing_key_error(Some(&key.new.to_string())))?;
         Ok((old, new))
     }
 
     /// Asks for the passphrase once, because a new key gets the passphrase of the old key.
-    fn unlock_pair(&mut self, key: &RetiredKey) -> Result<KeyPair> {
-        let (old, new) = self.stored_pair(key)?;
+    fn unlock_old_and_new_key(&mut self, key: &RetiredKey) -> Result<OldAndNewKey> {
+        let (old, new) = self.load_old_and_new_key(key)?;
 
         let mut passphrase = None;
         if new.file.is_encrypted() || old.as_ref().is_some_and(|old| old.file.is_encrypted()) {
@@ -137,95 +137,95 @@ impl Client {
             let wrong = |_| ClientError::WrongPassphrase { path: stored.path.clone() };
             stored.file.unlock(phrase).map_err(wrong)
         };
-        Ok(KeyPair { old: old.as_ref().map(unlock).transpose()?, new: unlock(&new)? })
+        Ok(OldAndNewKey { old: old.as_ref().map(unlock).transpose()?, new: unlock(&new)? })
     }
 
     /// Tries to end every grant that remains, also after an earlier attempt.
-    pub(crate) fn retire(
+    pub(crate) fn retire_key(
         &mut self,
         key: &mut RetiredKey,
-        review: &Review,
-        pair: &KeyPair,
-        progress: &mut Progress,
+        review: &OldKeyAudit,
+        pair: &OldAndNewKey,
+        progress: &mut RetirementProgress,
     ) -> Result<()> {
         key.attempts.clear();
         key.reviewed = None;
-        self.end_remaining(key, review, pair, &|_, _| true, progress);
+        self.revoke_remaining_grants(key, review, pair, &|_, _| true, progress);
         self.store_retired_key(key)?;
 
         for page in &review.new_clubs {
-            self.list_kept_machines(*page, &pair.new)?;
+            self.register_retained_machines(*page, &pair.new)?;
         }
         Ok(())
     }
 
     /// Continues to retire the user's old keys if a page has arrived or changed. A key with a passphrase waits for the user.
-    pub(crate) fn continue_retiring(&mut self) -> Result<()> {
+    pub(crate) fn continue_key_retirement(&mut self) -> Result<()> {
         let all = self.retired_keys().keys;
         if all.is_empty() {
             return Ok(());
         }
 
-        let pages = lookup::all(self)?;
+        let pages = lookup::list_all_pages(self)?;
         let is_synced = |page: Id| {
             let summary = pages.iter().find(|summary| summary.page_id == page.to_string());
             summary.and_then(|summary| summary.alongside.as_ref()).is_some_and(is_in_sync)
         };
 
         for mut key in all {
-            if key.reviewed.is_some_and(|(seen, is_done)| seen == digest(&pages, is_done)) {
+            if key.reviewed.is_some_and(|(seen, is_done)| seen == hash_page_states(&pages, is_done)) {
                 continue;
             }
 
             let read = key.clone();
-            let review = self.review_key(&mut key)?;
-            let (old, new) = self.stored_pair(&key)?;
+            let review = self.audit_retired_key(&mut key)?;
+            let (old, new) = self.load_old_and_new_key(&key)?;
             if let Some(secret) = new.file.secret() {
-                let pair = KeyPair { old: old.and_then(|old| old.file.secret()), new: secret };
-                let mut progress = Progress::default();
+                let pair = OldAndNewKey { old: old.and_then(|old| old.file.secret()), new: secret };
+                let mut progress = RetirementProgress::default();
                 // A key that has signed elsewhere must first see those statements (P5, G11).
                 let owners = [key.old, key.new];
-                let is_ready = |grant: &Grant, page| {
+                let is_ready = |grant: &AccessGrant, page| {
                     // A thief can list another member's machine. Only the user's own command touches that member's grants.
                     let is_own = grant.people.iter().any(|person| owners.contains(person));
                     is_synced(page) && (is_own || grant.people.is_empty())
                 };
-                self.end_remaining(&mut key, &review, &pair, &is_ready, &mut progress);
+                self.revoke_remaining_grants(&mut key, &review, &pair, &is_ready, &mut progress);
 
                 for proposal in progress.proposals {
                     let club = bare(&proposal.page);
-                    self.note(format!("you proposed to replace your old key in {club} too"));
+                    self.show_note(format!("you proposed to replace your old key in {club} too"));
                 }
             }
 
-            let is_done = key.remaining(&review).is_empty();
-            if is_done && review.old_clubs.is_empty() && copies::read(self).replacements.is_empty()
+            let is_done = key.remaining_grants(&review).is_empty();
+            if is_done && review.old_clubs.is_empty() && copies::read_recovery_state(self).replacements.is_empty()
             {
-                self.take_old_keys_place(&key.old, &new)?;
+                self.activate_new_key(&key.old, &new)?;
             }
-            key.reviewed = Some((digest(&pages, is_done), is_done));
-            self.store_unless_changed(&read, &key)?;
+            key.reviewed = Some((hash_page_states(&pages, is_done), is_done));
+            self.store_retired_if_unchanged(&read, &key)?;
         }
         Ok(())
     }
 
     /// Tries once to end each remaining grant on the pages that are ready. A failure is a warning, and `status` lists the grant.
-    fn end_remaining(
+    fn revoke_remaining_grants(
         &mut self,
         key: &mut RetiredKey,
-        review: &Review,
-        pair: &KeyPair,
-        is_ready: &dyn Fn(&Grant, Id) -> bool,
-        progress: &mut Progress,
+        review: &OldKeyAudit,
+        pair: &OldAndNewKey,
+        is_ready: &dyn Fn(&AccessGrant, Id) -> bool,
+        progress: &mut RetirementProgress,
     ) {
-        let remaining = key.remaining(review);
-        let current: Vec<Id> = remaining.iter().map(|grant| key.attempt(review, grant)).collect();
+        let remaining = key.remaining_grants(review);
+        let current: Vec<Id> = remaining.iter().map(|grant| key.attempt_id(review, grant)).collect();
         key.attempts.retain(|(attempt, _)| current.contains(attempt));
 
-        for grant in remaining.iter().filter(|grant| grant.right.ending() == Ending::OnThisMachine) {
-            match (Features::end_local_grant(self, grant), &grant.right) {
-                (Ok(true), Right::AgentTasks { agent }) => {
-                    self.note(old_key::agent_closed(agent, &key.new));
+        for grant in remaining.iter().filter(|grant| grant.right.revocation_method() == RevocationMethod::OnThisMachine) {
+            match (Features::revoke_local_grant(self, grant), &grant.right) {
+                (Ok(true), GrantedRight::AgentTasks { agent }) => {
+                    self.show_note(old_key::agent_closed(agent, &key.new));
                 }
                 (Ok(_), _) => {}
                 // `status` still lists the grant.
@@ -234,16 +234,16 @@ impl Client {
         }
 
         // The old key needs its seat for everything else.
-        let (votes, others): (Vec<&Grant>, Vec<&Grant>) =
-            remaining.into_iter().partition(|grant| matches!(grant.right, Right::Vote { .. }));
+        let (votes, others): (Vec<&AccessGrant>, Vec<&AccessGrant>) =
+            remaining.into_iter().partition(|grant| matches!(grant.right, GrantedRight::Vote { .. }));
 
-        for grant in others.into_iter().chain(votes).filter(|grant| can_be_proposed_to_end(grant)) {
-            let attempt = key.attempt(review, grant);
+        for grant in others.into_iter().chain(votes).filter(|grant| is_revocable_by_proposal(grant)) {
+            let attempt = key.attempt_id(review, grant);
             let is_tried = key.attempts.iter().any(|(tried, _)| *tried == attempt);
             let page = grant.page.as_ref().filter(|page| !is_tried && is_ready(grant, page.id));
             let Some(page) = page else { continue };
 
-            let is_vote = matches!(grant.right, Right::Vote { .. });
+            let is_vote = matches!(grant.right, GrantedRight::Vote { .. });
             if !is_vote && key.attempts.len() >= ROWS_MAX {
                 continue;
             }
@@ -263,10 +263,10 @@ impl Client {
     /// Returns the proposal if it replaces the key.
     fn retire_grant(
         &mut self,
-        grant: &Grant,
+        grant: &AccessGrant,
         page: &GrantPage,
-        review: &Review,
-        pair: &KeyPair,
+        review: &OldKeyAudit,
+        pair: &OldAndNewKey,
     ) -> Result<Option<KeyProposal>> {
         let old = || {
             pair.old.as_ref().ok_or_else(|| {
@@ -287,10 +287,10 @@ impl Client {
         let owner = |name: &Name| name.relative_to(&page.name).map_err(ClientError::invalid);
 
         match (&grant.right, grant.holder) {
-            (Right::Vote { .. }, _) => {
+            (GrantedRight::Vote { .. }, _) => {
                 return self.propose_new_key(page.id, old()?, &pair.new).map(Some);
             }
-            (Right::Machine { .. }, Holder::Node(node)) => {
+            (GrantedRight::Machine { .. }, GrantHolder::Node(node)) => {
                 let is_old = pair.old.as_ref().is_some_and(|old_key| grant.people == [old_key.public()]);
                 self.remove_stolen_machine(
                     &selector,
@@ -298,11 +298,11 @@ impl Client {
                     if is_old { old()? } else { &pair.new },
                 )?;
             }
-            (Right::OwnedName { name }, _) => {
+            (GrantedRight::OwnedName { name }, _) => {
                 let record = owner_record_name(&owner(name)?, &page.name);
                 let record = record.ok_or(ClientError::UnexpectedResponse)?;
                 let heir = OwnerRecord::from_key(pair.new.public()).to_record_sets();
-                let hand_over = |sets: &mut Sets| {
+                let hand_over = |sets: &mut EntryRecordSets| {
                     *sets = match member {
                         Some(_) => direct::rewrite_owner_record(sets, heir.clone()),
                         None => heir.clone(),
@@ -312,22 +312,22 @@ impl Client {
                 let signer = member.map_or_else(old, Ok)?;
                 self.edit_or_request(page, record, signer, &hand_over)?;
             }
-            (Right::ClaimedName { name, .. }, _) => match member {
+            (GrantedRight::ClaimedName { name, .. }, _) => match member {
                 Some(key) => {
                     let unlink = Change::Unlink { label: name.to_string() };
                     let id = self.propose_without_vote(&selector, &unlink, key)?.id;
-                    self.vote_with(&selector, &[id.to_string()], Choice::Approve, REASON, key)?;
+                    self.vote_with_key(&selector, &[id.to_string()], Choice::Approve, REVOCATION_REASON, key)?;
                 }
                 None => {
-                    let unlink = |sets: &mut Sets| {
+                    let unlink = |sets: &mut EntryRecordSets| {
                         sets.clear();
                         Ok(())
                     };
                     self.edit_or_request(page, owner(name)?, old()?, &unlink)?;
                 }
             },
-            (Right::Service { name } | Right::Agent { name }, _) => {
-                let remove = |sets: &mut Sets| {
+            (GrantedRight::Service { name } | GrantedRight::Agent { name }, _) => {
+                let remove = |sets: &mut EntryRecordSets| {
                     remove_records(sets, grant);
                     Ok(())
                 };
@@ -344,11 +344,11 @@ impl Client {
         page: &GrantPage,
         owner: Owner,
         key: &SecretKey,
-        edit: &dyn Fn(&mut Sets) -> Result<()>,
+        edit: &dyn Fn(&mut EntryRecordSets) -> Result<()>,
     ) -> Result<()> {
-        let options = ProposeOptions { reason: Some(REASON.to_owned()), ..Default::default() };
-        Plan::with_key(self, &page.id.to_string(), key, &options)?
-            .submit(self, &owner, edit)
+        let options = ProposeOptions { reason: Some(REVOCATION_REASON.to_owned()), ..Default::default() };
+        EditPlan::with_key(self, &page.id.to_string(), key, &options)?
+            .propose_or_request(self, &owner, edit)
             .map(drop)
     }
 
@@ -360,15 +360,15 @@ impl Client {
         key: &SecretKey,
     ) -> Result<()> {
         let is_needed = is_indispensable(&self.page_report(page)?, &key.public());
-        if is_needed && self.remove_machine_with(page, node, true, key).is_ok() {
+        if is_needed && self.remove_machine_with_key(page, node, true, key).is_ok() {
             return Ok(());
         }
 
-        self.remove_machine_with(page, node, false, key).map(drop)
+        self.remove_machine_with_key(page, node, false, key).map(drop)
     }
 
     /// Lists the machines that the user has kept for a new key that has become a member. Returns the one that sealed before.
-    pub(crate) fn list_kept_machines(
+    pub(crate) fn register_retained_machines(
         &mut self,
         page: Id,
         new: &SecretKey,
@@ -377,33 +377,33 @@ impl Client {
         all.retain(|key| key.new == new.public());
         let read = all.clone();
 
-        let mut kept: Vec<(PublicKey, Listing)> = Vec::new();
+        let mut kept: Vec<(PublicKey, MachineListing)> = Vec::new();
         for suspect in all.iter_mut().flat_map(|key| &mut key.suspects) {
-            if let (Subject::Machine(node), Some(false)) = (&suspect.subject, suspect.is_stolen) {
+            if let (SuspectKind::Machine(node), Some(false)) = (&suspect.subject, suspect.is_stolen) {
                 let due = suspect.listings.extract_if(.., |listing| listing.page == page);
                 kept.extend(due.map(|listing| (*node, listing)));
             }
         }
 
         if kept.iter().any(|(_, listing)| listing.name.is_some()) {
-            update_node(self, &page.to_string(), new, &mut |draft, presence| {
+            update_sealing_node(self, &page.to_string(), new, &mut |draft, presence| {
                 for (node, listing) in &kept {
                     if let Some(name) = &listing.name {
                         let stamp = presence.sequence;
-                        list_machine(draft, presence, &node.raw(), name, stamp);
+                        add_machine(draft, presence, &node.raw(), name, stamp);
                     }
                 }
                 Ok(())
             })?;
         }
 
-        read.iter().zip(&all).try_for_each(|(read, key)| self.store_unless_changed(read, key))?;
+        read.iter().zip(&all).try_for_each(|(read, key)| self.store_retired_if_unchanged(read, key))?;
         Ok(kept.iter().find(|(_, listing)| listing.is_sealing).map(|(node, _)| *node))
     }
 }
 
 /// Changes when a page arrives or gets in sync. Until everything is done, it also changes with each seal.
-fn digest(pages: &[PageSummary], is_done: bool) -> Id {
+fn hash_page_states(pages: &[PageSummary], is_done: bool) -> Id {
     let state = |page: &PageSummary| {
         let is_synced = page.alongside.as_ref().is_some_and(is_in_sync);
         (page.page_id.clone(), is_synced, if is_done { 0 } else { page.height })

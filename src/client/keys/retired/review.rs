@@ -1,10 +1,10 @@
 //! Decides, from the list of grants, what an old key or a stolen machine can still do.
 
-use super::{Listing, ROWS_MAX, RetiredKey, Subject, Suspect};
+use super::{MachineListing, ROWS_MAX, RetiredKey, SuspectKind, PossiblyStolenItem};
 use crate::{
     api::{
-        grants::{Ending, Grant, GrantPage, GrantsOf, Holder, Right},
-        light::LightReport,
+        grants::{RevocationMethod, AccessGrant, GrantPage, GrantFilter, GrantHolder, GrantedRight},
+        light::LightCopyReport,
         old_key::OldKeyProblem,
     },
     client::{Client, ClientError, Result, key_prefix, keys::recovery, report_fields as field},
@@ -29,8 +29,8 @@ pub(crate) struct TheftAnswers {
 }
 
 /// What one machine knows of an old key's person.
-pub(crate) struct Review {
-    pub grants: Vec<Grant>,
+pub(crate) struct OldKeyAudit {
+    pub grants: Vec<AccessGrant>,
     /// The pages that the user has chosen, and in which the old key takes part.
     pub old_clubs: Vec<Id>,
     /// The same for the new key.
@@ -44,29 +44,29 @@ pub(crate) struct Review {
     pub light_copies: Vec<GrantPage>,
 }
 
-impl Review {
+impl OldKeyAudit {
     /// Whether a person to whom a grant belongs lists the machine that holds it.
-    fn is_listed_by_its_person(&self, grant: &Grant) -> bool {
+    fn is_machine_listed_by_owner(&self, grant: &AccessGrant) -> bool {
         self.grants.iter().any(|listed| {
-            matches!(listed.right, Right::Machine { .. })
+            matches!(listed.right, GrantedRight::Machine { .. })
                 && listed.holder == grant.holder
                 && listed.people.iter().any(|person| grant.people.contains(person))
         })
     }
 
     /// The machine or name on which a grant depends.
-    fn subject(&self, grant: &Grant) -> Option<Subject> {
+    fn suspect_for_grant(&self, grant: &AccessGrant) -> Option<SuspectKind> {
         match (&grant.right, grant.holder) {
-            (Right::ClaimedName { subpage, .. }, Holder::Node(node))
+            (GrantedRight::ClaimedName { subpage, .. }, GrantHolder::Node(node))
                 if self.is_restored && Some(node) == self.this_node =>
             {
-                Some(Subject::Subpage(*subpage))
+                Some(SuspectKind::Subpage(*subpage))
             }
-            (_, Holder::Node(node)) => Some(Subject::Machine(node)),
-            (Right::ClaimedName { subpage, .. }, Holder::Unknown) => {
-                Some(Subject::Subpage(*subpage))
+            (_, GrantHolder::Node(node)) => Some(SuspectKind::Machine(node)),
+            (GrantedRight::ClaimedName { subpage, .. }, GrantHolder::Unknown) => {
+                Some(SuspectKind::Subpage(*subpage))
             }
-            (Right::Agent { name }, Holder::Unknown) => Some(Subject::Agent(name.clone())),
+            (GrantedRight::Agent { name }, GrantHolder::Unknown) => Some(SuspectKind::Agent(name.clone())),
             _ => None,
         }
     }
@@ -74,32 +74,32 @@ impl Review {
 
 impl RetiredKey {
     /// Adds the machines and names that belong to the old key. `lost` are the machines that the user has called lost.
-    pub(crate) fn add_suspects(&mut self, review: &Review, lost: &[PublicKey]) {
+    pub(crate) fn add_suspects(&mut self, review: &OldKeyAudit, lost: &[PublicKey]) {
         self.suspects.retain(|suspect| match suspect.subject {
             // An agent's name may be used again.
-            Subject::Agent(_) => review.grants.iter().any(|grant| suspect.holds(review, grant)),
-            Subject::LightCopy(id) => review.light_copies.iter().any(|page| page.id == id),
-            Subject::Machine(_) | Subject::Subpage(_) => true,
+            SuspectKind::Agent(_) => review.grants.iter().any(|grant| suspect.holds_grant(review, grant)),
+            SuspectKind::LightCopy(id) => review.light_copies.iter().any(|page| page.id == id),
+            SuspectKind::Machine(_) | SuspectKind::Subpage(_) => true,
         });
         for page in &review.light_copies {
-            self.add_suspect(Subject::LightCopy(page.id), bare(&page.name), None);
+            self.add_suspect(SuspectKind::LightCopy(page.id), bare(&page.name), None);
         }
 
         let old = self.old;
         for grant in review.grants.iter().filter(|grant| grant.people.contains(&old)) {
-            let Some((subject, page)) = review.subject(grant).zip(grant.page.as_ref()) else {
+            let Some((subject, page)) = review.suspect_for_grant(grant).zip(grant.page.as_ref()) else {
                 continue;
             };
             let listing = match &grant.right {
-                Right::Machine { .. } if !review.old_clubs.contains(&page.id) => continue,
-                Right::Machine { name, is_sealing } => {
-                    Some(Listing { page: page.id, name: name.clone(), is_sealing: *is_sealing })
+                GrantedRight::Machine { .. } if !review.old_clubs.contains(&page.id) => continue,
+                GrantedRight::Machine { name, is_sealing } => {
+                    Some(MachineListing { page: page.id, name: name.clone(), is_sealing: *is_sealing })
                 }
                 _ => None,
             };
             let label = match (&listing, &subject) {
-                (Some(Listing { name: Some(name), .. }), _) => Some(name.clone()),
-                (Some(_), Subject::Machine(node)) => Some(node.stub()),
+                (Some(MachineListing { name: Some(name), .. }), _) => Some(name.clone()),
+                (Some(_), SuspectKind::Machine(node)) => Some(node.stub()),
                 _ => recorded_name(grant).map(bare),
             };
             let Some(label) = label else { continue };
@@ -109,26 +109,26 @@ impl RetiredKey {
 
         // Once the key is replaced, the names of a lost machine may be found for the first time.
         let lost_holders = review.grants.iter().filter_map(|grant| match grant.holder {
-            Holder::Node(node) if lost.contains(&node) => Some((node, recorded_name(grant)?)),
+            GrantHolder::Node(node) if lost.contains(&node) => Some((node, recorded_name(grant)?)),
             _ => None,
         });
         for (node, name) in lost_holders {
-            self.add_suspect(Subject::Machine(node), bare(name), None);
+            self.add_suspect(SuspectKind::Machine(node), bare(name), None);
         }
 
         for suspect in self.suspects.iter_mut().filter(|suspect| suspect.is_stolen.is_none()) {
             suspect.is_stolen = match suspect.subject {
-                Subject::Machine(node) if Some(node) == review.this_node => Some(false),
-                Subject::Machine(node) if lost.contains(&node) => Some(true),
+                SuspectKind::Machine(node) if Some(node) == review.this_node => Some(false),
+                SuspectKind::Machine(node) if lost.contains(&node) => Some(true),
                 _ => None,
             };
         }
     }
 
-    fn add_suspect(&mut self, subject: Subject, label: String, listing: Option<Listing>) {
+    fn add_suspect(&mut self, subject: SuspectKind, label: String, listing: Option<MachineListing>) {
         let is_known = self.suspects.iter().any(|known| known.subject == subject);
         if !is_known && self.suspects.len() < ROWS_MAX {
-            self.suspects.push(Suspect {
+            self.suspects.push(PossiblyStolenItem {
                 subject: subject.clone(),
                 label: label.clone(),
                 is_listed: false,
@@ -151,49 +151,49 @@ impl RetiredKey {
     }
 
     /// Whether the user has yet to answer about a suspect. An answer about a machine covers its names.
-    fn needs_answer(&self, review: &Review, suspect: &Suspect) -> bool {
-        let is_open = |grant: &Grant| {
+    fn needs_answer(&self, review: &OldKeyAudit, suspect: &PossiblyStolenItem) -> bool {
+        let is_open = |grant: &AccessGrant| {
             let is_answered =
-                |other: &Suspect| other.is_stolen.is_some() && other.holds(review, grant);
+                |other: &PossiblyStolenItem| other.is_stolen.is_some() && other.holds_grant(review, grant);
             recorded_name(grant).is_some() && !self.suspects.iter().any(is_answered)
         };
 
         suspect.is_stolen.is_none()
             && (suspect.is_listed
-                || review.grants.iter().any(|grant| suspect.holds(review, grant) && is_open(grant)))
+                || review.grants.iter().any(|grant| suspect.holds_grant(review, grant) && is_open(grant)))
     }
 
     /// Whether the user has said that the holder of a grant was stolen.
-    fn is_stolen(&self, review: &Review, grant: &Grant) -> bool {
+    fn is_holder_stolen(&self, review: &OldKeyAudit, grant: &AccessGrant) -> bool {
         self.suspects
             .iter()
-            .any(|suspect| suspect.is_stolen == Some(true) && suspect.holds(review, grant))
+            .any(|suspect| suspect.is_stolen == Some(true) && suspect.holds_grant(review, grant))
     }
 
     /// The grants that the old key and the stolen machines still have.
-    pub(crate) fn remaining<'r>(&self, review: &'r Review) -> Vec<&'r Grant> {
-        let remains = |grant: &&Grant| {
+    pub(crate) fn remaining_grants<'r>(&self, review: &'r OldKeyAudit) -> Vec<&'r AccessGrant> {
+        let remains = |grant: &&AccessGrant| {
             let is_in = |clubs: &[Id]| grant.page.as_ref().is_some_and(|grant_page| clubs.contains(&grant_page.id));
             let is_own = grant.people.iter().any(|key| [self.old, self.new].contains(key));
 
             match (&grant.right, grant.holder) {
-                (Right::Vote { .. }, holder) => {
-                    holder == Holder::Key(self.old) && is_in(&review.old_clubs)
+                (GrantedRight::Vote { .. }, holder) => {
+                    holder == GrantHolder::Key(self.old) && is_in(&review.old_clubs)
                 }
                 // Such a name follows the vote on its page.
-                (Right::ClaimedName { .. }, Holder::Key(_)) => false,
+                (GrantedRight::ClaimedName { .. }, GrantHolder::Key(_)) => false,
                 // Only the lenders can move their seats, and they have a notice of their own.
-                (Right::BorrowedSeats { .. }, _) => false,
-                (_, Holder::Key(key)) => key == self.old,
-                (Right::Machine { .. }, _) => {
+                (GrantedRight::BorrowedSeats { .. }, _) => false,
+                (_, GrantHolder::Key(key)) => key == self.old,
+                (GrantedRight::Machine { .. }, _) => {
                     is_own
                         && (is_in(&review.old_clubs) || is_in(&review.new_clubs))
-                        && self.is_stolen(review, grant)
+                        && self.is_holder_stolen(review, grant)
                 }
-                (Right::ClaimedName { .. }, _) if grant.page.is_none() => false,
+                (GrantedRight::ClaimedName { .. }, _) if grant.page.is_none() => false,
                 // Anyone can list another member's machine, and call it stolen.
-                _ if !is_own && (grant.is_sure || review.is_listed_by_its_person(grant)) => false,
-                _ => self.is_stolen(review, grant),
+                _ if !is_own && (grant.is_sure || review.is_machine_listed_by_owner(grant)) => false,
+                _ => self.is_holder_stolen(review, grant),
             }
         };
 
@@ -201,35 +201,35 @@ impl RetiredKey {
     }
 
     /// Identifies an attempt to end a grant. A proposal ends with its author's seat, so the new key tries again.
-    pub(crate) fn attempt(&self, review: &Review, grant: &Grant) -> Id {
+    pub(crate) fn attempt_id(&self, review: &OldKeyAudit, grant: &AccessGrant) -> Id {
         let page = grant.page.as_ref().map(|page| page.id);
         let has_new_seat = page.is_some_and(|page| review.new_clubs.contains(&page));
-        let kind = grant.right.ending() as u8;
-        let is_agent = matches!(grant.right, Right::Agent { .. });
+        let kind = grant.right.revocation_method() as u8;
+        let is_agent = matches!(grant.right, GrantedRight::Agent { .. });
 
         let name = recorded_name(grant);
         Id::hash(&[&codec::encode(&(page, has_new_seat, kind, is_agent, name, grant.holder))])
     }
 
     /// Everything that is left to do.
-    pub(crate) fn problems(&self, review: &Review) -> Vec<OldKeyProblem> {
+    pub(crate) fn problems(&self, review: &OldKeyAudit) -> Vec<OldKeyProblem> {
         let mut problems = Vec::new();
 
-        for grant in self.remaining(review) {
-            let is_begun = self.attempts.contains(&(self.attempt(review, grant), true));
+        for grant in self.remaining_grants(review) {
+            let is_begun = self.attempts.contains(&(self.attempt_id(review, grant), true));
             problems.push(OldKeyProblem::Remains { grant: Box::new(grant.clone()), is_begun });
         }
 
         for suspect in &self.suspects {
             let is_listed = |page: Id| {
                 review.grants.iter().any(|grant| {
-                    matches!(grant.right, Right::Machine { .. })
+                    matches!(grant.right, GrantedRight::Machine { .. })
                         && grant.page.as_ref().is_some_and(|grant_page| grant_page.id == page)
                         && grant.people.contains(&self.new)
-                        && suspect.holds(review, grant)
+                        && suspect.holds_grant(review, grant)
                 })
             };
-            let is_due = |listing: &Listing| {
+            let is_due = |listing: &MachineListing| {
                 listing.name.is_some()
                     && review.new_clubs.contains(&listing.page)
                     && !is_listed(listing.page)
@@ -240,13 +240,13 @@ impl RetiredKey {
 
             if suspect.is_stolen != Some(false) {
                 let mut pages = review.light_copies.iter();
-                let page = pages.find(|page| suspect.subject == Subject::LightCopy(page.id));
+                let page = pages.find(|page| suspect.subject == SuspectKind::LightCopy(page.id));
                 problems.extend(page.map(|page| OldKeyProblem::Unsearched(page.name.clone())));
             }
 
             if self.needs_answer(review, suspect) {
                 problems.push(OldKeyProblem::Undecided {
-                    selector: self.selector(suspect),
+                    selector: self.suspect_selector(suspect),
                     is_listed: suspect.is_listed,
                     names: suspect.names(review),
                 });
@@ -265,11 +265,11 @@ impl RetiredKey {
     }
 
     /// A text that selects only this suspect.
-    fn selector(&self, suspect: &Suspect) -> String {
-        let namesakes = self.suspects.iter().filter(|other| other.is_called(&suspect.label));
+    fn suspect_selector(&self, suspect: &PossiblyStolenItem) -> String {
+        let namesakes = self.suspects.iter().filter(|other| other.matches_name(&suspect.label));
 
         match suspect.subject {
-            Subject::Machine(node) if namesakes.count() > 1 => node.short_form(),
+            SuspectKind::Machine(node) if namesakes.count() > 1 => node.short_form(),
             _ => suspect.label.clone(),
         }
     }
@@ -278,24 +278,24 @@ impl RetiredKey {
     ///
     /// # Errors
     /// If an answer selects no machine or name, or several machines, or calls this machine stolen.
-    pub(crate) fn apply(&mut self, review: &Review, answers: &TheftAnswers) -> Result<()> {
+    pub(crate) fn apply_answers(&mut self, review: &OldKeyAudit, answers: &TheftAnswers) -> Result<()> {
         for (texts, is_stolen) in [(&answers.kept, false), (&answers.stolen, true)] {
             for text in texts {
-                self.answer(review, text, is_stolen)?;
+                self.record_answer(review, text, is_stolen)?;
             }
         }
         Ok(())
     }
 
-    fn answer(&mut self, review: &Review, text: &str, is_stolen: bool) -> Result<()> {
+    fn record_answer(&mut self, review: &OldKeyAudit, text: &str, is_stolen: bool) -> Result<()> {
         let shown = clean(text);
-        let this = review.this_node.map(Subject::Machine);
-        let is_other = |suspect: &&Suspect| Some(&suspect.subject) != this.as_ref();
+        let this = review.this_node.map(SuspectKind::Machine);
+        let is_other = |suspect: &&PossiblyStolenItem| Some(&suspect.subject) != this.as_ref();
         let others = || self.suspects.iter().filter(is_other);
 
-        let named: Vec<&Suspect> = others().filter(|suspect| suspect.is_called(text)).collect();
-        let choices = |suspects: &[&Suspect]| -> String {
-            let selectors = suspects.iter().take(PROBLEMS_MAX).map(|suspect| self.selector(suspect));
+        let named: Vec<&PossiblyStolenItem> = others().filter(|suspect| suspect.matches_name(text)).collect();
+        let choices = |suspects: &[&PossiblyStolenItem]| -> String {
+            let selectors = suspects.iter().take(PROBLEMS_MAX).map(|suspect| self.suspect_selector(suspect));
             clean(&selectors.collect::<Vec<_>>().join(", "))
         };
         if named.iter().filter(|suspect| suspect.is_listed).count() > 1 {
@@ -305,7 +305,7 @@ impl RetiredKey {
             )));
         }
         if named.is_empty() {
-            let all: Vec<&Suspect> = others().collect();
+            let all: Vec<&PossiblyStolenItem> = others().collect();
             let remedy = match all[..] {
                 [] => "No other machine is known here. Leave the option out".to_owned(),
                 _ => format!("Choose among these: {}", choices(&all)),
@@ -316,12 +316,12 @@ impl RetiredKey {
         }
 
         // An answer about a light copy must not clear a stolen machine that has the page's name.
-        let is_copy = |suspect: &Suspect| matches!(suspect.subject, Subject::LightCopy(_));
+        let is_copy = |suspect: &PossiblyStolenItem| matches!(suspect.subject, SuspectKind::LightCopy(_));
         let clears_copy =
             !is_stolen && named.iter().any(|suspect| is_copy(suspect) && suspect.is_stolen != Some(false));
         let meant = named.iter().filter(|suspect| !clears_copy || is_copy(suspect));
 
-        let subjects: Vec<Subject> = meant.map(|suspect| suspect.subject.clone()).collect();
+        let subjects: Vec<SuspectKind> = meant.map(|suspect| suspect.subject.clone()).collect();
         for suspect in self.suspects.iter_mut().filter(|suspect| subjects.contains(&suspect.subject)) {
             suspect.is_stolen = Some(is_stolen);
         }
@@ -329,26 +329,26 @@ impl RetiredKey {
     }
 }
 
-impl Suspect {
-    fn is_called(&self, text: &str) -> bool {
-        let has_key = match (&self.subject, key_prefix::beginning(text)) {
-            (Subject::Machine(node), Some(prefix)) => node.short_form().starts_with(prefix),
+impl PossiblyStolenItem {
+    fn matches_name(&self, text: &str) -> bool {
+        let has_key = match (&self.subject, key_prefix::parse_key_prefix(text)) {
+            (SuspectKind::Machine(node), Some(prefix)) => node.short_form().starts_with(prefix),
             _ => false,
         };
 
         has_key || is_same_name(&self.label, &spelt(text.trim())) || self.label == bare(text)
     }
 
-    fn holds(&self, review: &Review, grant: &Grant) -> bool {
+    fn holds_grant(&self, review: &OldKeyAudit, grant: &AccessGrant) -> bool {
         let is_page = matches!((&self.subject, &grant.right),
-            (Subject::Subpage(id), Right::ClaimedName { subpage, .. }) if id == subpage);
+            (SuspectKind::Subpage(id), GrantedRight::ClaimedName { subpage, .. }) if id == subpage);
 
-        is_page || review.subject(grant).as_ref() == Some(&self.subject)
+        is_page || review.suspect_for_grant(grant).as_ref() == Some(&self.subject)
     }
 
     /// The names that it holds.
-    fn names(&self, review: &Review) -> Vec<Name> {
-        let held = review.grants.iter().filter(|grant| self.holds(review, grant));
+    fn names(&self, review: &OldKeyAudit) -> Vec<Name> {
+        let held = review.grants.iter().filter(|grant| self.holds_grant(review, grant));
         let mut names: Vec<Name> =
             held.filter_map(recorded_name).take(PROBLEMS_MAX).cloned().collect();
         names.dedup();
@@ -357,19 +357,19 @@ impl Suspect {
 }
 
 /// The name of a grant that a page records, and that a vote ends.
-pub(super) fn recorded_name(grant: &Grant) -> Option<&Name> {
+pub(super) fn recorded_name(grant: &AccessGrant) -> Option<&Name> {
     match &grant.right {
-        Right::ClaimedName { name, .. }
-        | Right::OwnedName { name }
-        | Right::Service { name }
-        | Right::Agent { name } => grant.page.as_ref().map(|_| name),
+        GrantedRight::ClaimedName { name, .. }
+        | GrantedRight::OwnedName { name }
+        | GrantedRight::Service { name }
+        | GrantedRight::Agent { name } => grant.page.as_ref().map(|_| name),
         _ => None,
     }
 }
 
 /// Whether djdns can propose or request the end of a grant.
-pub(super) fn can_be_proposed_to_end(grant: &Grant) -> bool {
-    grant.right.ending() != Ending::OnThisMachine && !matches!(grant.right, Right::Pass { .. })
+pub(super) fn is_revocable_by_proposal(grant: &AccessGrant) -> bool {
+    grant.right.revocation_method() != RevocationMethod::OnThisMachine && !matches!(grant.right, GrantedRight::Pass { .. })
 }
 
 fn first_line(error: &ClientError) -> String {
@@ -378,20 +378,20 @@ fn first_line(error: &ClientError) -> String {
 
 impl Client {
     /// Reads the grants of an old key's person, and adds their machines and names to its suspects.
-    pub(crate) fn review_key(&mut self, key: &mut RetiredKey) -> Result<Review> {
+    pub(crate) fn audit_retired_key(&mut self, key: &mut RetiredKey) -> Result<OldKeyAudit> {
         let lost = self.retired_keys().lost;
         let machines = key.suspects.iter().filter_map(|suspect| match suspect.subject {
-            Subject::Machine(node) => Some(node),
+            SuspectKind::Machine(node) => Some(node),
             _ => None,
         });
         let nodes = machines.chain(lost.iter().copied()).collect();
-        let grants = self.grants(GrantsOf { page: None, keys: vec![key.old, key.new], nodes })?;
+        let grants = self.list_grants(GrantFilter { page: None, keys: vec![key.old, key.new], nodes })?;
 
-        let review = Review {
+        let review = OldKeyAudit {
             grants: grants.listed,
-            old_clubs: self.clubs_of(&key.old)?,
-            new_clubs: if key.new == key.old { Vec::new() } else { self.clubs_of(&key.new)? },
-            this_node: self.this_node(&key.old),
+            old_clubs: self.list_clubs_of_key(&key.old)?,
+            new_clubs: if key.new == key.old { Vec::new() } else { self.list_clubs_of_key(&key.new)? },
+            this_node: self.own_node_key(&key.old),
             is_restored: recovery::is_restored(self),
             unlisted: grants.unlisted,
             light_copies: self.chosen_light_copies()?,
@@ -404,10 +404,10 @@ impl Client {
     pub(crate) fn ask_about_suspects(
         &mut self,
         key: &mut RetiredKey,
-        review: &Review,
+        review: &OldKeyAudit,
         answers: &TheftAnswers,
     ) -> Result<()> {
-        key.apply(review, answers)?;
+        key.apply_answers(review, answers)?;
         if !answers.asks {
             return Ok(());
         }
@@ -433,7 +433,7 @@ impl Client {
         let mut problems = Vec::new();
 
         for mut key in self.retired_keys().keys {
-            let found = self.problems_of(&mut key).unwrap_or_else(|error| {
+            let found = self.retired_key_problems(&mut key).unwrap_or_else(|error| {
                 vec![OldKeyProblem::Unchecked { cause: first_line(&error) }]
             });
             for problem in found {
@@ -446,27 +446,27 @@ impl Client {
         problems
     }
 
-    fn problems_of(&mut self, key: &mut RetiredKey) -> Result<Vec<OldKeyProblem>> {
+    fn retired_key_problems(&mut self, key: &mut RetiredKey) -> Result<Vec<OldKeyProblem>> {
         let is_cleared = |page: &GrantPage| {
-            let subject = Subject::LightCopy(page.id);
+            let subject = SuspectKind::LightCopy(page.id);
             key.suspects.iter().any(|suspect| suspect.subject == subject && suspect.is_stolen == Some(false))
         };
         if key.is_settled() && self.chosen_light_copies()?.iter().all(is_cleared) {
             return Ok(Vec::new());
         }
 
-        let review = self.review_key(key)?;
+        let review = self.audit_retired_key(key)?;
         Ok(key.problems(&review))
     }
 
     /// The light copies that the user has joined or sent requests to. Copies that only a query brought are left out.
     fn chosen_light_copies(&mut self) -> Result<Vec<GrantPage>> {
-        let reports = self.light_reports(None)?;
+        let reports = self.light_copy_reports(None)?;
         let chosen = reports.iter().filter(|report| report.light.chosen);
 
-        let page = |report: &LightReport| {
-            let name = field::name(&report.summary.name)?;
-            Ok(GrantPage { name, id: field::id(&report.summary.page_id)? })
+        let page = |report: &LightCopyReport| {
+            let name = field::parse_name(&report.summary.name)?;
+            Ok(GrantPage { name, id: field::parse_id(&report.summary.page_id)? })
         };
         chosen.map(page).collect()
     }
@@ -481,22 +481,22 @@ mod tests {
         SecretKey::from_seed(&[n; 32]).public()
     }
 
-    fn grant(right: Right, node: u8, person: u8) -> Grant {
+    fn grant(right: GrantedRight, node: u8, person: u8) -> AccessGrant {
         let page = Some(GrantPage { name: Name::parse("club").unwrap(), id: Id::ZERO });
-        let holder = Holder::Node(key(node));
-        Grant { right, page, holder, people: vec![key(person)], is_sure: true }
+        let holder = GrantHolder::Node(key(node));
+        AccessGrant { right, page, holder, people: vec![key(person)], is_sure: true }
     }
 
-    fn machine(name: &str, node: u8) -> Grant {
-        grant(Right::Machine { name: Some(name.to_owned()), is_sealing: false }, node, 1)
+    fn machine(name: &str, node: u8) -> AccessGrant {
+        grant(GrantedRight::Machine { name: Some(name.to_owned()), is_sealing: false }, node, 1)
     }
 
-    fn service(node: u8, person: u8) -> Grant {
-        grant(Right::Service { name: Name::parse("nas.club").unwrap() }, node, person)
+    fn service(node: u8, person: u8) -> AccessGrant {
+        grant(GrantedRight::Service { name: Name::parse("nas.club").unwrap() }, node, person)
     }
 
-    fn review(grants: Vec<Grant>) -> Review {
-        Review {
+    fn review(grants: Vec<AccessGrant>) -> OldKeyAudit {
+        OldKeyAudit {
             grants,
             old_clubs: vec![Id::ZERO],
             new_clubs: Vec::new(),
@@ -507,7 +507,7 @@ mod tests {
         }
     }
 
-    fn with_stolen_laptop(review: &Review) -> RetiredKey {
+    fn with_stolen_laptop(review: &OldKeyAudit) -> RetiredKey {
         let mut retired = RetiredKey { new: key(2), ..RetiredKey::new(key(1)) };
         retired.add_suspects(review, &[]);
 
@@ -516,7 +516,7 @@ mod tests {
             kept: vec!["desktop".to_owned()],
             ..Default::default()
         };
-        retired.apply(review, &answers).unwrap();
+        retired.apply_answers(review, &answers).unwrap();
         retired
     }
 
@@ -527,14 +527,14 @@ mod tests {
         let review =
             review(vec![laptop.clone(), desktop, service(10, 1), service(11, 1), service(10, 3)]);
 
-        assert_eq!(with_stolen_laptop(&review).remaining(&review), [&laptop, &service(10, 1)]);
+        assert_eq!(with_stolen_laptop(&review).remaining_grants(&review), [&laptop, &service(10, 1)]);
     }
 
     #[test]
     fn a_machine_of_another_member_keeps_her_grants() {
         let listed_by_thief = machine("laptop", 10);
-        let listed_by_owner = Grant { people: vec![key(3)], ..machine("server", 10) };
-        let owners_service = Grant { is_sure: false, ..service(10, 3) };
+        let listed_by_owner = AccessGrant { people: vec![key(3)], ..machine("server", 10) };
+        let owners_service = AccessGrant { is_sure: false, ..service(10, 3) };
         let review = review(vec![
             listed_by_thief.clone(),
             listed_by_owner,
@@ -542,7 +542,7 @@ mod tests {
             machine("desktop", 11),
         ]);
 
-        assert_eq!(with_stolen_laptop(&review).remaining(&review), [&listed_by_thief]);
+        assert_eq!(with_stolen_laptop(&review).remaining_grants(&review), [&listed_by_thief]);
     }
 
     #[test]

@@ -4,18 +4,18 @@ use super::NewAnchor;
 use crate::{
     api::report::{
         peers::JoinState,
-        replacement::{Comparison, NameSource, Rosters, SomeKeys},
+        replacement::{ReplacementComparison, NameSource, RosterComparison, KeySample},
     },
-    client::signing::Acquaintances,
+    client::signing::KeyNames,
     util::{plural::counted, sort::Order as _},
 };
 
 /// Both pages, and which participants of the page in use have signed the new page.
-pub(crate) fn describe(
+pub(crate) fn describe_replacement(
     anchor: &NewAnchor,
-    comparison: &Comparison,
+    comparison: &ReplacementComparison,
     is_participant: bool,
-    people: &Acquaintances,
+    people: &KeyNames,
 ) -> String {
     let source = match comparison.source {
         NameSource::Anchor => "already comes from another page, which you trusted before",
@@ -32,7 +32,7 @@ pub(crate) fn describe(
     let is_missing =
         comparison.fetch.as_ref().is_some_and(|fetch| fetch.state() != JoinState::Fetched);
     match &comparison.rosters {
-        Some(rosters) => lines.extend(signatures(rosters, people)),
+        Some(rosters) => lines.extend(describe_signers(rosters, people)),
         None if is_missing => {
             lines.push("The new page has not arrived, so the pages cannot be compared".to_owned());
         }
@@ -42,8 +42,8 @@ pub(crate) fn describe(
     lines.join("\n")
 }
 
-fn signatures(rosters: &Rosters, people: &Acquaintances) -> Vec<String> {
-    let Rosters { signed, unsigned, listed, shared, is_older } = rosters;
+fn describe_signers(rosters: &RosterComparison, people: &KeyNames) -> Vec<String> {
+    let RosterComparison { signed, unsigned, listed, shared, is_older } = rosters;
     let mut lines = vec![format!(
         "Participants of the page in use who have signed anything on the new page: {} of {}",
         signed.count,
@@ -51,7 +51,7 @@ fn signatures(rosters: &Rosters, people: &Acquaintances) -> Vec<String> {
     )];
     for (label, keys) in [("signed", signed), ("no signature found", unsigned)] {
         if keys.count > 0 {
-            lines.push(format!("  {label}: {}", names(keys, people)));
+            lines.push(format!("  {label}: {}", format_key_names(keys, people)));
         }
     }
     lines.push(format!(
@@ -64,8 +64,8 @@ fn signatures(rosters: &Rosters, people: &Acquaintances) -> Vec<String> {
     lines
 }
 
-fn names(keys: &SomeKeys, people: &Acquaintances) -> String {
-    let mut names: Vec<String> = keys.first.iter().map(|key| people.short(key)).collect();
+fn format_key_names(keys: &KeySample, people: &KeyNames) -> String {
+    let mut names: Vec<String> = keys.first.iter().map(|key| people.name_or_abbreviation(key)).collect();
     names.order();
     match keys.count.saturating_sub(names.len()) {
         0 => names.join(", "),

@@ -4,16 +4,16 @@
 //! not at the start of a cell. So a cell may begin after any `;`, tab or line break inside a field.
 
 /// Characters after which a cell may begin.
-const BREAKS: [char; 4] = [';', '\t', '\n', '\r'];
+const CELL_SEPARATORS: [char; 4] = [';', '\t', '\n', '\r'];
 
 /// Characters that begin a formula, and their full-width forms.
-const FORMULA: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
+const FORMULA_PREFIXES: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
 /// Formats one line. An apostrophe goes in front of every possible cell that would begin a formula.
-pub(crate) fn line(fields: &[String]) -> String {
+pub(crate) fn format_line(fields: &[String]) -> String {
     let field = |text: &String| {
-        let text: String = text.split_inclusive(BREAKS).flat_map(guard).collect();
-        match text.contains(['"', ',']) || text.contains(BREAKS) {
+        let text: String = text.split_inclusive(CELL_SEPARATORS).flat_map(escape_formula).collect();
+        match text.contains(['"', ',']) || text.contains(CELL_SEPARATORS) {
             true => quote(&text),
             false => text,
         }
@@ -23,7 +23,7 @@ pub(crate) fn line(fields: &[String]) -> String {
 
 /// Formats a line as versions 0.1 and 0.2 did, which guarded only the start of a field. Their exports can still be
 /// checked.
-pub(crate) fn legacy_line(fields: &[String]) -> String {
+pub(crate) fn format_legacy_line(fields: &[String]) -> String {
     let field = |text: &String| {
         let guard = if text.starts_with(['=', '+', '-', '@']) { "'" } else { "" };
         let text = format!("{guard}{text}");
@@ -33,9 +33,9 @@ pub(crate) fn legacy_line(fields: &[String]) -> String {
 }
 
 /// Spreadsheets may drop spaces and quotes at the start of a cell.
-fn guard(cell: &str) -> [&str; 2] {
+fn escape_formula(cell: &str) -> [&str; 2] {
     let content = cell.trim_start_matches(|c: char| c == '"' || c.is_whitespace());
-    [if content.starts_with(FORMULA) { "'" } else { "" }, cell]
+    [if content.starts_with(FORMULA_PREFIXES) { "'" } else { "" }, cell]
 }
 
 fn quote(text: &str) -> String {
@@ -55,7 +55,7 @@ mod tests {
     #[test]
     fn values_are_quoted_and_no_formula_is_written() {
         let check = |text: &str, expect: &str| {
-            assert_eq!(line(&["a".into(), text.into()]), format!("a,{expect}\r\n"));
+            assert_eq!(format_line(&["a".into(), text.into()]), format!("a,{expect}\r\n"));
         };
         check("b,\"c\"", "\"b,\"\"c\"\"\"");
         check("=x", "'=x");
@@ -72,9 +72,9 @@ mod tests {
         fn no_cell_is_a_formula_where_semicolons_split(
             fields in prop::collection::vec("[a=+@;,\" \t\r\n-]{0,8}", 1..4),
         ) {
-            let line = line(&[&["1".to_owned()], &fields[..]].concat());
-            for cell in line.split(BREAKS) {
-                prop_assert!(!cell.trim_start_matches(['"', ' ']).starts_with(FORMULA), "{line:?}");
+            let line = format_line(&[&["1".to_owned()], &fields[..]].concat());
+            for cell in line.split(CELL_SEPARATORS) {
+                prop_assert!(!cell.trim_start_matches(['"', ' ']).starts_with(FORMULA_PREFIXES), "{line:?}");
             }
         }
     }

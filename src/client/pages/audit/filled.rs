@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use super::{AuditFormat, after_row};
+use super::{AuditFormat, strip_row_prefix};
 use crate::{
     api::report::history::{AuditRow, RowKind},
     node::log::replay::Cause,
@@ -13,18 +13,18 @@ use crate::{
 };
 
 /// The numbers of the file's first and last row, or how the file differs. `None` if no filled hole explains a difference.
-pub(super) fn check(
+pub(super) fn verify_pre_backfill_export(
     rows: &[AuditRow],
     body: &str,
     format: AuditFormat,
 ) -> Option<Result<(u64, u64), String>> {
-    let mut walk = Walk::new(rows);
-    let result = walk.compare(body, format);
+    let mut walk = ExportMatcher::new(rows);
+    let result = walk.compare_export(body, format);
     walk.is_older.then_some(result)
 }
 
 /// Follows the rows of a file through the log.
-struct Walk<'a> {
+struct ExportMatcher<'a> {
     rows: &'a [AuditRow],
     /// The places of the rows that have filled a hole, and that the file has not had yet.
     fetched: HashMap<&'a str, usize>,
@@ -34,24 +34,24 @@ struct Walk<'a> {
     is_older: bool,
 }
 
-impl<'a> Walk<'a> {
-    fn new(rows: &'a [AuditRow]) -> Walk<'a> {
+impl<'a> ExportMatcher<'a> {
+    fn new(rows: &'a [AuditRow]) -> ExportMatcher<'a> {
         let mut fetched = HashMap::new();
         for (place, row) in rows.iter().enumerate() {
-            if is_fetched(row) {
+            if is_backfilled(row) {
                 fetched.insert(row.id.as_str(), place);
             }
         }
-        Walk { rows, fetched, next: None, is_older: false }
+        ExportMatcher { rows, fetched, next: None, is_older: false }
     }
 
-    fn compare(&mut self, body: &str, format: AuditFormat) -> Result<(u64, u64), String> {
+    fn compare_export(&mut self, body: &str, format: AuditFormat) -> Result<(u64, u64), String> {
         let mut first = None;
         let mut previous: Option<AuditRow> = None;
 
         for line in body.split_inclusive('\n') {
             let due = previous.as_ref().map(|row| row.number.saturating_add(1));
-            let Some(filed) = parse(line.trim_end(), format) else {
+            let Some(filed) = parse_row(line.trim_end(), format) else {
                 return Err(format!("row {} is altered", due.unwrap_or(1)));
             };
             if let Some(due) = due.filter(|due| *due != filed.number) {
@@ -59,7 +59,7 @@ impl<'a> Walk<'a> {
             }
 
             let number = filed.number;
-            let Some(mut expected) = self.expected(&filed) else {
+            let Some(mut expected) = self.next_expected_row(&filed) else {
                 return Err(format!("row {number} is altered, or a row before it is missing"));
             };
 
@@ -71,7 +71,7 @@ impl<'a> Walk<'a> {
                     previous => expected.chained_to(previous.as_ref()),
                 };
             }
-            if after_row(line, &expected, format) != Some("") {
+            if strip_row_prefix(line, &expected, format) != Some("") {
                 return Err(format!("row {number} is altered"));
             }
 
@@ -84,7 +84,7 @@ impl<'a> Walk<'a> {
     }
 
     /// The contents that a row of the file has to have, and advances in the log. `None` if the row cannot stand at this place.
-    fn expected(&mut self, filed: &AuditRow) -> Option<AuditRow> {
+    fn next_expected_row(&mut self, filed: &AuditRow) -> Option<AuditRow> {
         let is_same = |row: &AuditRow| {
             row.id == filed.id
                 && row.kind == filed.kind
@@ -109,16 +109,16 @@ impl<'a> Walk<'a> {
 
         let place = self.fetched.remove(filed.id.as_str())?;
         if filed.kind == String::from(RowKind::Jump) {
-            self.replaced_snapshot(filed, place)
+            self.match_replaced_snapshot(filed, place)
         } else {
-            self.moved_statement(filed, place)
+            self.match_moved_statement(filed, place)
         }
     }
 
     /// The row of a snapshot, if the log has the fetched history up to its seal instead.
-    fn replaced_snapshot(&mut self, filed: &AuditRow, seal: usize) -> Option<AuditRow> {
+    fn match_replaced_snapshot(&mut self, filed: &AuditRow, seal: usize) -> Option<AuditRow> {
         let filled = self.rows.get(self.next.unwrap_or(seal)..=seal)?;
-        let is_of_snapshot = |row: &AuditRow| row.time == filed.time && is_fetched(row);
+        let is_of_snapshot = |row: &AuditRow| row.time == filed.time && is_backfilled(row);
         if filled.last()?.kind != String::from(RowKind::Seal) || !filled.iter().all(is_of_snapshot)
         {
             return None;
@@ -130,7 +130,7 @@ impl<'a> Walk<'a> {
     }
 
     /// The row of a statement that arrived after a snapshot, and that the log now has before the seal that lists it.
-    fn moved_statement(&mut self, filed: &AuditRow, place: usize) -> Option<AuditRow> {
+    fn match_moved_statement(&mut self, filed: &AuditRow, place: usize) -> Option<AuditRow> {
         let row = &self.rows[place];
         let is_earlier = self.next.is_none_or(|next| self.is_older && place < next);
         if !is_earlier || row.kind == String::from(RowKind::Seal) {
@@ -143,7 +143,7 @@ impl<'a> Walk<'a> {
 }
 
 /// Whether a row has filled a hole. Such a row has the time of the snapshot that it replaces.
-fn is_fetched(row: &AuditRow) -> bool {
+fn is_backfilled(row: &AuditRow) -> bool {
     let is_kind = |kind: RowKind| row.kind == String::from(kind);
     row.cause == String::from(Cause::Fetched)
         && !is_kind(RowKind::Founded)
@@ -151,7 +151,7 @@ fn is_fetched(row: &AuditRow) -> bool {
 }
 
 /// Reads a line of an export. In CSV, `what` keeps the guards against formulas, which a snapshot's row does not have.
-fn parse(line: &str, format: AuditFormat) -> Option<AuditRow> {
+fn parse_row(line: &str, format: AuditFormat) -> Option<AuditRow> {
     if format == AuditFormat::Json {
         return serde_json::from_str(line).ok();
     }
@@ -175,7 +175,7 @@ fn parse(line: &str, format: AuditFormat) -> Option<AuditRow> {
 #[cfg(test)]
 mod tests {
     use super::{
-        super::{check, write},
+        super::{verify_export, format_rows},
         *,
     };
 
@@ -223,7 +223,7 @@ mod tests {
     fn checked(file: &[AuditRow]) -> Result<(u64, u64), String> {
         let log = chain(&[&[FOUNDED][..], &FETCHED, &LATER].concat());
         let [json, csv] = [AuditFormat::Json, AuditFormat::Csv]
-            .map(|format| check(&log, &write(&Vec::from_iter(file), format)));
+            .map(|format| verify_export(&log, &format_rows(&Vec::from_iter(file), format)));
         assert_eq!(json, csv);
         json
     }

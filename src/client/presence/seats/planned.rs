@@ -6,7 +6,7 @@
 use super::SeatLoan;
 use crate::{
     api::{request::Draft, seats::SeatProblem, user_files::UserFile},
-    client::{Client, ClientError, PresenceUpdate, Result, presence::update_node, signing},
+    client::{Client, ClientError, PresenceUpdate, Result, presence::update_sealing_node, signing},
     clock,
     governance::presence::Presence,
     id::Id,
@@ -15,9 +15,9 @@ use crate::{
 };
 
 /// The most choices that are remembered (choice: as many as requests to join).
-const ROWS_MAX: usize = 64;
+const PLANNED_LOANS_MAX: usize = 64;
 /// Seconds after which a choice is forgotten (choice: a newcomer may open her laptop months after the admission).
-const ROW_LIFETIME: u64 = 365 * 86_400;
+const PLAN_LIFETIME_SECS: u64 = 365 * 86_400;
 /// The longest name of a delegate (choice: more than a key).
 const DELEGATE_CHARS_MAX: usize = 100;
 
@@ -46,15 +46,15 @@ impl LoanChoice {
 
 /// A line of the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Row {
+pub(crate) struct PlannedLoanRow {
     page: Id,
     key: PublicKey,
     chosen: u64,
     choice: LoanChoice,
 }
 
-impl Row {
-    pub(crate) fn parse(line: &str) -> Option<Row> {
+impl PlannedLoanRow {
+    pub(crate) fn parse(line: &str) -> Option<PlannedLoanRow> {
         let mut words = line.splitn(5, ' ');
         let page = Id::from_hex(words.next()?)?;
         let key = PublicKey::parse(words.next()?).ok()?;
@@ -62,11 +62,11 @@ impl Row {
         let allow_concentration = words.next()?.parse().ok()?;
 
         let choice = LoanChoice::new(words.next()?, allow_concentration).ok()?;
-        Some(Row { page, key, chosen, choice })
+        Some(PlannedLoanRow { page, key, chosen, choice })
     }
 
-    fn line(&self) -> String {
-        let Row { page, key, chosen, choice } = self;
+    fn to_line(&self) -> String {
+        let PlannedLoanRow { page, key, chosen, choice } = self;
         format!("{page} {key} {chosen} {} {}\n", choice.allow_concentration, choice.delegate)
     }
 }
@@ -91,12 +91,12 @@ impl FirstLoan {
 
 impl Client {
     /// Remembers what a newcomer has chosen with her request to join. It replaces an earlier choice.
-    pub(crate) fn plan_loan(&self, page: Id, key: PublicKey, choice: Option<LoanChoice>) {
-        let new = choice.map(|choice| Row { page, key, chosen: clock::now(), choice });
+    pub(crate) fn save_planned_loan(&self, page: Id, key: PublicKey, choice: Option<LoanChoice>) {
+        let new = choice.map(|choice| PlannedLoanRow { page, key, chosen: clock::now(), choice });
         let changed = || {
             let before = self.planned_loans();
             let others = before.iter().filter(|row| (row.page, row.key) != (page, key));
-            let rows: Vec<Row> = new.iter().chain(others).take(ROWS_MAX).cloned().collect();
+            let rows: Vec<PlannedLoanRow> = new.iter().chain(others).take(PLANNED_LOANS_MAX).cloned().collect();
             (rows != before).then_some(rows)
         };
 
@@ -105,7 +105,7 @@ impl Client {
             && let Some(_lock) = self.try_to_lock_user_files()
             && let Some(rows) = changed()
         {
-            let text: String = rows.iter().map(Row::line).collect();
+            let text: String = rows.iter().map(PlannedLoanRow::to_line).collect();
             self.try_to_write_user_file(UserFile::Loans, text.as_bytes());
         }
     }
@@ -113,7 +113,7 @@ impl Client {
     /// The loan that a key's first presence has to make. A later presence ends the plan.
     ///
     /// A loan that cannot be made is a warning, because the page needs the newcomer's node all the more.
-    pub(in crate::client::presence) fn first_loan(
+    pub(in crate::client::presence) fn prepare_first_loan(
         &mut self,
         page: &str,
         key: PublicKey,
@@ -124,16 +124,16 @@ impl Client {
             return Ok(None);
         }
 
-        let draft = signing::draft(self, page, &key, Vec::new(), 0)?;
+        let draft = signing::fetch_participant_draft(self, page, &key, Vec::new(), 0)?;
         let Some(row) = rows.iter().find(|row| (row.page, row.key) == (draft.page, key)) else {
             return Ok(None);
         };
         if names_node || has_node(&draft) {
-            self.plan_loan(draft.page, key, None);
+            self.save_planned_loan(draft.page, key, None);
             return Ok(None);
         }
 
-        let delegate = match self.member_called(page, &row.choice.delegate) {
+        let delegate = match self.find_member_by_name(page, &row.choice.delegate) {
             Ok(delegate) if delegate != key => delegate,
             Ok(_) => return Ok(None),
             Err(error) => {
@@ -153,31 +153,31 @@ impl Client {
         key: PublicKey,
     ) {
         if let Some(seat) = &loan.seat {
-            self.plan_loan(loan.page, key, None);
-            self.note_seat_loan(seat, false);
+            self.save_planned_loan(loan.page, key, None);
+            self.report_seat_loan(seat, false);
         }
     }
 
     /// The newcomer's settings, if another process has made her loan already. Hosting the page would take the seat back.
-    pub(crate) fn keep_first_loan(
+    pub(crate) fn find_completed_first_loan(
         &mut self,
         page: &str,
         key: &SecretKey,
     ) -> Result<Option<PresenceUpdate>> {
-        let draft = signing::draft(self, page, &key.public(), Vec::new(), 0)?;
+        let draft = signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?;
         if !draft.presence.as_ref().is_some_and(Presence::is_seat_lent) {
             return Ok(None);
         }
 
-        update_node(self, page, key, &mut |_, _| Ok(())).map(Some)
+        update_sealing_node(self, page, key, &mut |_, _| Ok(())).map(Some)
     }
 
     /// The choices that a first presence could not carry out.
-    pub(super) fn failed_plans(&mut self) -> Vec<SeatProblem> {
+    pub(super) fn failed_loan_problems(&mut self) -> Vec<SeatProblem> {
         let mut problems = Vec::new();
 
-        for Row { page, key, choice, .. } in self.planned_loans() {
-            if let Ok(draft) = signing::drafted(self, &page.to_string(), &key, Vec::new(), 0)
+        for PlannedLoanRow { page, key, choice, .. } in self.planned_loans() {
+            if let Ok(draft) = signing::fetch_draft_unchecked(self, &page.to_string(), &key, Vec::new(), 0)
                 && draft.presence.as_ref().is_some_and(|own| own.own_node().is_some())
             {
                 problems.push(SeatProblem::NotLent { page: draft.name, delegate: choice.delegate });
@@ -188,12 +188,12 @@ impl Client {
     }
 
     /// The rows of the file, newest first.
-    fn planned_loans(&self) -> Vec<Row> {
+    fn planned_loans(&self) -> Vec<PlannedLoanRow> {
         let bytes = self.read_user_file(UserFile::Loans);
         let text = String::from_utf8_lossy(&bytes);
 
-        let rows = text.lines().filter_map(Row::parse).take(ROWS_MAX);
-        rows.filter(|row| clock::now() <= row.chosen.saturating_add(ROW_LIFETIME)).collect()
+        let rows = text.lines().filter_map(PlannedLoanRow::parse).take(PLANNED_LOANS_MAX);
+        rows.filter(|row| clock::now() <= row.chosen.saturating_add(PLAN_LIFETIME_SECS)).collect()
     }
 }
 
@@ -207,13 +207,13 @@ mod tests {
 
     #[test]
     fn a_choice_is_read_back() {
-        let row = Row {
+        let row = PlannedLoanRow {
             page: Id::hash(&[b"page"]),
             key: SecretKey::from_seed(&[1; 32]).public(),
             chosen: 7,
             choice: LoanChoice::new(" Zoë O'Neil ", true).unwrap(),
         };
-        assert_eq!(Row::parse(row.line().trim_end()), Some(row));
+        assert_eq!(PlannedLoanRow::parse(row.to_line().trim_end()), Some(row));
 
         for wrong in ["", " ", "ann\nben", &"x".repeat(DELEGATE_CHARS_MAX + 1)] {
             assert!(LoanChoice::new(wrong, false).is_err(), "{wrong:?}");

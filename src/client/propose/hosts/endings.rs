@@ -11,21 +11,21 @@ use crate::{
 };
 
 /// The endings of a home network's names. The page's name takes their place.
-const LOCAL_ENDINGS: [&str; 7] =
+const LOCAL_SUFFIXES: [&str; 7] =
     ["home.arpa", "fritz.box", "lan", "local", "home", "internal", "localdomain"];
 /// No home network uses these top-level domains as its own ending.
-const WORLD_ENDINGS: [&str; 3] = ["com.", "net.", "org."];
+const PUBLIC_TLDS: [&str; 3] = ["com.", "net.", "org."];
 
 /// The endings that a page's name replaces.
-pub(super) struct Endings<'a> {
+pub(super) struct SuffixMapping<'a> {
     pub page: &'a Name,
     /// The ending that the user has chosen, besides the local endings.
     pub chosen: Option<Name>,
 }
 
-impl Endings<'_> {
+impl SuffixMapping<'_> {
     /// `None` for a name outside of the page.
-    pub(crate) fn owner(&self, name: &Name) -> Option<Owner> {
+    pub(crate) fn map_to_page_name(&self, name: &Name) -> Option<Owner> {
         if let Ok(owner) = name.relative_to(self.page) {
             return Some(owner);
         }
@@ -36,7 +36,7 @@ impl Endings<'_> {
             return None;
         }
 
-        for ending in LOCAL_ENDINGS {
+        for ending in LOCAL_SUFFIXES {
             if let Ok(owner) = Name::parse(ending).and_then(|ending| name.relative_to(&ending))
                 && !owner.is_apex()
             {
@@ -50,7 +50,7 @@ impl Endings<'_> {
 }
 
 /// A public domain in which names of a list end.
-pub(crate) struct CommonEnding {
+pub(crate) struct CommonSuffix {
     pub ending: Name,
     /// The number of these names.
     pub count: usize,
@@ -58,9 +58,9 @@ pub(crate) struct CommonEnding {
     pub example: (Name, Name),
 }
 
-impl CommonEnding {
+impl CommonSuffix {
     /// The longest ending that the most of the left-out names share. A single name counts only if the list has no other name.
-    pub(super) fn of(left_out: &[&Name], has_others: bool, page: &Name) -> Option<CommonEnding> {
+    pub(super) fn find(left_out: &[&Name], has_others: bool, page: &Name) -> Option<CommonSuffix> {
         if is_reverse_zone(page) {
             return None;
         }
@@ -73,7 +73,7 @@ impl CommonEnding {
                 // `nas.box` may end in `box`, but `nas.example.de` does not end in `de`.
                 let is_candidate = match ending.labels().count() {
                     0 => false,
-                    1 => is_short && !WORLD_ENDINGS.contains(&ending.to_string().as_str()),
+                    1 => is_short && !PUBLIC_TLDS.contains(&ending.to_string().as_str()),
                     _ => true,
                 };
                 if is_candidate {
@@ -94,6 +94,6 @@ impl CommonEnding {
             return None;
         }
         let renamed = first.relative_to(&ending).and_then(|owner| owner.at(page)).ok()?;
-        Some(CommonEnding { ending, count, example: (first.clone(), renamed) })
+        Some(CommonSuffix { ending, count, example: (first.clone(), renamed) })
     }
 }

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, net::IpAddr};
 
 use crate::{
     client::{
-        pages::file_format::{LineKind, ListFormat, address, dnsmasq_option, without_comment},
+        pages::file_format::{LineKind, NameListFormat, parse_address, parse_dnsmasq_option, strip_comment},
         propose::typed,
     },
     page::{name::Name, rdata, record::RecordType},
@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The options that give names too, or that refer to further files.
-const UNREAD_OPTIONS: [&str; 17] = [
+const UNSUPPORTED_OPTIONS: [&str; 17] = [
     "dhcp-host",
     "mx-host",
     "srv-host",
@@ -36,16 +36,16 @@ const UNREAD_OPTIONS: [&str; 17] = [
 
 /// A record, with its names as the file has them.
 #[derive(Clone)]
-pub(super) struct Row {
+pub(super) struct NameListRecord {
     pub line: usize,
     pub name: Name,
     pub ttl: Option<u32>,
     pub rtype: RecordType,
-    pub data: Vec<Field>,
+    pub data: Vec<RdataField>,
 }
 
 #[derive(Clone)]
-pub(super) enum Field {
+pub(super) enum RdataField {
     /// As in a zone file.
     Text(String),
     Name(Name),
@@ -87,9 +87,9 @@ pub(super) struct LineError {
 
 /// The records of a list.
 #[derive(Default)]
-pub(super) struct Lines {
-    pub rows: Vec<Row>,
-    /// The [`UNREAD_OPTIONS`] that the file has.
+pub(super) struct ParsedNameList {
+    pub rows: Vec<NameListRecord>,
+    /// The [`UNSUPPORTED_OPTIONS`] that the file has.
     pub unread: Vec<&'static str>,
     /// The zones in which Unbound gives every name the records of the zone's own name.
     redirected: BTreeSet<Name>,
@@ -97,31 +97,31 @@ pub(super) struct Lines {
     line: usize,
 }
 
-impl Lines {
-    pub(crate) fn read(text: &str, format: ListFormat) -> Result<Lines, LineError> {
-        let mut lines = Lines::default();
+impl ParsedNameList {
+    pub(crate) fn read(text: &str, format: NameListFormat) -> Result<ParsedNameList, LineError> {
+        let mut lines = ParsedNameList::default();
         let result = match format {
-            ListFormat::Pihole => lines.read_pihole(text),
-            ListFormat::Hosts => lines.read_each(text, Lines::read_host),
-            ListFormat::Dnsmasq => lines.read_each(text, Lines::read_dnsmasq),
-            ListFormat::Unbound => lines.read_each(text, Lines::read_unbound),
+            NameListFormat::Pihole => lines.read_pihole(text),
+            NameListFormat::Hosts => lines.read_each_line(text, ParsedNameList::read_host),
+            NameListFormat::Dnsmasq => lines.read_each_line(text, ParsedNameList::read_dnsmasq),
+            NameListFormat::Unbound => lines.read_each_line(text, ParsedNameList::read_unbound),
         };
         result.map_err(|fault| LineError { line: lines.line, fault })?;
 
         let mut wildcards = Vec::new();
         for row in lines.rows.iter().filter(|row| lines.redirected.contains(&row.name)) {
             if let Ok(name) = Name::parse(&format!("*.{}", row.name)) {
-                wildcards.push(Row { name, ..row.clone() });
+                wildcards.push(NameListRecord { name, ..row.clone() });
             }
         }
         lines.rows.extend(wildcards);
         Ok(lines)
     }
 
-    fn read_each(
+    fn read_each_line(
         &mut self,
         text: &str,
-        read: fn(&mut Lines, &str) -> Result<(), LineFault>,
+        read: fn(&mut ParsedNameList, &str) -> Result<(), LineFault>,
     ) -> Result<(), LineFault> {
         for line in text.lines() {
             self.line += 1;
@@ -146,7 +146,7 @@ impl Lines {
             let mut source = text.lines().enumerate().peekable();
             let values = settings.get("dns").and_then(|dns| dns.get(key)?.as_array());
             for value in values.into_iter().flatten().filter_map(toml::Value::as_str) {
-                while source.next_if(|(_, line)| !without_comment(line).contains(value)).is_some() {
+                while source.next_if(|(_, line)| !strip_comment(line).contains(value)).is_some() {
                 }
                 self.line = source.peek().map_or(1, |(index, _)| index + 1);
                 match key {
@@ -159,17 +159,17 @@ impl Lines {
     }
 
     fn read_host(&mut self, line: &str) -> Result<(), LineFault> {
-        let line = without_comment(line);
-        if line.contains('=') && dnsmasq_option(line).is_some() {
+        let line = strip_comment(line);
+        if line.contains('=') && parse_dnsmasq_option(line).is_some() {
             return self.read_dnsmasq(line);
         }
-        if LineKind::of(line) == LineKind::Record {
+        if LineKind::classify(line) == LineKind::Record {
             return Err(LineFault::Record);
         }
 
         let words: Vec<&str> = line.split_whitespace().collect();
         let [first, names @ ..] = &words[..] else { return Ok(()) };
-        let address = address(first).filter(|_| !names.is_empty()).ok_or(LineFault::Host)?;
+        let address = parse_address(first).filter(|_| !names.is_empty()).ok_or(LineFault::Host)?;
         self.add_address(names, None, address)
     }
 
@@ -181,12 +181,12 @@ impl Lines {
             return Ok(());
         }
 
-        match dnsmasq_option(line) {
+        match parse_dnsmasq_option(line) {
             Some(("address", value)) => self.read_domains(value),
             Some(("host-record", value)) => self.read_host_record(value),
-            Some(("cname", value)) => self.read_aliases(without_comment(value)),
+            Some(("cname", value)) => self.read_aliases(strip_comment(value)),
             Some((option, _)) => {
-                self.skip(option);
+                self.record_unsupported_option(option);
                 Ok(())
             }
             None => self.read_host(line),
@@ -201,7 +201,7 @@ impl Lines {
         if target.is_empty() || target == "#" {
             return Ok(());
         }
-        let address = address(target).ok_or_else(|| LineFault::NoAddress(target.to_owned()))?;
+        let address = parse_address(target).ok_or_else(|| LineFault::NoAddress(target.to_owned()))?;
 
         // `#` stands for all domains of the world.
         for domain in domains.split('/').filter(|domain| !["#", ""].contains(domain)) {
@@ -216,9 +216,9 @@ impl Lines {
 
     /// Reads `NAME[,NAME…],[IPV4],[IPV6][,TTL]`.
     fn read_host_record(&mut self, value: &str) -> Result<(), LineFault> {
-        let (mut names, ttl) = list_and_ttl(value);
-        let addresses: Vec<IpAddr> = names.iter().filter_map(|word| address(word)).collect();
-        names.retain(|word| address(word).is_none());
+        let (mut names, ttl) = split_list_and_ttl(value);
+        let addresses: Vec<IpAddr> = names.iter().filter_map(|word| parse_address(word)).collect();
+        names.retain(|word| parse_address(word).is_none());
 
         // A mistyped address would become a name.
         let is_numeric = |word: &str| word.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
@@ -237,9 +237,9 @@ impl Lines {
 
     /// Reads `ALIAS[,ALIAS…],TARGET[,TTL]`.
     fn read_aliases(&mut self, value: &str) -> Result<(), LineFault> {
-        let (mut names, ttl) = list_and_ttl(value);
+        let (mut names, ttl) = split_list_and_ttl(value);
         let target = names.pop().filter(|_| !names.is_empty()).ok_or(LineFault::Alias)?;
-        self.add(&names, ttl, RecordType::CNAME, &[Field::Name(name(target)?)])
+        self.add_record(&names, ttl, RecordType::CNAME, &[RdataField::Name(parse_name(target)?)])
     }
 
     fn read_unbound(&mut self, line: &str) -> Result<(), LineFault> {
@@ -250,13 +250,13 @@ impl Lines {
         match option {
             "local-data" => return self.read_local_data(value.trim()),
             "local-zone" => {
-                let words = without_comment(value).split_whitespace();
+                let words = strip_comment(value).split_whitespace();
                 let words: Vec<&str> = words.map(|word| word.trim_matches(['"', '\''])).collect();
                 if let [zone, "redirect" | "inform_redirect"] = words[..] {
-                    self.redirected.extend(name(zone).ok());
+                    self.redirected.extend(parse_name(zone).ok());
                 }
             }
-            _ => self.skip(option),
+            _ => self.record_unsupported_option(option),
         }
         Ok(())
     }
@@ -268,7 +268,7 @@ impl Lines {
             return Err(look_alike.map_or(LineFault::LocalData, LineFault::LookAlike));
         };
         let (record, after) = value[1..].split_once(quote).ok_or(LineFault::LocalData)?;
-        if !without_comment(after).is_empty() {
+        if !strip_comment(after).is_empty() {
             return Err(LineFault::LocalData);
         }
 
@@ -296,7 +296,7 @@ impl Lines {
         }
         if let [only] = data[..]
             && [RecordType::A, RecordType::AAAA].contains(&rtype)
-            && address(only).is_some_and(|address| !is_shared(address))
+            && parse_address(only).is_some_and(|address| !is_shareable_address(address))
         {
             return Ok(());
         }
@@ -304,15 +304,15 @@ impl Lines {
         let mut fields = Vec::new();
         for (position, word) in data.into_iter().enumerate() {
             fields.push(match rdata::is_name_field(rtype, position) && word != "." {
-                true => Field::Name(name(word)?),
-                false => Field::Text(word.clone()),
+                true => RdataField::Name(parse_name(word)?),
+                false => RdataField::Text(word.clone()),
             });
         }
-        self.add(&[owner], ttl, rtype, &fields)
+        self.add_record(&[owner], ttl, rtype, &fields)
     }
 
-    fn skip(&mut self, option: &str) {
-        if let Some(option) = UNREAD_OPTIONS.iter().find(|unread| **unread == option)
+    fn record_unsupported_option(&mut self, option: &str) {
+        if let Some(option) = UNSUPPORTED_OPTIONS.iter().find(|unread| **unread == option)
             && !self.unread.contains(option)
         {
             self.unread.push(option);
@@ -325,43 +325,43 @@ impl Lines {
         ttl: Option<u32>,
         address: IpAddr,
     ) -> Result<(), LineFault> {
-        if !is_shared(address) {
+        if !is_shareable_address(address) {
             return Ok(());
         }
         let rtype = if address.is_ipv4() { RecordType::A } else { RecordType::AAAA };
-        self.add(names, ttl, rtype, &[Field::Text(address.to_string())])
+        self.add_record(names, ttl, rtype, &[RdataField::Text(address.to_string())])
     }
 
-    fn add(
+    fn add_record(
         &mut self,
         names: &[&str],
         ttl: Option<u32>,
         rtype: RecordType,
-        data: &[Field],
+        data: &[RdataField],
     ) -> Result<(), LineFault> {
         for text in names {
-            let name = name(text)?;
-            self.rows.push(Row { line: self.line, name, ttl, rtype, data: data.to_vec() });
+            let name = parse_name(text)?;
+            self.rows.push(NameListRecord { line: self.line, name, ttl, rtype, data: data.to_vec() });
         }
         Ok(())
     }
 }
 
 /// The items of a list of dnsmasq, and the TTL at its end.
-fn list_and_ttl(value: &str) -> (Vec<&str>, Option<u32>) {
+fn split_list_and_ttl(value: &str) -> (Vec<&str>, Option<u32>) {
     let items = value.split(',').map(|item| item.trim().trim_matches('"'));
     let mut items: Vec<&str> = items.filter(|item| !item.is_empty()).collect();
     let ttl = items.pop_if(|last| last.parse::<u32>().is_ok()).and_then(|ttl| ttl.parse().ok());
     (items, ttl)
 }
 
-fn name(text: &str) -> Result<Name, LineFault> {
-    let ascii = typed::host_text(text, text.starts_with("*.")).map_err(LineFault::Name)?;
-    Name::parse(&ascii).map_err(|refusal| LineFault::Name(typed::explain(refusal)))
+fn parse_name(text: &str) -> Result<Name, LineFault> {
+    let ascii = typed::to_ascii_host_name(text, text.starts_with("*.")).map_err(LineFault::Name)?;
+    Name::parse(&ascii).map_err(|refusal| LineFault::Name(typed::explain_name_error(refusal)))
 }
 
 /// Whether an address means the same machine for every reader. The system's own lines and blocked names have other addresses.
-fn is_shared(address: IpAddr) -> bool {
+fn is_shareable_address(address: IpAddr) -> bool {
     let is_special = match address {
         IpAddr::V4(address) => address.is_broadcast(),
         IpAddr::V6(address) => address.segments()[0] >= 0xfe00,

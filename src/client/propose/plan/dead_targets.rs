@@ -1,9 +1,9 @@
 //! Warns an author of the aliases and other records that her change leaves without a target.
 
-use super::Plan;
+use super::EditPlan;
 use crate::{
     api::error::plan::PlanNote,
-    client::{Client, propose::diff::Differing},
+    client::{Client, propose::diff::EntryDiff},
     control::calls,
     page::relations::{Reference, loses_addresses, references},
     text::bare,
@@ -13,7 +13,7 @@ use crate::{
 /// The most references that get a warning of their own (choice: half a screen).
 const WARNINGS_MAX: usize = 10;
 
-pub(super) fn warn(client: &mut Client, plan: &Plan, changes: &[&Differing]) {
+pub(super) fn warn_of_dangling_references(client: &mut Client, plan: &EditPlan, changes: &[&EntryDiff]) {
     let mut targets = Vec::new();
     for change in changes.iter().filter(|change| loses_addresses(&change.before, &change.after)) {
         targets.push(change.owner.clone());
@@ -25,7 +25,7 @@ pub(super) fn warn(client: &mut Client, plan: &Plan, changes: &[&Differing]) {
     // The change is made already, and a daemon of 0.6 does not know this call.
     let call = calls::plan::references(plan.page.id, targets);
     let mut found = client.call_if_possible(call).unwrap_or_default();
-    found.retain(|reference| outlasts(reference, plan, changes));
+    found.retain(|reference| survives_changes(reference, plan, changes));
     found.order();
 
     let page = &plan.page.name;
@@ -39,7 +39,7 @@ pub(super) fn warn(client: &mut Client, plan: &Plan, changes: &[&Differing]) {
 }
 
 /// Whether a served reference is still there after these changes.
-fn outlasts(reference: &Reference, plan: &Plan, changes: &[&Differing]) -> bool {
+fn survives_changes(reference: &Reference, plan: &EditPlan, changes: &[&EntryDiff]) -> bool {
     let Some(change) = changes.iter().find(|change| change.owner == reference.source) else {
         return true;
     };

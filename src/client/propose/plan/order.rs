@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
-use super::steps::Step;
+use super::steps::EntryPlanStep;
 use crate::{
-    client::propose::diff::Differing,
+    client::propose::diff::EntryDiff,
     page::{
         name::{Name, Owner},
         relations::targets_in,
@@ -13,31 +13,31 @@ use crate::{
 };
 
 /// The longest chain of targets that is put in order (choice: resolvers follow about as many aliases).
-const CHAIN_MAX: usize = 16;
+const TARGET_CHAIN_MAX: usize = 16;
 
 /// Whether the step at this position belongs to the group of the step before it.
-fn continues_group(steps: &[Step], at: usize) -> bool {
+fn continues_group(steps: &[EntryPlanStep], at: usize) -> bool {
     let group = |at: usize| steps.get(at)?.group;
     at > 0 && group(at).is_some() && group(at) == group(at - 1)
 }
 
 /// How many steps are proposed with so many free slots.
-pub(super) fn fitting(steps: &[Step], slots: usize) -> usize {
+pub(super) fn count_fitting_steps(steps: &[EntryPlanStep], slots: usize) -> usize {
     (0..=slots.min(steps.len())).rfind(|at| !continues_group(steps, *at)).unwrap_or(0)
 }
 
-pub(super) fn count_groups(steps: &[Step]) -> usize {
+pub(super) fn count_groups(steps: &[EntryPlanStep]) -> usize {
     (0..steps.len()).filter(|at| !continues_group(steps, *at)).count()
 }
 
 /// Sorts into additions, changes and deletions. A target is made before the names that point to it, and is deleted after them.
-pub(super) fn sort(page: &Name, steps: &mut [Step]) {
+pub(super) fn sort_steps(page: &Name, steps: &mut [EntryPlanStep]) {
     let mut ranks: Vec<usize> =
-        steps.iter().map(|step| class(&step.change) * (CHAIN_MAX + 1)).collect();
+        steps.iter().map(|step| sort_rank(&step.change) * (TARGET_CHAIN_MAX + 1)).collect();
 
     // A loop of aliases would never settle, so the rounds are limited.
-    let dependencies = dependencies(page, steps);
-    for _ in 0..CHAIN_MAX {
+    let dependencies = find_step_dependencies(page, steps);
+    for _ in 0..TARGET_CHAIN_MAX {
         for (first, second) in &dependencies {
             ranks[*second] = ranks[*second].max(ranks[*first] + 1);
         }
@@ -53,7 +53,7 @@ pub(super) fn sort(page: &Name, steps: &mut [Step]) {
     steps.order_by_key(|_| ranks.next());
 }
 
-fn class(change: &Differing) -> usize {
+fn sort_rank(change: &EntryDiff) -> usize {
     if change.before.is_empty() {
         0
     } else if is_deletion(change) {
@@ -64,19 +64,19 @@ fn class(change: &Differing) -> usize {
 }
 
 /// Whether a name or some of its types go, and nothing takes their place.
-fn is_deletion(change: &Differing) -> bool {
+fn is_deletion(change: &EntryDiff) -> bool {
     change.after.iter().all(|set| change.before.contains(set))
 }
 
 /// Pairs of positions of steps, of which the first has to come first.
-fn dependencies(page: &Name, steps: &[Step]) -> Vec<(usize, usize)> {
+fn find_step_dependencies(page: &Name, steps: &[EntryPlanStep]) -> Vec<(usize, usize)> {
     let mut places: HashMap<&Owner, usize> = HashMap::new();
     for (place, step) in steps.iter().enumerate() {
         places.insert(&step.change.owner, place);
     }
 
     let mut pairs = Vec::new();
-    for (place, Step { change, .. }) in steps.iter().enumerate() {
+    for (place, EntryPlanStep { change, .. }) in steps.iter().enumerate() {
         for target in targets_in(page, &change.after) {
             if let Some(&other) = places.get(&target)
                 && other != place
@@ -107,7 +107,7 @@ mod tests {
         Name::parse("ct").unwrap()
     }
 
-    fn step(name: &str, before: &str, after: &str) -> Step {
+    fn step(name: &str, before: &str, after: &str) -> EntryPlanStep {
         let sets = |record: &str| {
             if record.is_empty() {
                 return Vec::new();
@@ -115,12 +115,12 @@ mod tests {
             let zone = zonefile::read(format!("{name} {record}").as_bytes(), &page(), &mut |_| {});
             zone.unwrap().entries.remove(0).1.into_vec()
         };
-        let change = Differing {
+        let change = EntryDiff {
             owner: Owner::parse(name, &page()).unwrap(),
             before: sets(before),
             after: sets(after),
         };
-        Step {
+        EntryPlanStep {
             change,
             parent: Id::ZERO,
             group: None,
@@ -133,8 +133,8 @@ mod tests {
 
     #[test]
     fn a_group_is_proposed_whole_or_not_at_all() {
-        let steps = [0, 1, 1, 1].map(|group| Step { group: Some(group), ..step("a", "", "") });
-        assert_eq!([0, 1, 3, 4, 9].map(|slots| fitting(&steps, slots)), [0, 1, 1, 4, 4]);
+        let steps = [0, 1, 1, 1].map(|group| EntryPlanStep { group: Some(group), ..step("a", "", "") });
+        assert_eq!([0, 1, 3, 4, 9].map(|slots| count_fitting_steps(&steps, slots)), [0, 1, 1, 4, 4]);
         assert_eq!([0, 1, 4].map(|start| count_groups(&steps[start..])), [2, 1, 0]);
     }
 
@@ -149,7 +149,7 @@ mod tests {
             step("web", "", "CNAME new"),
             step("new", "", "A 192.0.2.1"),
         ];
-        sort(&page(), &mut steps);
+        sort_steps(&page(), &mut steps);
         assert_eq!(
             steps.map(|step| step.change.owner.to_string()),
             ["new", "web", "b", "www", "a", "gone", "old"]

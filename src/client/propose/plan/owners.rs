@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Plan, steps::Step};
+use super::{EditPlan, steps::EntryPlanStep};
 use crate::{
     client::{Client, Result},
     governance::owners::{direct, owner_record_name, owned_name_for_record},
@@ -11,8 +11,8 @@ use crate::{
 };
 
 /// Keeps the dates in the records of owners that a zone file or a revert writes.
-pub(super) fn keep_dates(steps: &mut [Step]) {
-    for Step { change, .. } in steps {
+pub(super) fn preserve_owner_dates(steps: &mut [EntryPlanStep]) {
+    for EntryPlanStep { change, .. } in steps {
         if owned_name_for_record(&change.owner).is_some() {
             change.after = direct::rewrite_owner_record(&change.before, std::mem::take(&mut change.after));
         }
@@ -20,12 +20,12 @@ pub(super) fn keep_dates(steps: &mut [Step]) {
 }
 
 /// Removes the owner of each removed name, and withdraws that removal if the name stays after all.
-pub(super) fn follow(client: &mut Client, plan: &Plan, steps: Vec<Step>) -> Result<Vec<Step>> {
+pub(super) fn sync_owner_removals(client: &mut Client, plan: &EditPlan, steps: Vec<EntryPlanStep>) -> Result<Vec<EntryPlanStep>> {
     let written: BTreeSet<&Owner> = steps.iter().map(|step| &step.change.owner).collect_tree();
 
     let mut places = Vec::new();
     let mut records = Vec::new();
-    for (place, Step { change, replaces, .. }) in steps.iter().enumerate() {
+    for (place, EntryPlanStep { change, replaces, .. }) in steps.iter().enumerate() {
         if (change.before.is_empty() != change.after.is_empty() || !replaces.is_empty())
             && let Some(record) = owner_record_name(&change.owner, &plan.page.name)
             && (change.after.is_empty() || !written.contains(&record))
@@ -38,13 +38,13 @@ pub(super) fn follow(client: &mut Client, plan: &Plan, steps: Vec<Step>) -> Resu
     let mut added = Vec::new();
     let mut followed = BTreeSet::new();
     for ((place, record), draft) in
-        places.into_iter().zip(&records).zip(plan.drafts(client, &records)?)
+        places.into_iter().zip(&records).zip(plan.fetch_entry_drafts(client, &records)?)
     {
         if draft.ratified.is_empty() {
             continue;
         }
 
-        let Step { change, parent, group, .. } = &steps[place];
+        let EntryPlanStep { change, parent, group, .. } = &steps[place];
         let is_original = *parent == origin_version(&plan.page.id, &change.owner);
         let after = if direct::ends_owner_record(
             !change.before.is_empty(),
@@ -60,7 +60,7 @@ pub(super) fn follow(client: &mut Client, plan: &Plan, steps: Vec<Step>) -> Resu
 
         // A name and its record get their slots together. Callers count their own groups from 0.
         let group = group.or(Some(usize::MAX - place));
-        added.push((place, Step { group, ..Step::new(record, draft, after) }));
+        added.push((place, EntryPlanStep { group, ..EntryPlanStep::new(record, draft, after) }));
         followed.insert(record);
     }
 
@@ -68,7 +68,7 @@ pub(super) fn follow(client: &mut Client, plan: &Plan, steps: Vec<Step>) -> Resu
     let mut added = added.into_iter().peekable();
     for (place, step) in steps.into_iter().enumerate() {
         if let Some((_, record)) = added.next_if(|(after, _)| *after == place) {
-            all.push(Step { group: record.group, ..step });
+            all.push(EntryPlanStep { group: record.group, ..step });
             all.push(record);
         } else if !followed.contains(&step.change.owner) {
             all.push(step);

@@ -6,14 +6,14 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Plan, dead_targets, order, owners,
-    steps::{self, NameEdit, Step},
+    EditPlan, dead_targets, order, owners,
+    steps::{self, NameEdit, EntryPlanStep},
 };
 use crate::{
     api::{
         error::owner::{OwnerError, OwnerNote},
         links::NewLink,
-        plan::KeptPart,
+        plan::RetainedOperation,
         report::effect::fingerprint,
         request::Draft,
     },
@@ -21,8 +21,8 @@ use crate::{
         Client, ClientError, NoteKind, Result,
         propose::{
             base,
-            batch::{NameChange, ProposedBatch, first_names},
-            diff::Differing,
+            batch::{NameChange, ProposedBatch, format_first_names},
+            diff::EntryDiff,
             entry, open_already,
         },
         signing,
@@ -44,23 +44,23 @@ use crate::{
 };
 
 /// Changed records that are listed with the result (choice: a screenful; `--dry-run` lists all).
-const NOTED_LINES: usize = 40;
+const LISTED_CHANGES_MAX: usize = 40;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum SingleOrBatch {
     /// One name. Voters get the id of its operation.
     Single,
     Batch,
 }
 
 /// The steps of a plan, by what they need.
-struct Work {
+struct ClassifiedSteps {
     /// The author's slots and sequence.
     draft: Draft,
     /// The steps that need an operation.
-    new: Vec<Step>,
+    new: Vec<EntryPlanStep>,
     /// The steps that an open operation proposes already.
-    open: Vec<(Step, Id)>,
+    open: Vec<(EntryPlanStep, Id)>,
     /// The batch that has exactly these open operations.
     open_batch: Option<Id>,
     /// The author's operations that are to be withdrawn.
@@ -68,12 +68,12 @@ struct Work {
     /// The names of these operations.
     replaced_names: Vec<String>,
     /// The other operations of their batches, which she keeps.
-    rest: Vec<KeptPart>,
+    rest: Vec<RetainedOperation>,
 }
 
 /// The rest of a corrected batch, as it goes into the new batch.
 #[derive(Default)]
-struct Carried {
+struct BatchRemainder {
     moved: Vec<Id>,
     /// The removals that are signed again, and their new operations.
     renewed: Vec<Id>,
@@ -81,66 +81,66 @@ struct Carried {
 }
 
 /// A plan that is being proposed.
-struct Proposing<'a> {
-    plan: &'a Plan,
+struct ProposalBuilder<'a> {
+    plan: &'a EditPlan,
     key: &'a SecretKey,
     edits: &'a [NameEdit<'a>],
-    form: Form,
+    form: SingleOrBatch,
 }
 
 pub(super) fn propose(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     key: &SecretKey,
     edits: &[NameEdit<'_>],
-    form: Form,
+    form: SingleOrBatch,
 ) -> Result<ProposedBatch> {
-    Proposing { plan, key, edits, form }.run(client)
+    ProposalBuilder { plan, key, edits, form }.run(client)
 }
 
 pub(super) fn dry_run(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     edits: &[NameEdit<'_>],
 ) -> Result<ProposedBatch> {
-    let mut work = Work::of(client, plan, edits, Form::Batch)?;
+    let mut work = ClassifiedSteps::new(client, plan, edits, SingleOrBatch::Batch)?;
     work.check_links(client, plan)?;
 
     if !work.replaced.is_empty() {
-        client.note(format!(
+        client.show_note(format!(
             "this would replace {} of yours: {}",
             counted(work.replaced.len(), "open change"),
-            work.list_replaced()
+            work.format_replaced_names()
         ));
     }
 
-    let batch = work.divide(plan);
-    dead_targets::warn(client, plan, &work.changes(0));
+    let batch = work.split_by_free_slots(plan);
+    dead_targets::warn_of_dangling_references(client, plan, &work.entry_diffs(0));
     Ok(batch)
 }
 
-impl Proposing<'_> {
+impl ProposalBuilder<'_> {
     fn run(&self, client: &mut Client) -> Result<ProposedBatch> {
-        let mut work = self.work(client)?;
-        if self.form == Form::Batch {
+        let mut work = self.classify_steps(client)?;
+        if self.form == SingleOrBatch::Batch {
             work.check_links(client, self.plan)?;
         }
-        if !work.new.is_empty() && base::renew(client, self.key, &work.draft, Track::One)? {
-            work = self.work(client)?;
+        if !work.new.is_empty() && base::seal_if_base_is_old(client, self.key, &work.draft, Track::One)? {
+            work = self.classify_steps(client)?;
         }
 
         let mut withdrawn = Vec::new();
         if work.lacks_slots() {
-            withdrawn = self.free_slots(client, &mut work)?;
+            withdrawn = self.withdraw_to_free_slots(client, &mut work)?;
         }
 
         let mut is_retry = false;
-        let mut batch = signing::retry_overtaken(|| {
+        let mut batch = signing::retry_on_conflict(|| {
             // A new draft would lack the changes that were withdrawn for their slots.
             if is_retry && withdrawn.is_empty() {
-                work = self.work(client)?;
+                work = self.classify_steps(client)?;
             } else if is_retry {
-                work.draft = slots(client, self.plan, work.new.len())?;
+                work.draft = fetch_draft_with_slots(client, self.plan, work.new.len())?;
             }
             is_retry = true;
             self.submit(client, &mut work)
@@ -148,13 +148,13 @@ impl Proposing<'_> {
         .inspect_err(|_| warn_of_withdrawal(client, &withdrawn, &work))?;
 
         batch.withdrawn.extend(withdrawn);
-        self.report(client, &work, &batch);
-        dead_targets::warn(client, self.plan, &work.changes(batch.left_out));
+        self.report_result(client, &work, &batch);
+        dead_targets::warn_of_dangling_references(client, self.plan, &work.entry_diffs(batch.left_out));
         Ok(batch)
     }
 
-    fn work(&self, client: &mut Client) -> Result<Work> {
-        let mut work = Work::of(client, self.plan, self.edits, self.form)?;
+    fn classify_steps(&self, client: &mut Client) -> Result<ClassifiedSteps> {
+        let mut work = ClassifiedSteps::new(client, self.plan, self.edits, self.form)?;
         if !self.edits.is_empty() {
             signing::require_participant(
                 client,
@@ -163,41 +163,41 @@ impl Proposing<'_> {
                 &work.draft,
             )?;
         }
-        work.find_equal(client, self.plan)?;
-        work.find_rest(client, self.plan, self.key.public())?;
+        work.find_equal_operations(client, self.plan)?;
+        work.find_batch_remainder(client, self.plan, self.key.public())?;
         Ok(work)
     }
 
     /// Withdraws the replaced operations first, and gets their slots by a seal. Returns these operations.
-    fn free_slots(&self, client: &mut Client, work: &mut Work) -> Result<Vec<Id>> {
+    fn withdraw_to_free_slots(&self, client: &mut Client, work: &mut ClassifiedSteps) -> Result<Vec<Id>> {
         let withdrawn = std::mem::take(&mut work.replaced);
         if !withdrawn.is_empty() {
-            signing::submit_made(client, &mut |client| {
-                let mut draft = slots(client, self.plan, 0)?;
-                self.withdrawal(client, &mut draft, &withdrawn, &[])
+            signing::build_and_submit(client, &mut |client| {
+                let mut draft = fetch_draft_with_slots(client, self.plan, 0)?;
+                self.sign_withdrawals(client, &mut draft, &withdrawn, &[])
             })?;
-            work.draft = slots(client, self.plan, work.new.len())?;
+            work.draft = fetch_draft_with_slots(client, self.plan, work.new.len())?;
         }
 
         if work.lacks_slots() {
-            base::free_slots(client, self.key, &work.draft)?;
-            work.draft = slots(client, self.plan, work.new.len())?;
+            base::seal_to_free_slots(client, self.key, &work.draft)?;
+            work.draft = fetch_draft_with_slots(client, self.plan, work.new.len())?;
         }
         Ok(withdrawn)
     }
 
     /// Submits the withdrawal, the operations, their batches and the approval together.
-    fn submit(&self, client: &mut Client, work: &mut Work) -> Result<ProposedBatch> {
-        let mut batch = work.divide(self.plan);
+    fn submit(&self, client: &mut Client, work: &mut ClassifiedSteps) -> Result<ProposedBatch> {
+        let mut batch = work.split_by_free_slots(self.plan);
         let taken = &work.new[..work.new.len() - batch.left_out];
         if taken.is_empty() && !work.new.is_empty() {
-            self.approve_open(client, work, &work.open_targets(false))?;
-            return Err(self.no_slot(client, work)?);
+            self.approve_equal_operations(client, work, &work.open_vote_targets(false))?;
+            return Err(self.no_slot_error(client, work)?);
         }
 
         let mut statements = Vec::new();
         for (step, slot) in taken.iter().zip(&work.draft.slots) {
-            statements.push(signing::operation(&work.draft, self.key, *slot, operation(step))?);
+            statements.push(signing::sign_operation(&work.draft, self.key, *slot, step_to_change(step))?);
         }
         let mut targets: Vec<Id> = statements.iter().map(Statement::id).collect();
         batch.proposals.extend(&targets);
@@ -205,7 +205,7 @@ impl Proposing<'_> {
         // Her kept operations move into the new batch, so that one vote covers the whole change.
         let can_batch = work.draft.batch_slots.len() * BATCH_ROWS_MAX
             >= taken.len() + work.open.len() + work.rest.len();
-        let is_batched = self.form == Form::Batch && can_batch;
+        let is_batched = self.form == SingleOrBatch::Batch && can_batch;
         let moves =
             is_batched && batch.has_voted && !(taken.is_empty() && work.replaced.is_empty());
         let mut moved: Vec<Id> =
@@ -216,9 +216,9 @@ impl Proposing<'_> {
         // So does the rest of a batch that she corrects. On its own, the rest of a rename would only delete the name.
         // If she only drops a change, the batch keeps the id that she and the voters know, unless that splits a rename.
         let keeps_batch = targets.is_empty() && work.rest.iter().all(|part| part.is_independent);
-        let mut carried = Carried::default();
+        let mut carried = BatchRemainder::default();
         if can_batch && !keeps_batch {
-            carried = self.carry(work, taken.len())?;
+            carried = self.carry_batch_remainder(work, taken.len())?;
         }
         let kept = carried.moved.len() + carried.renewed.len();
         let replaced = [&work.replaced[..], &carried.renewed].concat();
@@ -228,7 +228,7 @@ impl Proposing<'_> {
         statements.extend(carried.operations);
 
         if is_batched || kept > 0 || can_batch && targets.len() > 1 {
-            let batches = signing::batches(&work.draft, self.key, targets.clone())?;
+            let batches = signing::sign_batches(&work.draft, self.key, targets.clone())?;
             batch.batches = batches.iter().map(Statement::id).collect();
             statements.extend(batches);
         }
@@ -236,7 +236,7 @@ impl Proposing<'_> {
             targets.clone_from(&batch.batches);
         }
 
-        if let Some(mut reason) = self.plan.options.approval() {
+        if let Some(mut reason) = self.plan.options.approval_reason() {
             // Her next zone file replaces a corrected import too.
             if kept > 0 && !is_import(&reason) && work.rest.iter().any(|part| part.is_imported) {
                 reason = import_reason(&reason);
@@ -245,8 +245,8 @@ impl Proposing<'_> {
             }
 
             let mut draft = work.draft.clone();
-            statements.extend(self.withdrawal(client, &mut draft, &replaced, &moved)?);
-            statements.extend(signing::ballots(
+            statements.extend(self.sign_withdrawals(client, &mut draft, &replaced, &moved)?);
+            statements.extend(signing::sign_ballots(
                 &draft,
                 self.key,
                 targets.clone(),
@@ -255,19 +255,19 @@ impl Proposing<'_> {
             )?);
         }
         if !statements.is_empty() {
-            signing::submit(client, &statements)?;
+            signing::submit_statements(client, &statements)?;
         }
 
         if let (1.., Some(id)) = (kept, batch.batches.first()) {
             let kept = counted(kept, "other change");
-            client.note(format!(
+            client.show_note(format!(
                 "the new batch {} also has {kept} of your earlier batch",
                 id.short()
             ));
         }
 
-        batch.vote_on = work.open_targets(has_moved);
-        self.approve_open(client, work, &batch.vote_on)?;
+        batch.vote_on = work.open_vote_targets(has_moved);
+        self.approve_equal_operations(client, work, &batch.vote_on)?;
 
         batch.batches.extend(work.open_batch.filter(|_| !has_moved));
         batch.vote_on.extend(targets);
@@ -278,10 +278,10 @@ impl Proposing<'_> {
     /// Takes the rest of the corrected batches along. `used` slots are taken by the new steps.
     ///
     /// A removal is signed again if a slot is free. The votes on the earlier batch would count for it, but not for the correction.
-    fn carry(&self, work: &Work, used: usize) -> Result<Carried> {
-        let mut slots = work.draft.slots.iter().take(signing::usable(&work.draft)).skip(used);
+    fn carry_batch_remainder(&self, work: &ClassifiedSteps, used: usize) -> Result<BatchRemainder> {
+        let mut slots = work.draft.slots.iter().take(signing::count_usable_slots(&work.draft)).skip(used);
 
-        let mut carried = Carried::default();
+        let mut carried = BatchRemainder::default();
         for part in &work.rest {
             let Some(((owner, parent), slot)) =
                 part.removal.clone().and_then(|removal| Some((removal, slots.next()?)))
@@ -291,14 +291,14 @@ impl Proposing<'_> {
             };
 
             let change = Change::SetEntry(SetEntry { owner, parent, sets: Vec::new() });
-            carried.operations.push(signing::operation(&work.draft, self.key, *slot, change)?);
+            carried.operations.push(signing::sign_operation(&work.draft, self.key, *slot, change)?);
             carried.renewed.push(part.id);
         }
         Ok(carried)
     }
 
     /// Signs the ballots that replace operations, and advances the draft's sequence past them.
-    fn withdrawal(
+    fn sign_withdrawals(
         &self,
         client: &mut Client,
         draft: &mut Draft,
@@ -316,7 +316,7 @@ impl Proposing<'_> {
             moved.to_vec(),
         );
         let ballots =
-            signing::ballots(draft, self.key, client.call(call)?, Choice::Withdraw, REPLACED_REASON)?;
+            signing::sign_ballots(draft, self.key, client.call(call)?, Choice::Withdraw, REPLACED_REASON)?;
         if let Some(last) = ballots.last().and_then(Statement::as_ballot) {
             draft.sequence = last.sequence.saturating_add(1);
         }
@@ -324,14 +324,14 @@ impl Proposing<'_> {
     }
 
     /// Approves open operations in place of equal new operations, of which only one could take effect.
-    fn approve_open(&self, client: &mut Client, work: &Work, targets: &[Id]) -> Result<()> {
+    fn approve_equal_operations(&self, client: &mut Client, work: &ClassifiedSteps, targets: &[Id]) -> Result<()> {
         let page = &self.plan.page.selector;
-        let approval = self.plan.options.approval();
+        let approval = self.plan.options.approval_reason();
 
         match (self.form, work.open.first(), &approval) {
-            (Form::Single, Some((step, id)), _) => {
+            (SingleOrBatch::Single, Some((step, id)), _) => {
                 let added = work.added_types();
-                open_already::approve(
+                open_already::approve_equal_proposal(
                     client,
                     page,
                     self.key,
@@ -341,38 +341,38 @@ impl Proposing<'_> {
                     *id,
                 )
             }
-            (Form::Batch, _, Some(reason)) if !targets.is_empty() => {
-                client.approve(page, targets, &coauthor_reason(reason), self.key)
+            (SingleOrBatch::Batch, _, Some(reason)) if !targets.is_empty() => {
+                client.approve_by_ids(page, targets, &coauthor_reason(reason), self.key)
             }
             _ => Ok(()),
         }
     }
 
-    fn no_slot(&self, client: &mut Client, work: &Work) -> Result<ClientError> {
-        if signing::usable(&work.draft) == 0 {
-            return signing::full(client, &self.plan.page.selector, &work.draft);
+    fn no_slot_error(&self, client: &mut Client, work: &ClassifiedSteps) -> Result<ClientError> {
+        if signing::count_usable_slots(&work.draft) == 0 {
+            return signing::no_free_slot_error(client, &self.plan.page.selector, &work.draft);
         }
 
         Ok(match self.form {
-            Form::Single => OwnerError::NoSlotForOwner { name: self.edits[0].owner.clone() }.into(),
-            Form::Batch => ClientError::refused(
+            SingleOrBatch::Single => OwnerError::NoSlotForOwner { name: self.edits[0].owner.clone() }.into(),
+            SingleOrBatch::Batch => ClientError::refused(
                 "nothing was proposed, because the changes belong together and need more free slots\n\
                  Run this again when your other proposals are final, or after a vote for more slots",
             ),
         })
     }
 
-    fn report(&self, client: &Client, work: &Work, batch: &ProposedBatch) {
+    fn report_result(&self, client: &Client, work: &ClassifiedSteps, batch: &ProposedBatch) {
         match self.form {
-            Form::Single if work.new.len() > 1 => {
-                client.note(OwnerNote::OwnerRemoved { name: self.edits[0].owner.clone() });
+            SingleOrBatch::Single if work.new.len() > 1 => {
+                client.show_note(OwnerNote::OwnerRemoved { name: self.edits[0].owner.clone() });
             }
-            Form::Single => {}
-            Form::Batch => {
+            SingleOrBatch::Single => {}
+            SingleOrBatch::Batch => {
                 if self.plan.options.list_changes {
-                    note_changes(client, batch);
+                    report_changes(client, batch);
                 }
-                note_open(client, work.open.len(), batch.changes.len());
+                report_already_open(client, work.open.len(), batch.changes.len());
             }
         }
 
@@ -381,8 +381,8 @@ impl Proposing<'_> {
             [only] => format!("your proposal {}", only.short()),
             all => format!("{} of your open changes", all.len()),
         };
-        if self.form == Form::Batch {
-            earlier += &format!(" ({})", work.list_replaced());
+        if self.form == SingleOrBatch::Batch {
+            earlier += &format!(" ({})", work.format_replaced_names());
         }
 
         let result = match batch.proposals.is_empty() {
@@ -396,22 +396,22 @@ impl Proposing<'_> {
             }
             false => format!("this takes the place of {earlier}"),
         };
-        client.note_of_kind(NoteKind::Result, result);
+        client.show_note_of_kind(NoteKind::Result, result);
     }
 }
 
-impl Work {
-    fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>], form: Form) -> Result<Work> {
+impl ClassifiedSteps {
+    fn new(client: &mut Client, plan: &EditPlan, edits: &[NameEdit<'_>], form: SingleOrBatch) -> Result<ClassifiedSteps> {
         // The slots are read before the records. If another command of the author comes between, it takes the same slot,
         // and this command starts again. Each name may bring the record of its owner.
-        let draft = slots(client, plan, 2 * edits.len())?;
+        let draft = fetch_draft_with_slots(client, plan, 2 * edits.len())?;
 
-        let mut steps = steps::of(client, plan, edits)?;
-        if form == Form::Batch {
-            owners::keep_dates(&mut steps);
+        let mut steps = steps::build_steps(client, plan, edits)?;
+        if form == SingleOrBatch::Batch {
+            owners::preserve_owner_dates(&mut steps);
         }
 
-        let mut work = Work {
+        let mut work = ClassifiedSteps {
             draft,
             new: Vec::new(),
             open: Vec::new(),
@@ -420,7 +420,7 @@ impl Work {
             replaced_names: Vec::new(),
             rest: Vec::new(),
         };
-        for step in owners::follow(client, plan, steps)? {
+        for step in owners::sync_owner_removals(client, plan, steps)? {
             if !plan.options.no_vote && !step.replaces.is_empty() {
                 work.replaced.extend(&step.replaces);
                 work.replaced_names.push(step.change.owner.to_string());
@@ -435,14 +435,14 @@ impl Work {
     }
 
     /// Finds the open operations of any author that have the results of new steps.
-    fn find_equal(&mut self, client: &mut Client, plan: &Plan) -> Result<()> {
+    fn find_equal_operations(&mut self, client: &mut Client, plan: &EditPlan) -> Result<()> {
         let all = self.new.iter().chain(self.open.iter().map(|(step, _)| step));
-        let changes = all.map(|step| fingerprint(&operation(step))).collect();
+        let changes = all.map(|step| fingerprint(&step_to_change(step))).collect();
         let found = client.call(calls::open_already(&plan.page.selector, changes))?;
 
         // A new batch has only her own operations. If it removes a name, it must not depend on the vote on another proposal.
         let has_new = found.operations.iter().take(self.new.len()).any(Option::is_none);
-        let is_removal = |step: &Step| {
+        let is_removal = |step: &EntryPlanStep| {
             step.change.after.is_empty() && owned_name_for_record(&step.change.owner).is_none()
         };
         let stays_whole = has_new && self.new.iter().any(is_removal);
@@ -468,7 +468,7 @@ impl Work {
     }
 
     /// Finds the operations that stay of the batches in which she replaces operations, and gets slots for their removals.
-    fn find_rest(&mut self, client: &mut Client, plan: &Plan, author: PublicKey) -> Result<()> {
+    fn find_batch_remainder(&mut self, client: &mut Client, plan: &EditPlan, author: PublicKey) -> Result<()> {
         if self.replaced.is_empty() {
             return Ok(());
         }
@@ -482,7 +482,7 @@ impl Work {
         let removals = self.rest.iter().filter(|part| part.removal.is_some()).count();
         if removals > 0 {
             // Other slots mean that another command came between, and then this command has to start again.
-            let draft = slots(client, plan, self.draft.slots.len() + removals)?;
+            let draft = fetch_draft_with_slots(client, plan, self.draft.slots.len() + removals)?;
             if draft.slots.starts_with(&self.draft.slots) && draft.seal == self.draft.seal {
                 self.draft.slots = draft.slots;
             }
@@ -490,9 +490,9 @@ impl Work {
         Ok(())
     }
 
-    fn check_links(&self, client: &mut Client, plan: &Plan) -> Result<()> {
+    fn check_links(&self, client: &mut Client, plan: &EditPlan) -> Result<()> {
         let mut links = Vec::new();
-        for Step { change, .. } in self.new.iter().chain(self.open.iter().map(|(step, _)| step)) {
+        for EntryPlanStep { change, .. } in self.new.iter().chain(self.open.iter().map(|(step, _)| step)) {
             if entry::linked_page(&change.before).is_none() {
                 links.extend(NewLink::in_records(&plan.page.name, &change.owner, &change.after));
             }
@@ -501,7 +501,7 @@ impl Work {
     }
 
     /// The changes of all steps, without the last new steps, which have no slot.
-    fn changes(&self, left_out: usize) -> Vec<&Differing> {
+    fn entry_diffs(&self, left_out: usize) -> Vec<&EntryDiff> {
         let new = &self.new[..self.new.len() - left_out];
         let steps = self.open.iter().map(|(step, _)| step).chain(new);
         steps.map(|step| &step.change).collect()
@@ -517,16 +517,16 @@ impl Work {
         }
     }
 
-    fn list_replaced(&self) -> String {
-        first_names(self.replaced_names.iter().map(String::as_str))
+    fn format_replaced_names(&self) -> String {
+        format_first_names(self.replaced_names.iter().map(String::as_str))
     }
 
     fn lacks_slots(&self) -> bool {
-        signing::usable(&self.draft) < self.new.len()
+        signing::count_usable_slots(&self.draft) < self.new.len()
     }
 
     /// The ids by which voters approve the open operations.
-    fn open_targets(&self, without_kept: bool) -> Vec<Id> {
+    fn open_vote_targets(&self, without_kept: bool) -> Vec<Id> {
         if let Some(batch) = self.open_batch.filter(|_| !without_kept) {
             return vec![batch];
         }
@@ -535,20 +535,20 @@ impl Work {
     }
 
     /// Puts the new steps that get a slot first, and describes all changes.
-    fn divide(&mut self, plan: &Plan) -> ProposedBatch {
+    fn split_by_free_slots(&mut self, plan: &EditPlan) -> ProposedBatch {
         if self.lacks_slots() {
-            order::sort(&plan.page.name, &mut self.new);
+            order::sort_steps(&plan.page.name, &mut self.new);
         }
-        let free = FreeSlots::of(plan, &self.draft, self.new.len());
-        let left_out = &self.new[order::fitting(&self.new, free.fits)..];
+        let free = FreeSlots::from_draft(plan, &self.draft, self.new.len());
+        let left_out = &self.new[order::count_fitting_steps(&self.new, free.fits)..];
 
         let mut batch = ProposedBatch::empty(plan.page.name.clone(), !plan.options.no_vote);
         for (step, id) in &self.open {
-            batch.changes.push(NameChange::of(&step.change));
+            batch.changes.push(NameChange::from_diff(&step.change));
             batch.proposals.push(*id);
         }
         for step in &self.new {
-            batch.changes.push(NameChange::of(&step.change));
+            batch.changes.push(NameChange::from_diff(&step.change));
         }
 
         batch.left_out = left_out.len();
@@ -559,7 +559,7 @@ impl Work {
     }
 }
 
-fn operation(step: &Step) -> Change {
+fn step_to_change(step: &EntryPlanStep) -> Change {
     Change::SetEntry(SetEntry {
         owner: step.change.owner.clone(),
         parent: step.parent,
@@ -576,68 +576,68 @@ pub(crate) struct FreeSlots {
 }
 
 impl FreeSlots {
-    fn of(plan: &Plan, draft: &Draft, changes: usize) -> FreeSlots {
-        let fits = signing::usable(draft).min(changes);
+    fn from_draft(plan: &EditPlan, draft: &Draft, changes: usize) -> FreeSlots {
+        let fits = signing::count_usable_slots(draft).min(changes);
 
         // The taken slots, a slot for each change, and the slot that stays free.
-        let max = signing::parameter(draft, "open_operations_max") as usize;
+        let max = signing::page_parameter(draft, "open_operations_max") as usize;
         let wanted = max.saturating_sub(draft.slots.len()) + changes + 1;
         let wanted = u32::try_from(wanted).unwrap_or(OPEN_OPERATIONS_MAX);
 
         let raise = (fits < changes)
-            .then(|| signing::more_slots(&plan.page.selector, draft, wanted).to_string());
+            .then(|| signing::suggest_slot_increase(&plan.page.selector, draft, wanted).to_string());
         FreeSlots { fits, raise }
     }
 }
 
-pub(crate) fn free_slots(client: &mut Client, plan: &Plan, changes: usize) -> Result<FreeSlots> {
-    Ok(FreeSlots::of(plan, &slots(client, plan, changes)?, changes))
+pub(crate) fn count_free_slots(client: &mut Client, plan: &EditPlan, changes: usize) -> Result<FreeSlots> {
+    Ok(FreeSlots::from_draft(plan, &fetch_draft_with_slots(client, plan, changes)?, changes))
 }
 
 /// A draft with slots for so many changes. Without an author it has the slots of a demonstration key.
-fn slots(client: &mut Client, plan: &Plan, changes: usize) -> Result<Draft> {
+fn fetch_draft_with_slots(client: &mut Client, plan: &EditPlan, changes: usize) -> Result<Draft> {
     let author: Option<PublicKey> =
         plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
     let author = author.ok_or(ClientError::UnexpectedResponse)?;
 
     let slots = changes.min(OPEN_OPERATIONS_MAX as usize) + 1;
-    signing::drafted(client, &plan.page.selector, &author, Vec::new(), slots)
+    signing::fetch_draft_unchecked(client, &plan.page.selector, &author, Vec::new(), slots)
 }
 
 /// Says what is left to do after a correction that could only withdraw.
-fn warn_of_withdrawal(client: &Client, withdrawn: &[Id], work: &Work) {
+fn warn_of_withdrawal(client: &Client, withdrawn: &[Id], work: &ClassifiedSteps) {
     if withdrawn.is_empty() {
         return;
     }
 
     let lines: Vec<String> =
-        work.new.iter().flat_map(|step| NameChange::of(&step.change).diff).collect();
+        work.new.iter().flat_map(|step| NameChange::from_diff(&step.change).diff).collect();
     client.warn(format!(
         "withdrew {} of yours, but the correction is not proposed\nStill to propose: {}",
         counted(withdrawn.len(), "open change"),
-        first_names(lines.iter().map(String::as_str))
+        format_first_names(lines.iter().map(String::as_str))
     ));
 }
 
 /// Reports the first changed records that are proposed.
-fn note_changes(client: &Client, batch: &ProposedBatch) {
+fn report_changes(client: &Client, batch: &ProposedBatch) {
     let proposed = &batch.changes[..batch.changes.len() - batch.left_out];
     let mut lines = proposed.iter().flat_map(|change| &change.diff);
-    for line in lines.by_ref().take(NOTED_LINES) {
-        client.note(line);
+    for line in lines.by_ref().take(LISTED_CHANGES_MAX) {
+        client.show_note(line);
     }
 
     let more = lines.count();
     if more > 0 {
-        client.note(format!("and {more} more lines; --dry-run shows all"));
+        client.show_note(format!("and {more} more lines; --dry-run shows all"));
     }
 }
 
-fn note_open(client: &Client, open: usize, all: usize) {
+fn report_already_open(client: &Client, open: usize, all: usize) {
     if open == all && all > 0 {
-        client.note("all of these changes were already proposed, so they are not proposed again");
+        client.show_note("all of these changes were already proposed, so they are not proposed again");
     } else if open > 0 {
-        client.note(format!(
+        client.show_note(format!(
             "{open} of {all} changes were already proposed, so they are not proposed again"
         ));
     }

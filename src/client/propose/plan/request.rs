@@ -2,7 +2,7 @@
 //!
 //! A request is withdrawn only as a whole. So the new request also takes over the other names of a replaced request.
 
-use super::{EditFn, Plan, steps};
+use super::{EditFn, EditPlan, steps};
 use crate::{
     api::{
         error::request::{RequestError, RequestNote},
@@ -11,7 +11,7 @@ use crate::{
     },
     client::{
         Client, ClientError, NoteKind, Petition, Result,
-        propose::entry::{self, Sets},
+        propose::entry::{self, EntryRecordSets},
     },
     clock,
     governance::{
@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// The bytes of an earlier message that a later request keeps. The rest of its words is for its part and its edit.
-const KEPT_MESSAGE_BYTES: usize = REASON_BYTES_MAX - 200;
+const EARLIER_MESSAGE_BYTES_MAX: usize = REASON_BYTES_MAX - 200;
 
 /// The requested change of one name.
 pub(crate) struct RequestEdit<'e> {
@@ -41,38 +41,38 @@ pub(crate) struct RequestEdit<'e> {
 }
 
 /// An undecided request of the author.
-struct Earlier {
+struct EarlierRequest {
     report: Petition,
     /// The parts that are not in effect.
     parts: Vec<RequestedEntry>,
 }
 
 /// What an author has asked for so far, around some names.
-pub(super) struct Requesting<'a> {
-    plan: &'a Plan,
+pub(super) struct PendingRequests<'a> {
+    plan: &'a EditPlan,
     key: &'a SecretKey,
     /// Has the served records of `names`.
     draft: RequestDraft,
     names: Vec<Owner>,
     /// Oldest first.
-    earlier: Vec<Earlier>,
+    earlier: Vec<EarlierRequest>,
 }
 
-impl<'a> Requesting<'a> {
+impl<'a> PendingRequests<'a> {
     /// Reads the served records of these names, and the author's undecided requests for them.
     pub(crate) fn load(
         client: &mut Client,
-        plan: &'a Plan,
+        plan: &'a EditPlan,
         key: &'a SecretKey,
         owners: &[Owner],
-    ) -> Result<Requesting<'a>> {
+    ) -> Result<PendingRequests<'a>> {
         let mut undecided = client.own_petitions()?;
-        undecided.retain(|request| is_correctable(request, plan, key));
+        undecided.retain(|request| is_replaceable_request(request, plan, key));
 
         // The other names of a request may be in further requests.
         let mut names = owners.to_vec();
         let mut reports = Vec::new();
-        while let Some(place) = undecided.iter().position(|request| concerns(request, &names)) {
+        while let Some(place) = undecided.iter().position(|request| affects_names(request, &names)) {
             let report = undecided.swap_remove(place);
             for part in &report.parts {
                 if !names.contains(&part.owner) {
@@ -83,19 +83,19 @@ impl<'a> Requesting<'a> {
         }
         reports.order_by_key(|report| report.created);
 
-        let draft = draft_all(client, plan, key, &names)?;
-        let mut requesting = Requesting { plan, key, draft, names, earlier: Vec::new() };
+        let draft = draft_for_all_names(client, plan, key, &names)?;
+        let mut requesting = PendingRequests { plan, key, draft, names, earlier: Vec::new() };
         for report in reports {
             let parts = requesting.open_parts(client, &report)?;
             if !parts.is_empty() {
-                requesting.earlier.push(Earlier { report, parts });
+                requesting.earlier.push(EarlierRequest { report, parts });
             }
         }
         Ok(requesting)
     }
 
     /// Requests changes of records. If they only take earlier changes back, returns a withdrawn request.
-    pub(crate) fn change(
+    pub(crate) fn request_edits(
         mut self,
         client: &mut Client,
         edits: &[RequestEdit<'_>],
@@ -109,23 +109,23 @@ impl<'a> Requesting<'a> {
         let mut wanted = Vec::new();
         let mut is_repeated = true;
         for RequestEdit { owner, edit, adds } in edits {
-            let mut history = self.history(owner);
+            let mut history = self.earlier_changes(owner);
             let draft = EntryDraft {
                 pending: history.last().map(|part| part.sets.clone()),
-                ..EntryDraft::unchanged(Id::ZERO, self.served(owner).to_vec())
+                ..EntryDraft::unchanged(Id::ZERO, self.served_records(owner).to_vec())
             };
-            let sets = steps::result(&self.plan.page.name, owner, &draft, *edit)?;
+            let sets = steps::apply_edit_to_draft(&self.plan.page.name, owner, &draft, *edit)?;
 
             is_repeated &= sets == draft.records();
             let edit = Edit::from_diff(draft.records(), &sets, *adds);
             history.push(RequestedEntry { owner: owner.clone(), sets, edit });
-            wanted.extend(self.combined(&history));
+            wanted.extend(self.combine_changes(&history));
         }
         if wanted.len() > PARTS_MAX {
             return Err(RequestError::TooManyNames(wanted.len()).into());
         }
 
-        let mut requests = self.carried(edits);
+        let mut requests = self.untouched_earlier_changes(edits);
         let carried: usize = requests.iter().map(|(_, parts)| parts.len()).sum();
         if wanted.len() + carried <= PARTS_MAX {
             wanted.extend(requests.drain(..).flat_map(|(_, parts)| parts));
@@ -136,18 +136,18 @@ impl<'a> Requesting<'a> {
             let name = edits.first().map(|edit| edit.owner.to_string()).unwrap_or_default();
             return Err(ClientError::Unchanged { name });
         }
-        if is_repeated && let Some(request) = self.repeated(client, message) {
+        if is_repeated && let Some(request) = self.find_reusable_request(client, message) {
             return Ok(request);
         }
 
         if !wanted.is_empty() {
-            requests.push((self.message(message), wanted));
+            requests.push((self.choose_message(message), wanted));
         }
-        self.replace(client, &requests)
+        self.replace_requests(client, &requests)
     }
 
     /// Requests to replace or to remove a link, in place of the author's earlier requests to do so.
-    pub(crate) fn change_link(
+    pub(crate) fn request_link_change(
         mut self,
         client: &mut Client,
         wanted: RequestedEntry,
@@ -159,27 +159,27 @@ impl<'a> Requesting<'a> {
         self.earlier = earlier;
 
         let is_repeated = self.earlier.iter().all(|request| request.parts[0].sets == wanted.sets);
-        if is_repeated && let Some(request) = self.repeated(client, message) {
+        if is_repeated && let Some(request) = self.find_reusable_request(client, message) {
             return Ok(request);
         }
 
-        let requests = [(self.message(message), vec![wanted])];
-        self.replace(client, &requests)
+        let requests = [(self.choose_message(message), vec![wanted])];
+        self.replace_requests(client, &requests)
     }
 
-    fn served(&self, owner: &Owner) -> &[RecordSet] {
+    fn served_records(&self, owner: &Owner) -> &[RecordSet] {
         let place = self.names.iter().position(|name| name == owner);
         place.and_then(|place| self.draft.entries.get(place)).map_or(&[], Vec::as_slice)
     }
 
     /// The parts of a request that are not granted, and would still change their names.
     fn open_parts(&self, client: &mut Client, report: &Petition) -> Result<Vec<RequestedEntry>> {
-        let (_, signed) = client.signed_request(&report.id.to_string())?;
+        let (_, signed) = client.fetch_verified_request(&report.id.to_string())?;
 
         let mut parts = Vec::new();
         for (part, petition) in report.parts.iter().zip(&signed) {
             let asking = petition.asking();
-            let served = self.served(&asking.owner);
+            let served = self.served_records(&asking.owner);
             let edit = Edit::split_from_message(asking).1;
             let edit = edit.unwrap_or_else(|| Edit::from_diff(served, &asking.sets, false));
 
@@ -190,17 +190,17 @@ impl<'a> Requesting<'a> {
         Ok(parts)
     }
 
-    fn changes_link(&self, request: &Earlier) -> bool {
+    fn changes_link(&self, request: &EarlierRequest) -> bool {
         request.parts.iter().any(|part| {
-            let served = self.served(&part.owner);
+            let served = self.served_records(&part.owner);
             let link = entry::linked_page(served);
             link.is_some() && link != entry::linked_page(&part.edit.apply(&part.sets, served))
         })
     }
 
     /// The earlier changes of a name. The last item has the served records with all of these changes.
-    fn history(&self, owner: &Owner) -> Vec<RequestedEntry> {
-        let served = self.served(owner);
+    fn earlier_changes(&self, owner: &Owner) -> Vec<RequestedEntry> {
+        let served = self.served_records(owner);
         let mut history = Vec::new();
         let mut pending = served.to_vec();
 
@@ -211,7 +211,7 @@ impl<'a> Requesting<'a> {
 
             // Of two changes that exclude each other, such as an alias and an address, the later change stays.
             let merged = part.edit.apply(&part.sets, &pending);
-            pending = entry::checked(&self.plan.page.name, owner, served, merged)
+            pending = entry::validate_records(&self.plan.page.name, owner, served, merged)
                 .unwrap_or_else(|_| part.sets.clone());
             history.push(part.clone());
         }
@@ -223,14 +223,14 @@ impl<'a> Requesting<'a> {
     }
 
     /// One petition for all changes of a name. `None` if they end with the served records.
-    fn combined(&self, history: &[RequestedEntry]) -> Option<RequestedEntry> {
+    fn combine_changes(&self, history: &[RequestedEntry]) -> Option<RequestedEntry> {
         let RequestedEntry { owner, sets, .. } = history.last()?.clone();
-        let served = self.served(&owner);
+        let served = self.served_records(&owner);
         if sets == served {
             return None;
         }
 
-        let changes: Vec<(&Edit, &Sets)> =
+        let changes: Vec<(&Edit, &EntryRecordSets)> =
             history.iter().map(|part| (&part.edit, &part.sets)).collect();
         let mut edit = Edit::combine(&changes, &sets);
         if edit.apply(&sets, served) != sets {
@@ -240,7 +240,7 @@ impl<'a> Requesting<'a> {
     }
 
     /// The message of each earlier request, with its changes of the names that `edits` leave alone.
-    fn carried(&self, edits: &[RequestEdit<'_>]) -> Vec<(String, Vec<RequestedEntry>)> {
+    fn untouched_earlier_changes(&self, edits: &[RequestEdit<'_>]) -> Vec<(String, Vec<RequestedEntry>)> {
         let mut done: Vec<&Owner> = edits.iter().map(|edit| &edit.owner).collect();
         let mut requests = Vec::new();
 
@@ -249,38 +249,38 @@ impl<'a> Requesting<'a> {
             for RequestedEntry { owner, .. } in &request.parts {
                 if !done.contains(&owner) {
                     done.push(owner);
-                    parts.extend(self.combined(&self.history(owner)));
+                    parts.extend(self.combine_changes(&self.earlier_changes(owner)));
                 }
             }
             if !parts.is_empty() {
-                requests.push((kept_message(&request.report), parts));
+                requests.push((truncate_earlier_message(&request.report), parts));
             }
         }
         requests
     }
 
     /// The only earlier request, unless the author has a new message. It keeps its place and its votes.
-    fn repeated(&self, client: &Client, message: &str) -> Option<Petition> {
-        let [Earlier { report, .. }] = &self.earlier[..] else { return None };
+    fn find_reusable_request(&self, client: &Client, message: &str) -> Option<Petition> {
+        let [EarlierRequest { report, .. }] = &self.earlier[..] else { return None };
         if !message.is_empty() && message != report.message {
             return None;
         }
 
-        client.note_of_kind(NoteKind::Result, RequestNote::Repeated(report.id));
+        client.show_note_of_kind(NoteKind::Result, RequestNote::Repeated(report.id));
         Some(report.clone())
     }
 
     /// The author's message, or else the message of her latest request that has one.
-    fn message(&self, message: &str) -> String {
+    fn choose_message(&self, message: &str) -> String {
         let latest = self.earlier.iter().rfind(|request| !request.report.message.is_empty());
         match latest {
-            Some(request) if message.is_empty() => kept_message(&request.report),
+            Some(request) if message.is_empty() => truncate_earlier_message(&request.report),
             _ => message.to_owned(),
         }
     }
 
     /// Withdraws the earlier requests, and sends these. Returns the last request that it has sent, or else withdrawn.
-    fn replace(
+    fn replace_requests(
         mut self,
         client: &mut Client,
         requests: &[(String, Vec<RequestedEntry>)],
@@ -298,7 +298,7 @@ impl<'a> Requesting<'a> {
         // The withdrawals come first, because an inbox holds only a few waiting requests of one key.
         let mut result = Err(ClientError::UnexpectedResponse);
         for request in &self.earlier {
-            result = Ok(client.withdraw_request_with(&request.report, self.key, REPLACED_REASON)?);
+            result = Ok(client.withdraw_request_with_key(&request.report, self.key, REPLACED_REASON)?);
         }
 
         let withdrawn: Vec<Id> = self.earlier.iter().map(|request| request.report.id).collect();
@@ -314,14 +314,14 @@ impl<'a> Requesting<'a> {
 
         if !withdrawn.is_empty() {
             let note = RequestNote::Replaced { withdrawn, sent: signed.len() };
-            client.note_of_kind(NoteKind::Result, note);
+            client.show_note_of_kind(NoteKind::Result, note);
         }
         result
     }
 }
 
 /// Whether a request of this author may still be granted as a whole. A job's request is replaced only by its next file.
-fn is_correctable(request: &Petition, plan: &Plan, key: &SecretKey) -> bool {
+fn is_replaceable_request(request: &Petition, plan: &EditPlan, key: &SecretKey) -> bool {
     let is_own = request.page_id == plan.page.id && request.author == key.public();
     let is_for_records = request.joins_as.is_none() && !is_zone_file_message(&request.message);
 
@@ -333,13 +333,13 @@ fn is_correctable(request: &Petition, plan: &Plan, key: &SecretKey) -> bool {
     is_own && is_for_records && is_undecided && request.is_whole && request.can_be_withdrawn()
 }
 
-fn concerns(request: &Petition, names: &[Owner]) -> bool {
+fn affects_names(request: &Petition, names: &[Owner]) -> bool {
     request.parts.iter().any(|part| names.contains(&part.owner))
 }
 
-fn draft_all(
+fn draft_for_all_names(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     key: &SecretKey,
     names: &[Owner],
 ) -> Result<RequestDraft> {
@@ -355,6 +355,6 @@ fn draft_all(
     Ok(draft)
 }
 
-fn kept_message(request: &Petition) -> String {
-    request.message[..request.message.floor_char_boundary(KEPT_MESSAGE_BYTES)].to_owned()
+fn truncate_earlier_message(request: &Petition) -> String {
+    request.message[..request.message.floor_char_boundary(EARLIER_MESSAGE_BYTES_MAX)].to_owned()
 }

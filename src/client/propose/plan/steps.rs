@@ -1,13 +1,13 @@
 //! Applies edits to drafts, and finds the earlier operations that each result replaces.
 
-use super::{EditFn, Plan};
+use super::{EditFn, EditPlan};
 use crate::{
     api::plan::EntryDraft,
     client::{
         Client, ErrorKind, Result,
         propose::{
-            diff::Differing,
-            entry::{self, Sets},
+            diff::EntryDiff,
+            entry::{self, EntryRecordSets},
         },
     },
     id::Id,
@@ -19,7 +19,7 @@ use crate::{
     },
 };
 
-type BoxedEdit<'e> = Box<dyn Fn(&mut Sets) -> Result<()> + 'e>;
+type BoxedEdit<'e> = Box<dyn Fn(&mut EntryRecordSets) -> Result<()> + 'e>;
 
 /// The wanted change of one name.
 pub(crate) struct NameEdit<'e> {
@@ -30,16 +30,16 @@ pub(crate) struct NameEdit<'e> {
     /// Whether the edit states all ordinary records of the name, as a zone file does.
     pub is_whole: bool,
     /// Another participant's open operation that the edit needs, with its records. The change waits for that operation.
-    pub after: Option<(Id, Sets)>,
+    pub after: Option<(Id, EntryRecordSets)>,
 }
 
 impl<'e> NameEdit<'e> {
-    pub(crate) fn new(owner: Owner, edit: impl Fn(&mut Sets) -> Result<()> + 'e) -> NameEdit<'e> {
+    pub(crate) fn new(owner: Owner, edit: impl Fn(&mut EntryRecordSets) -> Result<()> + 'e) -> NameEdit<'e> {
         NameEdit { owner, edit: Box::new(edit), group: None, is_whole: false, after: None }
     }
 
     /// Makes the same difference, also if the name has changed in the meantime.
-    pub(crate) fn of(Differing { owner, before, after }: Differing) -> NameEdit<'e> {
+    pub(crate) fn from_diff(EntryDiff { owner, before, after }: EntryDiff) -> NameEdit<'e> {
         let delta = Delta { before, after };
         NameEdit::new(owner, move |sets| {
             delta.apply(sets);
@@ -49,9 +49,9 @@ impl<'e> NameEdit<'e> {
 }
 
 /// What happens to one entry.
-pub(super) struct Step {
+pub(super) struct EntryPlanStep {
     /// From the records of `parent` to the whole result. Both are equal if the step only withdraws.
-    pub change: Differing,
+    pub change: EntryDiff,
     pub parent: Id,
     pub group: Option<usize>,
     /// The author's earlier operations that the step includes or overrides.
@@ -64,14 +64,14 @@ pub(super) struct Step {
     pub has_stale_mark: bool,
 }
 
-impl Step {
-    pub(crate) fn new(owner: &Owner, draft: EntryDraft, after: Sets) -> Step {
+impl EntryPlanStep {
+    pub(crate) fn new(owner: &Owner, draft: EntryDraft, after: EntryRecordSets) -> EntryPlanStep {
         let kept = draft.complete.filter(|_| draft.records() == after && after != draft.ratified);
         let mut replaces = draft.included.clone();
         replaces.retain(|id| Some(*id) != kept);
 
-        let change = Differing { owner: owner.clone(), before: draft.ratified, after };
-        Step {
+        let change = EntryDiff { owner: owner.clone(), before: draft.ratified, after };
+        EntryPlanStep {
             change,
             parent: draft.version,
             group: None,
@@ -88,25 +88,25 @@ impl Step {
 }
 
 /// The steps for the edits that change or withdraw something, in their order.
-pub(super) fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>]) -> Result<Vec<Step>> {
+pub(super) fn build_steps(client: &mut Client, plan: &EditPlan, edits: &[NameEdit<'_>]) -> Result<Vec<EntryPlanStep>> {
     let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
 
     let mut steps = Vec::new();
-    for (edit, mut draft) in edits.iter().zip(plan.drafts(client, &owners)?) {
+    for (edit, mut draft) in edits.iter().zip(plan.fetch_entry_drafts(client, &owners)?) {
         if let Some((version, records)) = &edit.after {
             draft = EntryDraft::unchanged(*version, records.clone());
         }
 
-        let after = result(&plan.page.name, &edit.owner, &draft, &edit.edit)?;
-        let settled = settled_failures(edit, &draft, &after);
-        let added_types = added_types(plan, edit, &draft, &after);
+        let after = apply_edit_to_draft(&plan.page.name, &edit.owner, &draft, &edit.edit)?;
+        let settled = find_obsolete_failures(edit, &draft, &after);
+        let added_types = find_added_types(plan, edit, &draft, &after);
         let has_stale_mark = draft.added_types.iter().any(|rtype| !added_types.contains(rtype));
 
-        let mut step = Step {
+        let mut step = EntryPlanStep {
             group: edit.group,
             added_types,
             has_stale_mark,
-            ..Step::new(&edit.owner, draft, after)
+            ..EntryPlanStep::new(&edit.owner, draft, after)
         };
         step.replaces.extend(settled);
         if step.changes_records() || !step.replaces.is_empty() {
@@ -117,11 +117,11 @@ pub(super) fn of(client: &mut Client, plan: &Plan, edits: &[NameEdit<'_>]) -> Re
 }
 
 /// The types that the served entry lacks, and whose records in `after` all come from additions.
-fn added_types(
-    plan: &Plan,
+fn find_added_types(
+    plan: &EditPlan,
     edit: &NameEdit<'_>,
     draft: &EntryDraft,
-    after: &Sets,
+    after: &EntryRecordSets,
 ) -> Vec<RecordType> {
     let mut types = Vec::new();
     for set in after {
@@ -137,7 +137,7 @@ fn added_types(
             Some(pending) => {
                 let has_new = set.rdata.iter().any(|record| !pending.rdata.contains(record));
                 draft.added_types.contains(&set.rtype)
-                    && (adds || !has_new && !brings_type(edit, draft, set.rtype))
+                    && (adds || !has_new && !adds_record_type(edit, draft, set.rtype))
             }
         };
         if is_added {
@@ -148,13 +148,13 @@ fn added_types(
 }
 
 /// Whether an edit by itself gives the served entry records of a type, as a `set` of the records that she has added does.
-fn brings_type(edit: &NameEdit<'_>, draft: &EntryDraft, rtype: RecordType) -> bool {
+fn adds_record_type(edit: &NameEdit<'_>, draft: &EntryDraft, rtype: RecordType) -> bool {
     let mut sets = draft.ratified.clone();
     (edit.edit)(&mut sets).is_ok() && set_of(&sets, rtype).is_some()
 }
 
 /// The author's failed operations that an edit makes pointless. All other failures are still reported to her.
-fn settled_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &Sets) -> Vec<Id> {
+fn find_obsolete_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &EntryRecordSets) -> Vec<Id> {
     let mut settled = Vec::new();
     for (id, failed) in &draft.failed {
         // The edit overrides the failed change if its result is the same with that change.
@@ -178,18 +178,18 @@ fn settled_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &Sets) -> Ve
 }
 
 /// The whole entry after an edit.
-pub(super) fn result(
+pub(super) fn apply_edit_to_draft(
     page: &Name,
     owner: &Owner,
     draft: &EntryDraft,
     edit: EditFn<'_>,
-) -> Result<Sets> {
+) -> Result<EntryRecordSets> {
     let Some(pending) = &draft.pending else {
-        return entry::edited(page, owner, &draft.ratified, edit);
+        return entry::apply_edit(page, owner, &draft.ratified, edit);
     };
-    let check = |sets| entry::checked(page, owner, &draft.ratified, sets);
+    let check = |sets| entry::validate_records(page, owner, &draft.ratified, sets);
 
-    let alone = entry::edited(page, owner, &draft.ratified, edit);
+    let alone = entry::apply_edit(page, owner, &draft.ratified, edit);
 
     let mut sets = pending.clone();
     let edited = edit(&mut sets);

@@ -3,7 +3,7 @@
 use std::{env, path::PathBuf};
 
 use crate::{
-    client::{Client, notices::settings::without_secret},
+    client::{Client, notices::settings::redact_url},
     console::server::submission::{AtField, Parsed, Refusal, Submission, action},
     text::plain_text::one_line,
 };
@@ -17,7 +17,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                 token.as_deref().map_or("", |token| if token == "off" { "off" } else { "-" });
             form.command
                 .arguments(&["autostart"])
-                .option("url", &without_secret(url.as_deref().unwrap_or("off")))
+                .option("url", &redact_url(url.as_deref().unwrap_or("off")))
                 .option("token", shown_token);
             form.back = String::new();
             action(move |client, _| {
@@ -50,7 +50,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 /// Starts the daemon and the notices, now and at each login.
 pub(crate) fn start_at_login(client: &mut Client) -> Result<(), Refusal> {
     client.start_at_login(&program()?)?;
-    client.note(
+    client.show_note(
         "djdns now starts each time you log in, and shows a notice when something waits for you",
     );
     Ok(())

@@ -3,8 +3,8 @@
 use crate::{
     client::{
         Client, DelegateOptions, parse, participant,
-        seats::{SeatControl, seat_delegate},
-        signing::{self, Acquaintances},
+        seats::{SeatControl, pick_seat_delegate},
+        signing::{self, KeyNames},
     },
     console::{
         lending::ROWS,
@@ -58,15 +58,15 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             check_seat(client, &page, form.key().as_deref(), &delegates, allow_concentration)?;
         }
 
-        let key = participant::signer(client, &page, form.key().as_deref())?;
+        let key = participant::unlock_participant_key(client, &page, form.key().as_deref())?;
         let options = DelegateOptions { key: form.key(), until, seat, allow_concentration };
         let update =
-            client.delegate_with(&page, &delegates, &options, &key, SeatControl::Checkbox)?;
+            client.delegate_with_key(&page, &delegates, &options, &key, SeatControl::Checkbox)?;
 
-        let known = Acquaintances::of(client);
+        let known = KeyNames::load(client);
         let parts = delegates.iter().map(|(key, share)| match *share {
-            BASIS_POINTS => known.person(key),
-            share => format!("{} ({})", known.person(key), percent(share)),
+            BASIS_POINTS => known.display_name(key),
+            share => format!("{} ({})", known.display_name(key), percent(share)),
         });
         let parts = parts.collect::<Vec<_>>().join(" and ");
         Ok(format!("You lent your vote on {} to {parts}.", bare(&update.page)))
@@ -92,7 +92,7 @@ fn rows(form: &Submission<'_>) -> Result<Vec<Row>, Refusal> {
         if text.is_empty() {
             without_share.push((rows.len(), share_field));
         } else {
-            share = parse::share(text).at(share_field)?;
+            share = parse::parse_percentage(text).at(share_field)?;
             left = left.checked_sub(share).ok_or_else(|| {
                 Refusal::at(share_field, format!("only {} of your vote is left", percent(left)))
             })?;
@@ -122,7 +122,7 @@ fn delegates(
     let mut delegates: Vec<(PublicKey, u16)> = Vec::new();
 
     for Row { field, member, share } in rows {
-        let delegate = client.delegate_called(page, member).at(field)?;
+        let delegate = client.find_delegate_by_name(page, member).at(field)?;
         let key = delegate.resolve(client).at(field)?;
         if delegates.iter().any(|(other, _)| *other == key) {
             return Err(Refusal::at(field, "this member has a share already"));
@@ -140,8 +140,8 @@ fn check_seat(
     delegates: &[(PublicKey, u16)],
     has_consent: bool,
 ) -> Result<(), Refusal> {
-    let Some(delegate) = seat_delegate(delegates) else { return Ok(()) };
-    let lender = signing::identity(client, key)?;
+    let Some(delegate) = pick_seat_delegate(delegates) else { return Ok(()) };
+    let lender = signing::signer_public_key(client, key)?;
     let preview = client.preview_seat_loan(page, lender, delegate)?;
 
     let field = match &preview.target {
@@ -149,7 +149,7 @@ fn check_seat(
         Ok(_) if preview.needs_consent && !has_consent => "allow-concentration",
         Ok(_) => return Ok(()),
     };
-    let advice = seats::preview(&preview, Acquaintances::of(client).people());
+    let advice = seats::preview(&preview, KeyNames::load(client).people());
     Err(Refusal::at(field, format!("nothing was changed: {advice}")))
 }
 

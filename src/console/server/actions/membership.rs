@@ -1,7 +1,7 @@
 //! Actions that remove a member, end what she holds, and make a failed proposal again.
 
 use crate::{
-    client::{Id, propose::retry::Retried, seats::Leaver},
+    client::{Id, propose::retry::RetryOutcome, seats::LeavingMember},
     console::{
         link,
         server::{
@@ -23,12 +23,12 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             let ends_grants = form.is_checked("end-grants");
             form.command.flag("end-grants", ends_grants);
             action(move |client, form| {
-                super::seats::check_departure(client, form, &page, Leaver::Member(&member))?;
+                super::seats::check_departure(client, form, &page, LeavingMember::Member(&member))?;
                 let options = form.propose_options();
                 let proposal = client.remove_member(&page, &member, &options)?;
                 if ends_grants {
-                    let holdings = client.holdings(&page, &member)?;
-                    client.end_grants_after(&holdings, proposal.id, &options)?;
+                    let holdings = client.list_member_grants(&page, &member)?;
+                    client.schedule_revocation(&holdings, proposal.id, &options)?;
                 }
                 Ok(outcome::proposed(client, &page, proposal.id))
             })
@@ -41,15 +41,15 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             let subject = form.required("grant")?;
             form.command.arguments(&["people", &page_word, "end", &member, &subject]);
             action(move |client, form| {
-                let holdings = client.holdings(&page, &member)?;
-                let mut grants = holdings.endable();
-                grants.retain(|grant| grant.subject() == subject && !holdings.takes_part);
+                let holdings = client.list_member_grants(&page, &member)?;
+                let mut grants = holdings.revocable_grants();
+                grants.retain(|grant| grant.selector() == subject && !holdings.takes_part);
                 if grants.is_empty() {
                     return Err(Refusal::new("no former member holds this any more"));
                 }
 
                 let mut lines = Vec::new();
-                for ended in client.end_grants(&grants, &form.propose_options()) {
+                for ended in client.revoke_grants(&grants, &form.propose_options()) {
                     lines.push(match ended.outcome?.zip(ended.grant.page) {
                         Some((id, page)) => outcome::proposed(client, &page.id.to_string(), id),
                         None => format!("The access to {subject} has ended."),
@@ -63,18 +63,18 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             form.command.arguments(&["retry", &id_word]);
             action(move |client, _| {
                 let failed = client
-                    .setbacks(None)?
+                    .list_setbacks(None)?
                     .into_iter()
                     .find(|own| Some(own.change.id) == id && own.can_retry());
                 let failed = failed.ok_or_else(|| {
                     Refusal::new("this proposal does not have to be made again any more")
                 })?;
-                let new = match client.retry(&failed, None)? {
-                    Retried::Operation(operation) => operation.id,
-                    Retried::Members(members) => {
+                let new = match client.retry_proposal(&failed, None)? {
+                    RetryOutcome::Operation(operation) => operation.id,
+                    RetryOutcome::Members(members) => {
                         members.vote_on.last().copied().unwrap_or_default()
                     }
-                    Retried::Batch(batch) => batch.vote_on.first().copied().unwrap_or_default(),
+                    RetryOutcome::Batch(batch) => batch.vote_on.first().copied().unwrap_or_default(),
                 };
                 Ok(outcome::proposed(client, &failed.page.to_string(), new))
             })
@@ -105,11 +105,11 @@ fn remove_members(form: &mut Submission<'_>) -> Parsed {
 
     action(move |client, form| {
         let options = form.propose_options();
-        let members = client.members_called(&page, &names)?;
-        super::seats::check_departure(client, form, &page, Leaver::Several(&members))?;
+        let members = client.find_members_by_name(&page, &names)?;
+        super::seats::check_departure(client, form, &page, LeavingMember::Several(&members))?;
         let proposed = client.remove_members(&page, &members, &options)?;
         if ends_grants {
-            client.end_grants_of_all(&page, &members, &proposed.proposals, &options)?;
+            client.schedule_revocations(&page, &members, &proposed.proposals, &options)?;
         }
 
         let lines = proposed.vote_on.iter().map(|id| outcome::proposed(client, &page, *id));

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use crate::{
     client::{
         Change, Client, ClientError, ForgetOptions, NewRecord, RecordType, RequestOptions,
-        seats::Leaver,
+        seats::LeavingMember,
     },
     console::{
         bare,
@@ -65,7 +65,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                     client,
                     form,
                     &page,
-                    Leaver::User(form.key().as_deref()),
+                    LeavingMember::User(form.key().as_deref()),
                 )?;
                 let proposal = client.leave(&page, &form.sign_options())?;
                 Ok(outcome::proposed(client, &page, proposal.id))
@@ -87,7 +87,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 
 /// Stops trusting a page, and deletes this machine's copy.
 fn forget(client: &mut Client, page: &str, force: bool) -> Result<String, Refusal> {
-    if !force && let Some(preview) = client.preview_loss(page, None) {
+    if !force && let Some(preview) = client.preview_key_or_machine_loss(page, None) {
         return Err(Refusal::at("force", preview));
     }
 

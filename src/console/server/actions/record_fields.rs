@@ -6,8 +6,8 @@ use crate::{
     client::{
         Client, Name, RecordType,
         propose::typed::{
-            Typist, explain, host_text, is_text, noted_text, target, warn_of_lost_backslash,
-            with_whole_targets,
+            RecordInputSource, explain_name_error, to_ascii_host_name, is_text, noted_text, parse_target_name, warn_of_lost_backslash,
+            qualify_targets,
         },
     },
     console::server::submission::{AtField, Refusal, Submission},
@@ -29,10 +29,10 @@ pub(crate) fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal
         "@" => Owner::apex(),
         _ => {
             let ascii =
-                host_text(text.strip_prefix("*.").unwrap_or(text), text == "*").at("owner")?;
+                to_ascii_host_name(text.strip_prefix("*.").unwrap_or(text), text == "*").at("owner")?;
             let ascii = if text.starts_with("*.") { format!("*.{ascii}") } else { ascii };
             let whole = Name::parse(&ascii).ok().and_then(|name| name.relative_to(page).ok());
-            whole.map_or_else(|| Owner::parse(&ascii, page), Ok).map_err(explain).at("owner")?
+            whole.map_or_else(|| Owner::parse(&ascii, page), Ok).map_err(explain_name_error).at("owner")?
         }
     };
     // Only the form of a new SRV record has this field.
@@ -45,7 +45,7 @@ pub(crate) fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal
         return Err(Refusal::at("service", "enter one word for the service, such as minecraft"));
     }
     let below = if owner.is_apex() { String::new() } else { format!(".{owner}") };
-    Owner::parse(&format!("_{service}._{protocol}{below}"), page).map_err(explain).at("service")
+    Owner::parse(&format!("_{service}._{protocol}{below}"), page).map_err(explain_name_error).at("service")
 }
 
 /// The type and data of the record that a form describes, and the field that holds its main value.
@@ -58,7 +58,7 @@ pub(crate) fn record(
     let filled = |field: &'static str, missing: &str| {
         form.optional(field).ok_or_else(|| Refusal::at(field, missing))
     };
-    let target = || target(&filled("target", "enter the name to point to")?, page).at("target");
+    let target = || parse_target_name(&filled("target", "enter the name to point to")?, page).at("target");
     let octets = |field| number(form, field, 0).map(u16::to_be_bytes);
     let (rtype, data, field) = match kind {
         Kind::Address => {
@@ -95,7 +95,7 @@ pub(crate) fn record(
             }
             let data = filled("data", "enter the record's data")?;
             let data =
-                with_whole_targets(rtype, &[data], page, Typist::Person).at("data")?.concat();
+                qualify_targets(rtype, &[data], page, RecordInputSource::Person).at("data")?.concat();
             let words = [data];
             let data = if is_text(rtype, &words) && !words[0].starts_with("\\# ") {
                 noted_text(client, rtype, &words).at("data")?.0.to_vec()

@@ -5,9 +5,9 @@ use crate::{
     client::{
         Client, ClientError, Name, ProposalState, RecordType,
         propose::{
-            entry::{self, Sets},
-            plan::{Plan, Submitted},
-            typed::{self, Typist},
+            entry::{self, EntryRecordSets},
+            plan::{EditPlan, Submitted},
+            typed::{self, RecordInputSource},
         },
     },
     console::server::{
@@ -86,12 +86,12 @@ impl Typed {
     /// Adds the record, and checks the result.
     fn add_to(
         &self,
-        sets: &mut Sets,
+        sets: &mut EntryRecordSets,
         target: &Target,
         name_field: &'static str,
     ) -> Result<(), Refusal> {
         record_fields::check_free_for(self.rtype, sets, &target.name).at(name_field)?;
-        entry::add(sets, self.rtype, self.ttl, self.data.clone())?;
+        entry::add_record(sets, self.rtype, self.ttl, self.data.clone())?;
         match RecordSets::admit(sets.clone(), &target.owner, &target.origin) {
             Ok(_) => Ok(()),
             Err(EntryRefusal::TooLarge(_)) => {
@@ -170,7 +170,7 @@ fn remove_name(
         let name = target.owner.to_string();
         form.command.arguments(&["propose", &page, "delete", &name]).flag("below", true);
         let batch =
-            client.remove_with_below(&target.page, &target.owner, &form.propose_options())?;
+            client.remove_name_recursively(&target.page, &target.owner, &form.propose_options())?;
         let mut result = match batch.vote_on[..] {
             [id] => outcome::proposed(client, &target.page, id),
             _ => format!("You proposed to remove {} and the names below it.", target.name),
@@ -184,7 +184,7 @@ fn remove_name(
         return Ok(result + stop_sharing(client, target));
     }
     let result = submit(client, form, target, None, &|sets| {
-        entry::delete(sets, None)?;
+        entry::delete_records(sets, None)?;
         Ok(vec!["delete".to_owned(), target.owner.to_string()])
     })?;
     Ok(result + stop_sharing(client, target))
@@ -207,7 +207,7 @@ fn old_record(form: &Submission<'_>) -> Result<(RecordType, Rdata), Refusal> {
 }
 
 /// Removes a record. Returns whether it was the last record of its type.
-fn take_out(sets: &mut Sets, (rtype, data): &(RecordType, Rdata)) -> Result<bool, Refusal> {
+fn take_out(sets: &mut EntryRecordSets, (rtype, data): &(RecordType, Rdata)) -> Result<bool, Refusal> {
     let set = sets.iter_mut().find(|set| set.rtype == *rtype && set.rdata.contains(data));
     let set = set.ok_or_else(|| {
         Refusal::new("this record was changed in the meantime\nCheck its new value, and try again")
@@ -219,7 +219,7 @@ fn take_out(sets: &mut Sets, (rtype, data): &(RecordType, Rdata)) -> Result<bool
 }
 
 /// Changes the records of a name. Returns the words of the equivalent command after the page, if there is a command.
-type Edit<'e> = &'e dyn Fn(&mut Sets) -> Result<Vec<String>, Refusal>;
+type Edit<'e> = &'e dyn Fn(&mut EntryRecordSets) -> Result<Vec<String>, Refusal>;
 
 /// Proposes or requests an edit. `record` is the record that it adds.
 fn submit(
@@ -229,25 +229,25 @@ fn submit(
     record: Option<&Typed>,
     edit: Edit<'_>,
 ) -> Result<String, Refusal> {
-    let mut plan = Plan::on_page(client, &target.page, &form.propose_options())?;
+    let mut plan = EditPlan::for_page(client, &target.page, &form.propose_options())?;
     if form.get("act") == "add-record" {
         plan.added_types.extend(record.map(|record| record.rtype));
     }
 
     let field = record.map_or("owner", |record| record.field);
     if let Some(Typed { rtype, data, .. }) = record {
-        typed::check(client, &plan, &target.owner, *rtype, data, Typist::Person).at(field)?;
+        typed::check_record_can_answer(client, &plan, &target.owner, *rtype, data, RecordInputSource::Person).at(field)?;
     }
 
     // The plan knows nothing of fields, so the form is checked first.
-    let mut intended = plan.records(client, std::slice::from_ref(&target.owner))?.concat();
+    let mut intended = plan.fetch_records(client, std::slice::from_ref(&target.owner))?.concat();
     let words = match edit(&mut intended) {
         Err(refusal) if refusal.field.is_some() => return Err(refusal),
         result => result.unwrap_or_default(),
     };
 
     // The view shows the served records. If her open change has removed the form's record, the plan looks among them.
-    let submitted = plan.submit(client, &target.owner, &|sets| match edit(sets) {
+    let submitted = plan.propose_or_request(client, &target.owner, &|sets| match edit(sets) {
         Ok(_) => Ok(()),
         Err(Refusal { field: None, message }) => Err(ClientError::not_found(message)),
         // The list of names lacks what she has only requested, so she corrects a request by adding its name again.

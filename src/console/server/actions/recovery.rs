@@ -59,7 +59,7 @@ fn replace_key(form: &mut Submission<'_>) -> Parsed {
             return Err(Refusal::at(DEPARTURE, preview));
         }
 
-        let replaced = client.replace_key_with(form.key().as_deref(), &answers)?;
+        let replaced = client.replace_key_with_answers(form.key().as_deref(), &answers)?;
         for proposal in replaced.proposals.iter().filter(|proposal| proposal.needs_other_machine) {
             client.warn(format!(
                 "{} cannot make this final without your other machine. If that machine is gone for good, remove it as lost",
@@ -71,7 +71,7 @@ fn replace_key(form: &mut Submission<'_>) -> Parsed {
             [] => "You asked to give your names to a new key".to_owned(),
             _ => format!("You proposed to replace your key in {}", clubs.join(", ")),
         };
-        client.note(OTHER_PAGES);
+        client.show_note(OTHER_PAGES);
         Ok(format!(
             "{begun}.\n\
              Tell the other members in person or by phone that your new key begins with {}.\n\
@@ -110,7 +110,7 @@ fn theft_answers(form: &Submission<'_>) -> TheftAnswers {
 fn recover(form: &mut Submission<'_>) -> Parsed {
     let (line, Invitation { name, page, .. }) = invitation(form)?;
     let text = SecretText::new(form.get("code").to_owned());
-    code::read(&text).at("code")?;
+    code::parse_recovery_code(&text).at("code")?;
     let replace = form.is_checked("replace");
     form.command.arguments(&["join", &line]).flag("recover", true).flag("replace", replace);
     form.back = link("returning", &[("id", &page.to_string())]);
@@ -119,14 +119,14 @@ fn recover(form: &mut Submission<'_>) -> Parsed {
         if form.is_checked("start") {
             start_daemon(client)?;
         }
-        client.confirm_takeover(&name, replace).map_err(consent_refusal)?;
-        let joined = client.begin_to_fetch(&line, replace).map_err(consent_refusal)?;
+        client.confirm_name_takeover(&name, replace).map_err(consent_refusal)?;
+        let joined = client.trust_and_start_fetch(&line, replace).map_err(consent_refusal)?;
         let member = client.recover_key(page, &text)?.key;
         // The next view reports a failure, such as the limit of machines, and offers the remedy.
         if joined.trusted.is_here()
             && let Err(error) = client.restore_member(page, member, &[])
         {
-            client.advise(Advice::quoting(error));
+            client.warn_with_remedy(Advice::quoting(error));
         }
         Ok("Your key is on this machine again.".to_owned())
     })
@@ -160,7 +160,7 @@ fn request_new_key(form: &mut Submission<'_>) -> Parsed {
     action(move |client, form| {
         form.folds_notes = true;
         let request = client.request_new_key(page, lost, form.key().as_deref())?;
-        client.remind_to_host(&name, page, request.key, Some(request.petition));
+        client.save_join_reminder(&name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
         Ok(format!(
             "You asked the other members to replace your lost key.\n\
@@ -172,14 +172,14 @@ fn request_new_key(form: &mut Submission<'_>) -> Parsed {
 
 /// The download of a recovery code. The code comes in the body of the request, so that it is in no address.
 pub(crate) fn code_file(fields: &Fields) -> Response<Full<Bytes>> {
-    let Ok(key) = code::read(fields.get("code")) else {
+    let Ok(key) = code::parse_recovery_code(fields.get("code")) else {
         return plain(StatusCode::BAD_REQUEST, "The form has no recovery code.\n".to_owned());
     };
     let text = format!(
         "djdns recovery code\n\n{}\n\n\
          Anyone who has this code can vote as you. Keep it secret, and away from your machine.\n\
          On a new machine, choose \"Join a club\", and then \"I have a recovery code\".\n",
-        code::write(&key).as_str()
+        code::format_recovery_code(&key).as_str()
     );
     let mut response = plain(StatusCode::OK, text);
     response.headers_mut().insert(CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));

@@ -1,12 +1,12 @@
 //! Actions and checks for lent seats.
 
 use crate::{
-    api::seats::Departure,
+    api::seats::DepartureForecast,
     client::{
         Client,
         propose::batch_size::Pruning,
-        seats::{Leaver, planned::LoanChoice},
-        signing::{self, Acquaintances},
+        seats::{LeavingMember, planned::LoanChoice},
+        signing::{self, KeyNames},
     },
     console::{
         link,
@@ -35,7 +35,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             return Ok(capitalized(member_batch::NONE_VANISHED) + ".");
         };
 
-        let known = Acquaintances::of(client);
+        let known = KeyNames::load(client);
         let mut sentences =
             vec![member_batch::removals_proposed(&members, size.open, known.people())];
         if !members.is_empty() {
@@ -54,12 +54,12 @@ pub(super) fn check_departure(
     client: &mut Client,
     form: &Submission<'_>,
     page: &str,
-    leaver: Leaver<'_>,
+    leaver: LeavingMember<'_>,
 ) -> Result<(), Refusal> {
     if form.is_checked(DEPARTURE) {
         return Ok(());
     }
-    let Some(departure) = client.departure_before(page, leaver) else { return Ok(()) };
+    let Some(departure) = client.forecast_removal(page, leaver) else { return Ok(()) };
     Err(departure_refusal(client, &departure))
 }
 
@@ -74,14 +74,14 @@ pub(super) fn check_loan_in_turn(
         return Ok(());
     }
 
-    let lender = signing::identity(client, form.key().as_deref())?;
-    let Some(departure) = client.departure(page, lender, Some(to))? else { return Ok(()) };
+    let lender = signing::signer_public_key(client, form.key().as_deref())?;
+    let Some(departure) = client.forecast_departure(page, lender, Some(to))? else { return Ok(()) };
     Err(departure_refusal(client, &departure))
 }
 
-fn departure_refusal(client: &mut Client, departure: &Departure) -> Refusal {
+fn departure_refusal(client: &mut Client, departure: &DepartureForecast) -> Refusal {
     let field = if departure.vanished.is_empty() { DEPARTURE } else { VANISHED };
-    Refusal::at(field, text::departure(departure, Acquaintances::of(client).people()))
+    Refusal::at(field, text::departure(departure, KeyNames::load(client).people()))
 }
 
 /// A newcomer's choice in the form for joining.

@@ -8,10 +8,10 @@ use crate::{
     client::{
         AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
         JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile,
-        founding::Founding,
+        founding::FoundingSpec,
         parse,
-        presence::person_name,
-        propose::hosts::{self, Ending},
+        presence::parse_person_name,
+        propose::hosts::{self, SuffixPolicy},
         signing,
     },
     console::{
@@ -59,7 +59,7 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
                 .at("page")?;
             let name = form.name()?;
             action(move |client, _| {
-                client.confirm_takeover(&name, replace).map_err(consent_refusal)?;
+                client.confirm_name_takeover(&name, replace).map_err(consent_refusal)?;
                 Ok(trusted(&client.trust_page(&name, page, replace)?))
             })
         }
@@ -92,7 +92,7 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
             let mut participants = Vec::new();
             for text in [founder.as_str()].into_iter().chain(friends) {
                 form.command.option("participant", text);
-                participants.push(parse::key_and_power(text).at("friends")?);
+                participants.push(parse::parse_key_and_power(text).at("friends")?);
             }
             action(move |client, form| {
                 let (id, result) = create(client, name, &participants)?;
@@ -158,14 +158,14 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
 
 /// Creates a page with these participants. Returns its id and the result.
 fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Result<(Id, String)> {
-    client.allow_creating();
+    client.allow_creating_data_dir();
     let mut new = NewPage::new(name);
     for (text, power) in participants {
-        let key = signing::key_named(client, text)?;
+        let key = signing::resolve_public_key(client, text)?;
         if new.participants.iter().any(|(other, _)| *other == key) {
             return Err(ClientError::invalid(format!("`{text}` is listed twice")));
         }
-        if signing::is_demonstration(&key) {
+        if signing::is_demo_key(&key) {
             client.warn(format!("the key of `{text}` is public, so anyone can vote with it"));
         }
         new = new.participant(key, *power);
@@ -175,7 +175,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
         "You founded {} with {}.\n{}",
         page_title(&created.page.name),
         counted(created.page.participants, "member"),
-        created.survival.sentence()
+        created.survival.describe()
     );
     Ok((created.page.id, result))
 }
@@ -203,7 +203,7 @@ pub(crate) fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
     client.start_daemon(&autostart::program()?)?;
     // The club works without notices.
     if let Err(refusal) = autostart::start_at_login(client) {
-        client.advise(Advice::quoting(refusal.message));
+        client.warn_with_remedy(Advice::quoting(refusal.message));
     }
     Ok(())
 }
@@ -214,12 +214,12 @@ fn own_name(form: &mut Submission<'_>, field: &'static str) -> Result<Option<Str
     form.command
         .option("name", fields.get(field))
         .flag("start-daemon", fields.get("start") == "on");
-    form.optional(field).map(|name| person_name(&name)).transpose().at(field)
+    form.optional(field).map(|name| parse_person_name(&name)).transpose().at(field)
 }
 
 /// The name of a new club. Browsers must be able to open its names, and it must not hide a public domain.
 fn club_name(form: &Submission<'_>) -> Result<Name, Refusal> {
-    let name = parse::name(&form.required("name")?.to_lowercase()).ok();
+    let name = parse::parse_name(&form.required("name")?.to_lowercase()).ok();
     let name = name.filter(|name| name.is_root() || Name::from_host(&name.to_host()).is_some());
     let name = name.ok_or("use only letters, digits and hyphens, without spaces").at("name")?;
     let text = name.to_host();
@@ -267,18 +267,18 @@ fn ending(
     form: &mut Submission<'_>,
     zone: Option<&ZoneFile>,
     page: &Name,
-) -> Result<Ending, Refusal> {
-    let Some((ending, question)) = zone.and_then(|zone| hosts::ending_question(&zone.text, page))
+) -> Result<SuffixPolicy, Refusal> {
+    let Some((ending, question)) = zone.and_then(|zone| hosts::find_suffix_prompt(&zone.text, page))
     else {
-        return Ok(Ending::LeaveOut);
+        return Ok(SuffixPolicy::LeaveOut);
     };
 
     match form.get("ending") {
         "replace" => {
             form.command.option("ending", &bare(&ending));
-            Ok(Ending::Replace(ending))
+            Ok(SuffixPolicy::Replace(ending))
         }
-        "leave-out" => Ok(Ending::LeaveOut),
+        "leave-out" => Ok(SuffixPolicy::LeaveOut),
         _ => Err(Refusal::at("ending", question)),
     }
 }
@@ -295,7 +295,7 @@ fn found(form: &mut Submission<'_>) -> Parsed {
     let wants_link = form.is_checked("request-link");
     let friends = friends(form)?;
     let zone = first_records(form);
-    let founding = Founding {
+    let founding = FoundingSpec {
         name: name.clone(),
         friends,
         ending: ending(form, zone.as_ref(), &name)?,
@@ -451,7 +451,7 @@ fn join(form: &mut Submission<'_>) -> Parsed {
         if form.is_checked("start") {
             start_daemon(client)?;
         }
-        client.confirm_takeover(&page_name, replace).map_err(consent_refusal)?;
+        client.confirm_name_takeover(&page_name, replace).map_err(consent_refusal)?;
         let options = JoinOptions {
             name,
             key: form.key(),
@@ -459,10 +459,10 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             hosts_member: true,
             ..JoinOptions::default()
         };
-        let request = match client.request_before_arrival(&line, &options)? {
+        let request = match client.request_join_before_fetch(&line, &options)? {
             Some(request) => Some(request),
             None => {
-                let joined = client.begin_to_fetch(&line, replace).map_err(consent_refusal)?;
+                let joined = client.trust_and_start_fetch(&line, replace).map_err(consent_refusal)?;
                 let id = page.to_string();
                 let person = options.name.clone().or(form.key()).unwrap_or_default();
                 let own = client.machines(Some(&id), options.key.as_deref()).unwrap_or_default();
@@ -480,8 +480,8 @@ fn join(form: &mut Submission<'_>) -> Parsed {
         let Some(request) = request else {
             return Ok(format!("You are already in {}.", page_title(&page_name)));
         };
-        client.plan_loan(page, request.key, loan);
-        client.remind_to_host(&page_name, page, request.key, Some(request.petition));
+        client.save_planned_loan(page, request.key, loan);
+        client.save_join_reminder(&page_name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
         Ok(format!("You asked to join {}.", page_title(&page_name)))
     })

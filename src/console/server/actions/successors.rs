@@ -1,7 +1,7 @@
 //! Actions that renew a club, and that decide about its successors.
 
 use crate::{
-    api::successors::Detail,
+    api::successors::SuccessorDetailLevel,
     client::{Id, RenewOptions, pages::successors::SwitchOptions},
     console::{
         link,
@@ -34,7 +34,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             "inbox".clone_into(&mut form.back);
 
             action(move |client, form| {
-                client.ask_parent_again(&page, form.key().as_deref())?;
+                client.request_parent_link_update(&page, form.key().as_deref())?;
                 Ok("You asked for the new link.".to_owned())
             })
         }
@@ -66,8 +66,8 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             form.command.arguments(&["page", "switch", &old.short()]).flag("back", true);
 
             action(move |client, form| {
-                let succession = client.succession(&old.to_string(), Detail::Summary)?;
-                client.switch_back(&succession, form.key().as_deref())?;
+                let succession = client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
+                client.switch_back_to_old_page(&succession, form.key().as_deref())?;
                 Ok(format!("This machine uses the old page of {} again.", bare(&succession.name)))
             })
         }
@@ -77,7 +77,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             "inbox".clone_into(&mut form.back);
 
             action(move |client, form| {
-                let succession = client.succession(&old.to_string(), Detail::Summary)?;
+                let succession = client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
                 let batch = client.propose_missed_changes(&succession, form.key().as_deref())?;
 
                 Ok(match succession.switched_to.zip(batch.vote_on.first()) {
@@ -108,7 +108,7 @@ fn renew(form: &mut Submission<'_>) -> Parsed {
     let replace = form.is_checked("replace");
     let only_active = form.is_checked("only-active");
     let new_name = form.optional("rename");
-    let rename = new_name.as_deref().map(crate::client::parse::name).transpose().at("rename")?;
+    let rename = new_name.as_deref().map(crate::client::parse::parse_name).transpose().at("rename")?;
     let accept_leftovers = rename.is_some() && form.is_checked("leftovers");
     let refuse_few_signers = !form.is_checked("few-signers");
 
@@ -123,7 +123,7 @@ fn renew(form: &mut Submission<'_>) -> Parsed {
 
     action(move |client, form| {
         let page = old.to_string();
-        let without = client.members_or_keys(&page, &names)?;
+        let without = client.resolve_members(&page, &names)?;
         let key = form.key();
         let mut options =
             RenewOptions { without, replace, key, rename, accept_leftovers, refuse_few_signers };

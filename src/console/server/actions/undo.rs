@@ -1,7 +1,7 @@
 //! Actions that undo the latest proposal, and that remove djdns.
 
 use crate::{
-    api::uninstall::Deleting,
+    api::uninstall::DeletionScope,
     client::{Id, SystemOptions, undo::UndoRequest},
     console::{
         server::submission::{Parsed, Refusal, Submission, action},
@@ -23,12 +23,12 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                     key: key.as_deref(),
                     ..UndoRequest::default()
                 };
-                Ok(client.undo((id, &step), request)?.message)
+                Ok(client.execute_undo((id, &step), request)?.message)
             })
         }
         "uninstall" => {
             let deleting =
-                Deleting { data: form.is_checked("data"), keys: form.is_checked("keys") };
+                DeletionScope { data: form.is_checked("data"), keys: form.is_checked("keys") };
             if !form.is_checked("sure") {
                 return Err(Refusal::at("sure", "check “Yes, remove djdns” first"));
             }

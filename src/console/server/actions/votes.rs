@@ -4,10 +4,10 @@ use super::start::admit_applicant;
 use crate::{
     client::{
         Choice, Client, FoundingState, Id, Result, Reverted,
-        propose::revert::Revert,
-        signing::Acquaintances,
+        propose::revert::RevertPlan,
+        signing::KeyNames,
         timeline::seen,
-        vote::{Voted, Voting},
+        vote::{VoteOutcome, VoteMode},
     },
     console::server::{
         command_line::{CommandLine, abbreviated},
@@ -36,8 +36,8 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                 }
 
                 let options = form.sign_options();
-                let Voted { tally, is_cast, .. } =
-                    client.vote_and_describe(&page, &[id], choice, &options, Voting::default())?;
+                let VoteOutcome { tally, is_cast, .. } =
+                    client.vote_and_describe(&page, &[id], choice, &options, VoteMode::default())?;
                 if !is_cast {
                     return Ok("Your vote was not cast.".to_owned());
                 }
@@ -85,9 +85,9 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             action(move |client, form| revert(client, &page, &id, form))
         }
         "mark-seen" => {
-            let mark = seen::parse(form.get("mark")).ok_or("the form names no club").at("mark")?;
+            let mark = seen::parse_line(form.get("mark")).ok_or("the form names no club").at("mark")?;
             action(move |client, _| {
-                seen::save(client, &[mark])?;
+                seen::save_seen_heights(client, &[mark])?;
                 Ok(String::new())
             })
         }
@@ -98,7 +98,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 /// Refuses an approval from a card that did not show yet that the author has taken the proposal back.
 fn refuse_taken_back(client: &mut Client, page: &str, id: &str) -> Result<(), Refusal> {
     let Some(id) = Id::from_hex(id) else { return Ok(()) };
-    if client.reviews(page, [id])?.get(id).is_some_and(|review| review.is_taken_back) {
+    if client.fetch_reviews(page, [id])?.get(id).is_some_and(|review| review.is_taken_back) {
         return Err(Refusal::new(
             "your vote was not cast, because the author has taken this proposal back",
         ));
@@ -113,10 +113,10 @@ fn revert(
     id: &str,
     form: &Submission<'_>,
 ) -> Result<String, Refusal> {
-    let revert = Revert::plan(client, page, id, &form.propose_options())?;
-    let known = Acquaintances::of(client);
-    let later = revert.later_work().map(|work| work.line(known.reader()));
-    if let Some(hindrance) = revert.hindrance() {
+    let revert = RevertPlan::prepare(client, page, id, &form.propose_options())?;
+    let known = KeyNames::load(client);
+    let later = revert.describe_later_changes().map(|work| work.line(known.reader()));
+    if let Some(hindrance) = revert.find_blocker() {
         return Err(Refusal::new(hindrance.of_final_change(later.as_deref())));
     }
 

@@ -2,8 +2,8 @@
 
 use crate::{
     api::{
-        change::{EntryChange, Subject},
-        effect::Effect,
+        change::{EntryChange, OperationSubject},
+        effect::AppliedChanges,
         report::effect::ChangedEntry,
         request::Failure,
     },
@@ -18,7 +18,7 @@ pub(super) enum SiteVersionMatch {
     /// The version is served or was never served, and this operation has published it.
     PublishedBy(Id),
     /// The version was served earlier. The effect leads from it to the served records, so undoing brings it back.
-    Earlier(Box<Effect>),
+    Earlier(Box<AppliedChanges>),
 }
 
 /// `None` if the log has no version whose id starts with `prefix`.
@@ -75,14 +75,14 @@ pub(super) fn find_by_prefix(
     before.retain(|set| set.rtype != RecordType::SITE);
     before.extend(with_version.get(RecordType::SITE).cloned());
 
-    let subject = Subject::Entry {
+    let subject = OperationSubject::Entry {
         owner: owner.clone(),
         is_deletion: served.is_empty(),
         set: vec![RecordType::SITE],
         removed: Vec::new(),
     };
     let entry = ChangedEntry { owner, before, after: served.into_vec(), later: Vec::new() };
-    Ok(Some(SiteVersionMatch::Earlier(Box::new(Effect {
+    Ok(Some(SiteVersionMatch::Earlier(Box::new(AppliedChanges {
         page: page.page().name().clone(),
         id: newest,
         subject: Some(subject),

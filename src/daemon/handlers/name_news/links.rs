@@ -2,7 +2,7 @@
 
 use super::{NameDecision, decision_time, find_entry_in_light_copy};
 use crate::{
-    api::{links::Parent, news::NameEvent, petition::Petition},
+    api::{links::ParentPage, news::NameEvent, petition::Petition},
     governance::{Governance, operation::Register},
     id::Id,
     key::PublicKey,
@@ -32,7 +32,7 @@ pub(super) fn find_latest_decision(
     requests: &[Petition],
 ) -> Option<NameDecision> {
     let name = page.name().clone();
-    let Parent::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else {
+    let ParentPage::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else {
         return None;
     };
     let label = name.relative_to(&name.parent()?).ok()?;

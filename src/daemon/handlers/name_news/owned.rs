@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::{NameDecision, decision_time, find_entry_in_light_copy};
 use crate::{
     api::{
-        change::Subject,
+        change::OperationSubject,
         news::NameEvent,
-        petition::{Petition, Purpose},
+        petition::{Petition, PetitionPurpose},
         proposal::ProposalState,
     },
     governance::{
@@ -133,6 +133,6 @@ fn find_latest_granted_request<'r>(requests: &'r [Petition], page: Id, name: &Ow
 
 /// Whether the owner has asked to delete the name, to give it up, or to hand it over.
 fn gives_up_name(request: &Petition) -> bool {
-    matches!(request.purpose, Purpose::Records(Subject::Entry { is_deletion: true, .. }))
+    matches!(request.purpose, PetitionPurpose::Records(OperationSubject::Entry { is_deletion: true, .. }))
         || request.parts.iter().any(|part| owned_name_for_record(&part.owner).is_some())
 }

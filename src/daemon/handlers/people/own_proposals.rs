@@ -12,8 +12,8 @@ use self::batches::GroupedSetback;
 use super::{more_votes, reported::ReportedHeights};
 use crate::{
     api::{
-        change::Change,
-        people::{OwnProposal, Setback},
+        change::ChangeDetails,
+        people::{ProposalWithSetback, ProposalSetback},
         request::Failure,
         review::{ReviewAnswer, ReviewRequest},
     },
@@ -38,14 +38,14 @@ use crate::{
 #[derive(Clone, Copy)]
 struct SetbackRow {
     id: Id,
-    setback: Setback,
+    setback: ProposalSetback,
     cause: Option<Id>,
     /// Whether the author has nothing to do about it, because the change was taken back or proposed again.
     is_settled: bool,
 }
 
 impl SetbackRow {
-    fn new(id: Id, setback: Setback, cause: Option<Id>) -> SetbackRow {
+    fn new(id: Id, setback: ProposalSetback, cause: Option<Id>) -> SetbackRow {
         SetbackRow { id, setback, cause, is_settled: false }
     }
 
@@ -58,7 +58,7 @@ impl SetbackRow {
 pub(in crate::daemon::handlers) fn list_setbacks(
     api: Api<'_>,
     authors: &[PublicKey],
-) -> Result<Vec<OwnProposal>, Failure> {
+) -> Result<Vec<ProposalWithSetback>, Failure> {
     let node = api.node;
     let mut all = Vec::new();
     for page in survey::in_order(node) {
@@ -105,8 +105,8 @@ pub(in crate::daemon::handlers) fn list_setbacks(
         all.extend(rows.into_iter().filter_map(|(row, parts, author)| {
             let cause = row.cause.and_then(change);
             // A co-author reads and retries the proposal as her own.
-            let change = Change { author, ..change(row.id)? };
-            Some(OwnProposal { page: id, change, setback: row.setback.released(), cause, parts })
+            let change = ChangeDetails { author, ..change(row.id)? };
+            Some(ProposalWithSetback { page: id, change, setback: row.setback.to_version_0_6(), cause, parts })
         }));
     }
     Ok(all)
@@ -158,7 +158,7 @@ impl ProposalHistory<'_> {
 
         // A failure is easier to understand before its consequences.
         let mut joined = self.group_by_batch(author, &rows);
-        joined.order_by_key(|group| group.row.setback == Setback::ParentFailed);
+        joined.order_by_key(|group| group.row.setback == ProposalSetback::ParentFailed);
         joined.truncate(SUPERSEDED_TOLD_MAX);
         joined
     }
@@ -233,18 +233,18 @@ impl ProposalHistory<'_> {
                 return None;
             }
             _ if own_choice.is_some_and(|choice| choice != Choice::Approve) => return None,
-            (State::Defeated, _) => setback(Setback::Rejected, None),
-            (State::Displaced(by), _) => setback(Setback::Displaced, Some(*by)),
-            (State::Faulty(_), _) => setback(Setback::Impossible, None),
-            (_, Some(BlockingOperation::Rival(by))) => setback(Setback::Outranked, Some(by)),
-            (State::Outvoted(by), _) => setback(Setback::Outranked, Some(*by)),
+            (State::Defeated, _) => setback(ProposalSetback::Rejected, None),
+            (State::Displaced(by), _) => setback(ProposalSetback::Displaced, Some(*by)),
+            (State::Faulty(_), _) => setback(ProposalSetback::Impossible, None),
+            (_, Some(BlockingOperation::Rival(by))) => setback(ProposalSetback::Outranked, Some(by)),
+            (State::Outvoted(by), _) => setback(ProposalSetback::Outranked, Some(*by)),
             (_, Some(BlockingOperation::FailedParent(parent))) => {
-                setback(Setback::ParentFailed, Some(parent))
+                setback(ProposalSetback::ParentFailed, Some(parent))
             }
-            _ if item.is_operation_stranded(proposal) => setback(Setback::Incomplete, None),
-            (State::Open, _) if is_partial => setback(Setback::PartlyInEffect, None),
+            _ if item.is_operation_stranded(proposal) => setback(ProposalSetback::Incomplete, None),
+            (State::Open, _) if is_partial => setback(ProposalSetback::PartlyInEffect, None),
             (State::Passed | State::Waiting, Some(BlockingOperation::OpenParent(parent))) => {
-                setback(Setback::Blocked, Some(parent))
+                setback(ProposalSetback::Blocked, Some(parent))
             }
             (State::Open | State::Waiting, _) => self.setback_for_undecided(item, proposal)?,
         })
@@ -288,10 +288,10 @@ impl ProposalHistory<'_> {
             self.cause_of_more_votes(item, proposal)
         };
         if cause.is_some() {
-            return Some(SetbackRow::new(id, Setback::NeedsMoreVotes, cause));
+            return Some(SetbackRow::new(id, ProposalSetback::NeedsMoreVotes, cause));
         }
         let has_lost_a_vote = proposal.cast().any(|(_, cast)| cast.choice == Choice::Withdraw);
-        has_lost_a_vote.then(|| SetbackRow::new(id, Setback::VoteWithdrawn, None))
+        has_lost_a_vote.then(|| SetbackRow::new(id, ProposalSetback::VoteWithdrawn, None))
     }
 
     fn setback_for_failed(&self, id: Id, ended: Ended) -> Option<SetbackRow> {
@@ -313,13 +313,13 @@ impl ProposalHistory<'_> {
             Some(_) => true,
         };
         let (setback, cause) = match ended.outcome {
-            Outcome::AuthorGone(_) if !has_parent_failed => (Setback::AuthorLeft, None),
-            _ if is_rejected => (Setback::Rejected, None),
-            _ if has_parent_failed => (Setback::ParentFailed, Some(parent)),
-            Outcome::Superseded { by, .. } => (Setback::Superseded, Some(by)),
-            Outcome::Expired(_) if had_votes => (Setback::NotSealedInTime, None),
-            Outcome::Expired(_) => (Setback::Expired, None),
-            _ => (Setback::Impossible, None),
+            Outcome::AuthorGone(_) if !has_parent_failed => (ProposalSetback::AuthorLeft, None),
+            _ if is_rejected => (ProposalSetback::Rejected, None),
+            _ if has_parent_failed => (ProposalSetback::ParentFailed, Some(parent)),
+            Outcome::Superseded { by, .. } => (ProposalSetback::Superseded, Some(by)),
+            Outcome::Expired(_) if had_votes => (ProposalSetback::NotSealedInTime, None),
+            Outcome::Expired(_) => (ProposalSetback::Expired, None),
+            _ => (ProposalSetback::Impossible, None),
         };
         Some(SetbackRow::new(id, setback, cause))
     }

@@ -58,7 +58,7 @@ pub(super) fn list_changes_to_redo(
             None => {}
         }
     }
-    Ok(ProposedChange::for_retry(parts))
+    Ok(ProposedChange::select_for_retry(parts))
 }
 
 /// The operations that the author has withdrawn. Empty if she has withdrawn all, because then a co-author is asking.

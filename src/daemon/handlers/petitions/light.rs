@@ -3,10 +3,10 @@
 use super::{Api, merge_part_reports, sent_progress};
 use crate::{
     api::{
-        change::{Diff, Subject},
+        change::{ChangeDiff, OperationSubject},
         error::proposal::ProposalError,
         page::JoinProgress,
-        petition::{Petition as Reported, Purpose, RequestDraft, RequestPart},
+        petition::{Petition as Reported, PetitionPurpose, RequestDraft, RequestPart},
         request::Failure,
     },
     daemon::handlers::petition_changes::entry_change_for_display,
@@ -113,9 +113,9 @@ fn report_sent_part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
     let words = PetitionText::parse(asking);
     let before = copy.sets(&asking.owner).unwrap_or_default();
     let entry = entry_change_for_display(&copy.name, petition, words.edit.as_ref(), before);
-    let purpose = Purpose::Records(Subject::of_entry(&entry));
+    let purpose = PetitionPurpose::Records(OperationSubject::of_entry(&entry));
     let link = super::newly_linked_page(&entry);
-    let lines = full(&Diff { id, entry, lists_unchanged: false, grant: None, site: None });
+    let lines = full(&ChangeDiff { id, entry, lists_unchanged: false, grant: None, site: None });
     Reported {
         id,
         page: copy.name.clone(),

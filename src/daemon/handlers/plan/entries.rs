@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use crate::{
-    api::plan::{EntryDraft, KeptPart},
+    api::plan::{EntryDraft, RetainedOperation},
     daemon::handlers::{entry_version::find_records_at_version, superseded::read_last_votes},
     governance::{
         Governance, BlockingOperation, Proposal, State,
@@ -103,7 +103,7 @@ pub(super) fn find_remaining_batch_parts(
     page: &Governance,
     author: &PublicKey,
     replaced: &[Id],
-) -> Vec<KeptPart> {
+) -> Vec<RetainedOperation> {
     let mut batches = BTreeSet::new();
     for operation in replaced.iter().filter_map(|id| page.proposal(id)) {
         let batch = agenda::batch_of(page, operation).filter(|batch| batch.author() == *author);
@@ -126,7 +126,7 @@ pub(super) fn find_remaining_batch_parts(
                 && !item.is_operation_stranded(operation);
             if is_wanted && seen.insert(id) {
                 let mut own_halves = RenameHalf::candidates_for(page, operation).into_iter();
-                rest.push(KeptPart {
+                rest.push(RetainedOperation {
                     id,
                     removal: find_removed_name(page, operation),
                     is_imported: is_import(author_vote_reason(operation, author)),

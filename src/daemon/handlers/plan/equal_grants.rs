@@ -1,7 +1,7 @@
 //! Finds the requests that two participants have proposed separately, so that neither proposal has both votes (G13).
 
 use crate::{
-    api::plan::EqualGrant,
+    api::plan::DuplicateProposal,
     daemon::handlers::operations::min_votes_needed,
     governance::{Governance, Proposal, State, ballot::Choice},
     id::Id,
@@ -20,7 +20,7 @@ struct ProposedGrant<'p> {
 }
 
 /// The votes that these participants owe to equal proposals, on all pages.
-pub(super) fn list_owed_votes(node: &Node, voters: &[PublicKey]) -> Vec<EqualGrant> {
+pub(super) fn list_owed_votes(node: &Node, voters: &[PublicKey]) -> Vec<DuplicateProposal> {
     let mut found = Vec::new();
     for page in node.pages() {
         for voter in voters {
@@ -66,7 +66,7 @@ fn owed_vote(
     page: &Governance,
     voter: PublicKey,
     grant: &ProposedGrant<'_>,
-) -> Option<EqualGrant> {
+) -> Option<DuplicateProposal> {
     let ids = |operations: &[&Proposal]| -> Vec<Id> {
         operations.iter().map(|proposal| proposal.statement().id()).collect()
     };
@@ -102,7 +102,7 @@ fn owed_vote(
         return None;
     }
 
-    Some(EqualGrant {
+    Some(DuplicateProposal {
         page: page.page().id(),
         voter,
         request: grant.request,

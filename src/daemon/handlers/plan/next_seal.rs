@@ -1,7 +1,7 @@
 //! Finds out whether an author should cause a seal before she proposes (S6).
 
 use crate::{
-    api::plan::NextSeal,
+    api::plan::NextSealEffects,
     daemon::handlers::{
         Api,
         quorum::{NodeAttendance, SeatAvailability},
@@ -14,7 +14,7 @@ use crate::{
     page::genesis::reaches,
 };
 
-pub(super) fn assess_next_seal(api: Api<'_>, page: &Governance, author: &PublicKey) -> NextSeal {
+pub(super) fn assess_next_seal(api: Api<'_>, page: &Governance, author: &PublicKey) -> NextSealEffects {
     let node = api.node;
     let clock = node.now().saturating_sub(node.clock_lag(page).as_secs());
     let age = clock.saturating_sub(page.page().head().time);
@@ -42,7 +42,7 @@ pub(super) fn assess_next_seal(api: Api<'_>, page: &Governance, author: &PublicK
     let ratifies_alone = voters_needed(parameters, roster.len()) <= 1
         && reaches(power.into(), parameters.track1_bp, roster.total().into());
 
-    NextSeal {
+    NextSealEffects {
         renews_base: age > BASE_AGE_MAX.as_secs()
             && !page.page().is_demonstration()
             && !page.would_expire_recent(clock, clock, OperationAgeSource::Arrival),

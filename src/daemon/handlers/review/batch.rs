@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use super::{KnownOperation, ChangeDescriber, members, roster};
 use crate::{
-    api::change::{Effect, EffectKind, EntryChange, EntryEffect, Operations},
+    api::change::{OperationEffect, EffectKind, EntryChange, EntryEffect, OperationsSummary},
     daemon::handlers::hooks::ReviewHooks,
     governance::{
         Governance,
@@ -74,7 +74,7 @@ fn classify_effect(found: &KnownOperation, changed: &ChangedEntries<'_>) -> Opti
     })
 }
 
-pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey, all: &[KnownOperation]) -> Operations {
+pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey, all: &[KnownOperation]) -> OperationsSummary {
     let entries = all.iter().filter_map(|found| match found {
         KnownOperation::Entry(entry) => Some(entry),
         _ => None,
@@ -103,11 +103,11 @@ pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey
 
     let (listed, unlisted) = ranked.split_at(ranked.len().min(REVIEW_PARTS_MAX));
     let listed = listed.iter().filter_map(|(_, found)| match found {
-        KnownOperation::Entry(entry) => Some(Effect::Entry(entry_effect(reviewer, author, entry))),
+        KnownOperation::Entry(entry) => Some(OperationEffect::Entry(entry_effect(reviewer, author, entry))),
         KnownOperation::Other(statement) => roster::describe_roster_effect(reviewer, statement),
         KnownOperation::Unknown => None,
     });
-    let mut operations = Operations {
+    let mut operations = OperationsSummary {
         count: counted.count(),
         listed: everyone.unwrap_or_else(|| listed.collect()),
         unlisted: unlisted.chunk_by(|a, b| a.0 == b.0).map(|run| (run[0].0, run.len())).collect(),

@@ -1,7 +1,7 @@
 //! Adds lent votes to the votes on a proposal: whose vote is enough, and how a lender's vote was cast (G7).
 
 use crate::{
-    api::review::{Group, LentVote, Voter},
+    api::review::{VoterGroup, LentVote, Voter},
     daemon::handlers::vote_flow::leftover_share,
     governance::{Governance, Proposal, State, ballot::Choice},
     key::PublicKey,
@@ -52,7 +52,7 @@ pub(super) fn report_lent_votes(
             let named = ends.clone().take(REVIEW_PEOPLE_MAX);
             let named = named.map(|(key, _)| Voter { key: key.to_string(), ..Voter::default() });
             let more = ends.clone().count().saturating_sub(REVIEW_PEOPLE_MAX);
-            (ends.map(|(_, share)| share).sum::<u16>(), Group { named: named.collect(), more })
+            (ends.map(|(_, share)| share).sum::<u16>(), VoterGroup { named: named.collect(), more })
         };
         let agreed = part(Choice::Approve);
         let against = part(Choice::Reject);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{KnownOperation, ChangeDescriber, roster};
 use crate::{
-    api::change::{Effect, NotVanished, RosterEffect, RosterOutlook},
+    api::change::{OperationEffect, NotVanished, RosterEffect, RosterForecast},
     daemon::handlers::member_grants,
     governance::operation::{Change, RosterChange, SetRoster},
     id::Id,
@@ -16,7 +16,7 @@ use crate::{
 /// An effect for each operation. The first open operation has the outlook of the whole batch.
 ///
 /// `None` unless there are several operations, which all add a participant with power 1, or all remove a participant.
-pub(super) fn list_member_effects(reviewer: &ChangeDescriber<'_>, all: &[KnownOperation]) -> Option<Vec<Effect>> {
+pub(super) fn list_member_effects(reviewer: &ChangeDescriber<'_>, all: &[KnownOperation]) -> Option<Vec<OperationEffect>> {
     if !(2..=ROSTER_CHAIN_MAX).contains(&all.len()) {
         return None;
     }
@@ -37,7 +37,7 @@ pub(super) fn list_member_effects(reviewer: &ChangeDescriber<'_>, all: &[KnownOp
     let mut effects = Vec::new();
     for (index, (id, set)) in operations.iter().enumerate() {
         let outlook = reviewer.page.proposal(id).map(|_| {
-            let mut outlook = RosterOutlook::default();
+            let mut outlook = RosterForecast::default();
             if Some(index) == first_open {
                 outlook = roster::forecast_change_chain(reviewer, set.parent, &changes[index..]);
                 outlook.not_vanished = not_vanished(reviewer, &removed);
@@ -49,7 +49,7 @@ pub(super) fn list_member_effects(reviewer: &ChangeDescriber<'_>, all: &[KnownOp
             outlook
         });
 
-        effects.push(Effect::Roster(Box::new(RosterEffect {
+        effects.push(OperationEffect::Roster(Box::new(RosterEffect {
             change: set.change.clone(),
             ends_founding: false,
             old_power: None,

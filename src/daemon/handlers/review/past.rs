@@ -20,10 +20,10 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Content, Tense},
-        proposal::{ProposalList, Voted},
+        change::{ChangeDetails, ChangeContent, ChangeTense},
+        proposal::{ProposalList, VotedProposals},
         request::Failure,
-        review::{FinalChange, Group, Timeline, Voter, Votes},
+        review::{FinalChange, VoterGroup, Timeline, Voter, VoteSummary},
     },
     daemon::handlers::{
         Api, batch as batch_report, operations,
@@ -207,7 +207,7 @@ impl LogTail {
     }
 
     /// Adds the votes to an ended operation or batch. Approvals that are older than the tail are only counted.
-    fn add_votes(&self, page: &Governance, change: &mut Change, viewers: &[PublicKey]) {
+    fn add_votes(&self, page: &Governance, change: &mut ChangeDetails, viewers: &[PublicKey]) {
         let id = &change.id;
         let all = self.latest_votes_on(id);
         let cast = || all.iter().map(|(key, cast)| (*key, *cast));
@@ -220,7 +220,7 @@ impl LogTail {
                 reason: reason_without_citation(ballot),
                 ..Voter::default()
             });
-            Group { named: named.collect(), more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX) }
+            VoterGroup { named: named.collect(), more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX) }
         };
         let mut agreed = group(Choice::Approve);
         if let Some(tally) = page.ended(id).and_then(|ended| ended.tally) {
@@ -236,7 +236,7 @@ impl LogTail {
         let last_ballot = all.values().map(|(sequence, ..)| *sequence).max().unwrap_or(0);
         let lent = lent::report_lent_votes(page, viewers, &choice_of, Some(last_ballot));
         let against = group(Choice::Reject);
-        change.votes = Some(Votes { agreed, against, own, lent, ..Votes::default() });
+        change.votes = Some(VoteSummary { agreed, against, own, lent, ..VoteSummary::default() });
 
         let of_author = cast().find(|(key, _)| key.raw() == change.author);
         if let Some((_, (_, Choice::Withdraw | Choice::Reject, ballot))) = of_author {
@@ -285,7 +285,7 @@ fn cites_request(ballot: &Statement) -> bool {
 }
 
 /// The proposals that the viewers have voted on, by page.
-pub(super) fn list_voted_proposals(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<Voted>, Failure> {
+pub(super) fn list_voted_proposals(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<VotedProposals>, Failure> {
     let node = api.node;
     let attendance = NodeAttendance::collect(api);
     let mut pages = Vec::new();
@@ -324,7 +324,7 @@ pub(super) fn list_voted_proposals(api: Api<'_>, viewers: &[PublicKey]) -> Resul
             more: 0,
         };
         let list = add_change_details(api, &page, list)?;
-        pages.push(Voted { page_id: page.page().id(), changes: reviews, list });
+        pages.push(VotedProposals { page_id: page.page().id(), changes: reviews, list });
     }
     Ok(pages)
 }
@@ -375,7 +375,7 @@ pub(super) fn build_timeline(
     below: Option<u64>,
     count: usize,
     is_recent: bool,
-) -> Result<Timeline<Change>, Failure> {
+) -> Result<Timeline<ChangeDetails>, Failure> {
     let node = api.node;
     let id = page.page().id();
     let count = count.clamp(1, REVIEW_ENDED_MAX);
@@ -436,7 +436,7 @@ fn list_final_changes_of_seal(
     tail: &LogTail,
     seal: &AppliedSeal,
     groups: &[(Id, Vec<Id>)],
-) -> Vec<FinalChange<Change>> {
+) -> Vec<FinalChange<ChangeDetails>> {
     let mut changes = Vec::new();
     for (id, ids) in groups.iter().take(REVIEW_ENDED_MAX) {
         changes.extend(build_final_change(reviewer, tail, seal, *id, ids));
@@ -452,14 +452,14 @@ fn list_final_changes_of_seal(
             other.participant == presence.participant && other.sequence < presence.sequence
         });
         let content = match earlier.max_by_key(|other| other.sequence) {
-            None if !tail.covers_entire_log() && presence.away.is_empty() => Some(Content::PresenceUpdate),
+            None if !tail.covers_entire_log() && presence.away.is_empty() => Some(ChangeContent::PresenceUpdate),
             None if !tail.covers_entire_log() => {
                 describe_presence_change(Some(&Presence { away: Vec::new(), ..presence.clone() }), presence)
             }
             earlier => describe_presence_change(earlier, presence),
         };
         if let Some(content) = content {
-            let review = reviewer.build_change(*id, statement.author(), Tense::Done, content);
+            let review = reviewer.build_change(*id, statement.author(), ChangeTense::Done, content);
             changes.push(build_timeline_row(reviewer, seal, review));
         }
     }
@@ -473,17 +473,17 @@ fn build_final_change(
     seal: &AppliedSeal,
     id: Id,
     operations: &[Id],
-) -> Option<FinalChange<Change>> {
+) -> Option<FinalChange<ChangeDetails>> {
     let author = reviewer.find_statement(&id)?.author();
     let is_small = tail.is_small_enough_to_describe(operations);
     let mut review = if is_small {
-        reviewer.describe_operations(id, author, Tense::Done, operations)
+        reviewer.describe_operations(id, author, ChangeTense::Done, operations)
     } else {
-        reviewer.build_change(id, author, Tense::Done, Content::Counted(operations.len()))
+        reviewer.build_change(id, author, ChangeTense::Done, ChangeContent::Counted(operations.len()))
     };
     tail.add_votes(reviewer.page, &mut review, &[]);
     review.requests =
-        reviewer.find_cited_requests(operations, &tail.find_approvals(operations, &author), Tense::Done);
+        reviewer.find_cited_requests(operations, &tail.find_approvals(operations, &author), ChangeTense::Done);
 
     // A link of a subpage is made like a change of names, but only a change of links takes it back.
     let changes_names = |id: &Id| match reviewer.find_operation(id) {
@@ -503,16 +503,16 @@ fn build_final_change(
 }
 
 /// The row of a change in a seal, without an offer to undo it.
-fn build_timeline_row(reviewer: &ChangeDescriber<'_>, seal: &AppliedSeal, review: Change) -> FinalChange<Change> {
+fn build_timeline_row(reviewer: &ChangeDescriber<'_>, seal: &AppliedSeal, review: ChangeDetails) -> FinalChange<ChangeDetails> {
     let read = || replaced_keys::list_for_page(reviewer.api.node, reviewer.page);
     let replaced_keys = replaced_keys::filter_mentioned_in_change(reviewer.replaced_keys.get_or_init(read), &review);
     FinalChange { review, time: seal.time, can_undo: false, replaced_keys }
 }
 
 /// `None` if a presence changes neither the participant's machine nor the lending.
-fn describe_presence_change(before: Option<&Presence>, after: &Presence) -> Option<Content> {
+fn describe_presence_change(before: Option<&Presence>, after: &Presence) -> Option<ChangeContent> {
     let (node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
-    (node != after.node() || after.away != lent).then(|| Content::Presence {
+    (node != after.node() || after.away != lent).then(|| ChangeContent::Presence {
         before: before.cloned().map(Box::new),
         after: Box::new(after.clone()),
     })

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 
 use super::{KnownOperation, ChangeDescriber};
 use crate::{
-    api::change::{EntryChange, Remark},
+    api::change::{EntryChange, VoterWarning},
     governance::{Governance, Proposal, ballot::Choice},
     limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
     page::{
@@ -25,7 +25,7 @@ struct PagePreview<'a> {
     entries: HashMap<&'a Owner, &'a EntryChange>,
 }
 
-pub(super) fn find_likely_mistakes(reviewer: &ChangeDescriber<'_>, found: &[KnownOperation]) -> Vec<Remark> {
+pub(super) fn find_likely_mistakes(reviewer: &ChangeDescriber<'_>, found: &[KnownOperation]) -> Vec<VoterWarning> {
     let changed = PagePreview::new(reviewer.page, found);
 
     let mut remarks = Vec::new();
@@ -86,7 +86,7 @@ impl<'a> PagePreview<'a> {
     }
 
     /// A new name or target that looks like a whole name with the page's name appended.
-    fn check_missing_trailing_dot(&self, entry: &EntryChange) -> Option<Remark> {
+    fn check_missing_trailing_dot(&self, entry: &EntryChange) -> Option<VoterWarning> {
         let origin = self.page.page().name();
         if origin.is_root() || entry.after.is_empty() {
             return None;
@@ -95,7 +95,7 @@ impl<'a> PagePreview<'a> {
         let repeats_origin =
             |owner: &Owner| owner.at(&Name::root()).is_ok_and(|name| name.is_at_or_below(origin));
         if entry.known_before().is_empty() && repeats_origin(&entry.owner) {
-            return Some(Remark::MissingDot(entry.owner.clone()));
+            return Some(VoterWarning::MissingDot(entry.owner.clone()));
         }
 
         let known = targets_in(origin, entry.known_before().as_slice());
@@ -105,14 +105,14 @@ impl<'a> PagePreview<'a> {
                 && !known.contains(&target)
                 && self.records_at(&target).is_empty()
             {
-                return Some(Remark::MissingDot(target));
+                return Some(VoterWarning::MissingDot(target));
             }
         }
         None
     }
 
     /// The deletion of the last address of a nameserver to which a name is still delegated.
-    fn check_lost_glue(&self, reviewer: &ChangeDescriber<'_>, entry: &EntryChange) -> Option<Remark> {
+    fn check_lost_glue(&self, reviewer: &ChangeDescriber<'_>, entry: &EntryChange) -> Option<VoterWarning> {
         let has_address =
             |sets: &RecordSets| sets.get(RecordType::A).or(sets.get(RecordType::AAAA)).is_some();
         if !has_address(entry.known_before()) || has_address(&entry.after) {
@@ -129,7 +129,7 @@ impl<'a> PagePreview<'a> {
         let delegation = candidates
             .into_iter()
             .find(|name| nameservers(self.page, &self.records_at(name)).contains(server))?;
-        Some(Remark::LostGlue(server.clone(), delegation))
+        Some(VoterWarning::LostGlue(server.clone(), delegation))
     }
 }
 
@@ -139,7 +139,7 @@ fn nameservers(page: &Governance, sets: &RecordSets) -> Vec<Owner> {
 }
 
 /// The votes on the operations that these operations replace, by people who have not voted again. Rejections come first.
-pub(super) fn remark_on_earlier_votes(page: &Governance, open: &[&Proposal]) -> Vec<Remark> {
+pub(super) fn remark_on_earlier_votes(page: &Governance, open: &[&Proposal]) -> Vec<VoterWarning> {
     let mut remarks = Vec::new();
     for choice in [Choice::Reject, Choice::Approve] {
         // Only a change of records can be replaced.
@@ -153,7 +153,7 @@ pub(super) fn remark_on_earlier_votes(page: &Governance, open: &[&Proposal]) -> 
                 }
 
                 for (voter, cast) in earlier.cast() {
-                    let remark = Remark::EarlierVote(*voter, choice);
+                    let remark = VoterWarning::EarlierVote(*voter, choice);
                     if cast.choice == choice
                         && proposal.vote_by(voter).is_none()
                         && !remarks.contains(&remark)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::{KnownOperation, ChangeDescriber};
 use crate::{
-    api::change::{EntryChange, RequestObjection, Requested, Requests, Tense},
+    api::change::{EntryChange, RequestObjection, RequestOrigin, CitedRequests, ChangeTense},
     governance::{
         Governance, Proposal,
         ballot::Choice,
@@ -143,8 +143,8 @@ impl ChangeDescriber<'_> {
     }
 
     /// The requests behind operations. Of several ballots that cite one request, the first counts.
-    pub(super) fn find_cited_requests(&self, ids: &[Id], ballots: &[&Statement], tense: Tense) -> Requests {
-        let mut all = Requests::default();
+    pub(super) fn find_cited_requests(&self, ids: &[Id], ballots: &[&Statement], tense: ChangeTense) -> CitedRequests {
+        let mut all = CitedRequests::default();
         let mut read = HashSet::new();
         let mut cited = HashSet::new();
         let mut members: Option<HashSet<&Id>> = None;
@@ -185,7 +185,7 @@ impl ChangeDescriber<'_> {
         });
         all.more = all.listed.len().saturating_sub(REVIEW_REQUESTS_MAX);
         all.listed.truncate(REVIEW_REQUESTS_MAX);
-        if tense == Tense::Wants {
+        if tense == ChangeTense::Wants {
             all.objections = self.find_request_objections(ids);
         }
         all
@@ -247,8 +247,8 @@ impl ChangeDescriber<'_> {
         citation: RequestCitation,
         voter: Option<PublicKey>,
         (shown, rest): (Vec<Id>, Vec<Id>),
-        tense: Tense,
-    ) -> Option<Requested> {
+        tense: ChangeTense,
+    ) -> Option<RequestOrigin> {
         let entries = |ids: &[Id]| -> Vec<EntryChange> {
             let found = ids.iter().map(|id| self.find_operation(id));
             found.filter_map(|entry| if let KnownOperation::Entry(entry) = entry { Some(entry) } else { None }).collect()
@@ -264,7 +264,7 @@ impl ChangeDescriber<'_> {
         // The page overrules the voter, as long as it has the owners from before the change.
         let owners = || names.iter().filter_map(|name| nearest_owner_key(self.page, name));
         let from_owner = match citation.from_owner {
-            cited if tense != Tense::Wants => cited,
+            cited if tense != ChangeTense::Wants => cited,
             _ if owners().any(|owner| owner != requester) => Some(false),
             cited => cited.filter(|is_owner| !is_owner || owners().next().is_some()),
         };
@@ -289,8 +289,8 @@ impl ChangeDescriber<'_> {
         let claimed_by = if verified.is_some() { None } else { Some(voter?.raw()) };
         let words = verified.unwrap_or(citation.words);
         let zone_sender =
-            zone_sender::classify_sender(&words, requester, held.job).filter(|_| tense == Tense::Wants);
+            zone_sender::classify_sender(&words, requester, held.job).filter(|_| tense == ChangeTense::Wants);
         let requester = requester.raw();
-        Some(Requested { requester, names, words, from_owner, claimed_by, zone_sender })
+        Some(RequestOrigin { requester, names, words, from_owner, claimed_by, zone_sender })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{ChangeDescriber, power::PowerHistogram};
 use crate::{
-    api::change::{Effect, RosterEffect, RosterOutlook, Threshold, Thresholds},
+    api::change::{OperationEffect, RosterEffect, RosterForecast, VoteThreshold, ThresholdChanges},
     daemon::handlers::{
         member_grants::{self, LastingGrants},
         seats,
@@ -21,10 +21,10 @@ use crate::{
 };
 
 /// The effect of an operation on track 2.
-pub(super) fn describe_roster_effect(reviewer: &ChangeDescriber<'_>, statement: &Statement) -> Option<Effect> {
+pub(super) fn describe_roster_effect(reviewer: &ChangeDescriber<'_>, statement: &Statement) -> Option<OperationEffect> {
     let set = match &statement.as_operation()?.change {
         Change::SetRoster(set) => set,
-        Change::SetLink(link) => return Some(Effect::Link(link.clone())),
+        Change::SetLink(link) => return Some(OperationEffect::Link(link.clone())),
         Change::SetEntry(_) => return None,
     };
     let before = reviewer.page.proposal(&statement.id()).map(|_| RosterSnapshot::at_version(reviewer, set.parent));
@@ -46,16 +46,16 @@ pub(super) fn describe_roster_effect(reviewer: &ChangeDescriber<'_>, statement: 
         }
         _ => {}
     }
-    Some(Effect::Roster(Box::new(effect)))
+    Some(OperationEffect::Roster(Box::new(effect)))
 }
 
 /// The thresholds before and after admitting a key. `None` if the key takes part already.
-pub(super) fn thresholds_with_newcomer(reviewer: &ChangeDescriber<'_>, key: &PublicKey) -> Option<Thresholds> {
+pub(super) fn thresholds_with_newcomer(reviewer: &ChangeDescriber<'_>, key: &PublicKey) -> Option<ThresholdChanges> {
     if reviewer.page.page().roster().power(key).is_some() {
         return None;
     }
     if reviewer.page.founder().is_some() {
-        return Some(Thresholds::default());
+        return Some(ThresholdChanges::default());
     }
 
     let count_votes = || {
@@ -129,18 +129,18 @@ impl RosterSnapshot {
         }
     }
 
-    fn threshold(&self, track: Track) -> Option<Threshold> {
+    fn threshold(&self, track: Track) -> Option<VoteThreshold> {
         let (least, most) = self.powers.new_proposal_threshold(track, &self.parameters)?;
-        Some(Threshold { least, most, participants: self.powers.participant_count() })
+        Some(VoteThreshold { least, most, participants: self.powers.participant_count() })
     }
 }
 
-fn forecast_change(reviewer: &ChangeDescriber<'_>, before: &RosterSnapshot, change: &RosterChange) -> RosterOutlook {
+fn forecast_change(reviewer: &ChangeDescriber<'_>, before: &RosterSnapshot, change: &RosterChange) -> RosterForecast {
     let earlier = before.earlier;
     if let (Some((founder, _)), RosterChange::Add(new)) = (reviewer.page.founder(), change)
         && new.power == 1
     {
-        return RosterOutlook { earlier, founder: Some(founder.raw()), ..RosterOutlook::default() };
+        return RosterForecast { earlier, founder: Some(founder.raw()), ..RosterForecast::default() };
     }
     let mut after = before.clone();
     after.apply_change(reviewer, change);
@@ -157,7 +157,7 @@ fn forecast_change(reviewer: &ChangeDescriber<'_>, before: &RosterSnapshot, chan
         RosterChange::Remove(key) => member_grants::list_grants_after_removal(reviewer.api, reviewer.page, &[*key]),
         _ => LastingGrants::default(),
     };
-    RosterOutlook {
+    RosterForecast {
         earlier,
         founder: None,
         share,
@@ -166,7 +166,7 @@ fn forecast_change(reviewer: &ChangeDescriber<'_>, before: &RosterSnapshot, chan
         lasting: lasting.by_member.into_values().flatten().collect(),
         departure: seats::departure::preview_roster_changes(reviewer.api, reviewer.page, &[change]),
         is_held_back: is_held_back(reviewer, change),
-        ..RosterOutlook::default()
+        ..RosterForecast::default()
     }
 }
 
@@ -175,20 +175,20 @@ pub(super) fn forecast_change_chain(
     reviewer: &ChangeDescriber<'_>,
     version: Id,
     changes: &[&RosterChange],
-) -> RosterOutlook {
+) -> RosterForecast {
     let before = RosterSnapshot::at_version(reviewer, version);
     let mut after = before.clone();
     for change in changes {
         after.apply_change(reviewer, change);
     }
 
-    RosterOutlook {
+    RosterForecast {
         earlier: before.earlier,
         thresholds: compare_thresholds(&before, &after),
         seal_interval: before.parameters.seal_interval,
         is_held_back: changes.first().is_some_and(|first| is_held_back(reviewer, first)),
         departure: seats::departure::preview_roster_changes(reviewer.api, reviewer.page, changes),
-        ..RosterOutlook::default()
+        ..RosterForecast::default()
     }
 }
 
@@ -196,7 +196,7 @@ fn is_held_back(reviewer: &ChangeDescriber<'_>, change: &RosterChange) -> bool {
     matches!(change, RosterChange::Add(_)) && reviewer.page.holds_back_addition()
 }
 
-fn compare_thresholds(before: &RosterSnapshot, after: &RosterSnapshot) -> Thresholds {
+fn compare_thresholds(before: &RosterSnapshot, after: &RosterSnapshot) -> ThresholdChanges {
     [Track::One, Track::Two].map(|track| before.threshold(track).zip(after.threshold(track)))
 }
 

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     api::{
-        change::{Change, Tense},
+        change::{ChangeDetails, ChangeTense},
         request::Failure,
         timeline::{ProposedEntry, TimelineAnswer, TimelineRequest},
     },
@@ -62,13 +62,13 @@ fn pair_with_served_version(page: &Governance, entry: ProposedEntry) -> (Propose
     (entry, version)
 }
 
-/// Fills in [`Change::undoes`] for the proposals and requests that are open.
+/// Fills in [`ChangeDetails::undoes`] for the proposals and requests that are open.
 pub(super) fn add_undone_work(
     reviewer: &ChangeDescriber<'_>,
-    changes: &mut [Change],
+    changes: &mut [ChangeDetails],
 ) -> Result<(), Failure> {
-    let mut open: Vec<&mut Change> =
-        changes.iter_mut().filter(|change| change.tense == Tense::Wants).collect();
+    let mut open: Vec<&mut ChangeDetails> =
+        changes.iter_mut().filter(|change| change.tense == ChangeTense::Wants).collect();
 
     let mut proposals = Vec::new();
     for change in &open {
@@ -85,7 +85,7 @@ pub(super) fn add_undone_work(
     Ok(())
 }
 
-fn candidate_from_proposal(reviewer: &ChangeDescriber<'_>, change: &Change, statement: &Statement) -> CandidateChange {
+fn candidate_from_proposal(reviewer: &ChangeDescriber<'_>, change: &ChangeDetails, statement: &Statement) -> CandidateChange {
     let mut entries = Vec::new();
     for id in reviewer.covered_operations(statement) {
         let Some(proposal) = reviewer.page.proposal(&id) else { continue };
@@ -106,7 +106,7 @@ fn candidate_from_proposal(reviewer: &ChangeDescriber<'_>, change: &Change, stat
     CandidateChange { people, is_file, entries }
 }
 
-fn candidate_from_request(reviewer: &ChangeDescriber<'_>, change: &Change) -> Result<CandidateChange, Failure> {
+fn candidate_from_request(reviewer: &ChangeDescriber<'_>, change: &ChangeDetails) -> Result<CandidateChange, Failure> {
     let stored = petition_changes::find_stored_petition(reviewer.api.node, reviewer.page, &change.id)?;
     let mut proposed =
         CandidateChange { people: vec![change.author], is_file: false, entries: Vec::new() };

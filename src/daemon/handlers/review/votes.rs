@@ -5,8 +5,8 @@ use std::{cmp::Reverse, time::Duration};
 use super::{ChangeDescriber, lent};
 use crate::{
     api::{
-        change::Withdrawal,
-        review::{Group, Needed, Voter, Votes},
+        change::WithdrawalKind,
+        review::{VoterGroup, MissingApprovals, Voter, VoteSummary},
     },
     governance::{
         Cast, Governance, Proposal, State, ballot::Choice, corrections::REPLACED_REASON, operation::Track,
@@ -20,10 +20,10 @@ use crate::{
 /// All that the missing votes of a proposal depend on.
 pub(super) type VoteStateKey = (Track, Vec<(PublicKey, Choice)>);
 
-/// The votes that a proposal lacks. See the fields of [`Votes`].
+/// The votes that a proposal lacks. See the fields of [`VoteSummary`].
 #[derive(Clone)]
 pub(super) struct VoteShortfall {
-    needed: Needed,
+    needed: MissingApprovals,
     deciders: Vec<String>,
     absent: Vec<(PublicKey, Duration)>,
 }
@@ -33,7 +33,7 @@ pub(super) fn report_votes(
     reviewer: &ChangeDescriber<'_>,
     open: &[&Proposal],
     viewers: &[PublicKey],
-) -> Option<Votes> {
+) -> Option<VoteSummary> {
     let page = reviewer.page;
     let needs_votes = |proposal: &Proposal| matches!(page.state(proposal), State::Open | State::Defeated);
     let required = |proposal: &Proposal| {
@@ -49,7 +49,7 @@ pub(super) fn report_votes(
         let is_on_all = open.iter().all(|proposal| choice_on(proposal, key) == Some(choice));
         is_on_all.then(|| (key.to_string(), choice))
     });
-    let mut votes = Votes {
+    let mut votes = VoteSummary {
         agreed: list_voters_with_choice(page, weakest, Choice::Approve, viewers),
         against: list_voters_with_choice(page, weakest, Choice::Reject, viewers),
         percent: (tally.approve * 100 / required(weakest).max(1)).min(100) as u8,
@@ -58,7 +58,7 @@ pub(super) fn report_votes(
             .all(|proposal| matches!(page.state(proposal), State::Ratified | State::Passed)),
         own: own.collect(),
         is_uneven: open.iter().any(|proposal| proposal.tally() != tally),
-        ..Votes::default()
+        ..VoteSummary::default()
     };
     if !page.is_abandoned(weakest) {
         votes.lent = lent::report_lent_votes(page, viewers, &|key| Some(weakest.vote_by(key)?.choice), None);
@@ -69,7 +69,7 @@ pub(super) fn report_votes(
             missing.iter().take(REVIEW_PEOPLE_MAX).map(|key| describe_missing_voter(page, key)).collect();
         let count =
             page.page().roster().len().saturating_sub(votes.agreed.len() + votes.against.len());
-        votes.missing = Group { more: count.saturating_sub(named.len()), named };
+        votes.missing = VoterGroup { more: count.saturating_sub(named.len()), named };
         let VoteShortfall { needed, deciders, absent: away } = compute_shortfall(reviewer, weakest, &missing);
         votes.deciders = deciders;
         if page.page().roster().len() > LARGE_PAGE_MEMBERS {
@@ -82,7 +82,7 @@ pub(super) fn report_votes(
         votes.absent = away.map(|(key, time)| (key.to_string(), *time)).collect();
 
         // The power can be enough while too few people have agreed.
-        if let Needed::Between { least, .. } | Needed::About { least, .. } = needed {
+        if let MissingApprovals::Between { least, .. } | MissingApprovals::About { least, .. } = needed {
             let agreed = votes.agreed.len();
             votes.percent = votes.percent.min((agreed * 100 / (agreed + least).max(1)) as u8);
         }
@@ -95,7 +95,7 @@ pub(super) fn report_votes(
 type VoterSortKey = (bool, bool, bool, Reverse<u64>);
 
 /// The voters with one choice: the author, the viewers, objectors who give a reason, and then the voters who carry the most power.
-fn list_voters_with_choice(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> Group {
+fn list_voters_with_choice(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> VoterGroup {
     let author = proposal.statement().author();
     // Only the first few are kept in order, because a proposal can have many thousand voters.
     let mut first: Vec<(VoterSortKey, &PublicKey, &Cast)> = Vec::new();
@@ -115,7 +115,7 @@ fn list_voters_with_choice(page: &Governance, proposal: &Proposal, choice: Choic
         has_lent_power: page.absorbed(proposal, key).is_some_and(|power| power.lent > 0),
         lends_to: Vec::new(),
     };
-    Group { named: first.iter().map(voter).collect(), more: count - first.len() }
+    VoterGroup { named: first.iter().map(voter).collect(), more: count - first.len() }
 }
 
 /// The reason of a ballot, without the citation of a request.
@@ -124,10 +124,10 @@ pub(super) fn reason_without_citation(ballot: &Statement) -> String {
 }
 
 /// What an author means by the ballot with which she withdraws or rejects her proposal.
-pub(super) fn classify_withdrawal(ballot: &Statement) -> Withdrawal {
+pub(super) fn classify_withdrawal(ballot: &Statement) -> WithdrawalKind {
     match ballot.as_ballot() {
-        Some(ballot) if ballot.reason == REPLACED_REASON => Withdrawal::Replaced,
-        _ => Withdrawal::TakenBack,
+        Some(ballot) if ballot.reason == REPLACED_REASON => WithdrawalKind::Replaced,
+        _ => WithdrawalKind::TakenBack,
     }
 }
 
@@ -157,14 +157,14 @@ fn compute_shortfall(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missin
         let needed = count_needed_approvals(reviewer, proposal, missing);
 
         let mut deciders = Vec::new();
-        if matches!(needed, Needed::About { least: 1, .. }) {
+        if matches!(needed, MissingApprovals::About { least: 1, .. }) {
             let strongest = page.waiting_delegates(proposal).into_iter().take(REVIEW_PEOPLE_MAX);
             let deciding = strongest.filter(|key| lent::is_deciding_vote(page, proposal, key));
             deciders.extend(deciding.map(|key| key.to_string()));
         }
 
         let absent = match needed {
-            Needed::Blocked => Vec::new(),
+            MissingApprovals::Blocked => Vec::new(),
             _ => reviewer.absences().find_needed_absent_voters(page, proposal),
         };
         VoteShortfall { needed, deciders, absent }
@@ -178,7 +178,7 @@ fn compute_shortfall(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missin
     reviewer.needed.borrow_mut().entry(ballots).or_insert_with(count).clone()
 }
 
-fn count_needed_approvals(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missing: &[PublicKey]) -> Needed {
+fn count_needed_approvals(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missing: &[PublicKey]) -> MissingApprovals {
     let page = reviewer.page;
     let track = proposal.operation().change.track();
     let roster = page.page().roster();
@@ -192,18 +192,18 @@ fn count_needed_approvals(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, m
     let voters = proposal.cast().filter(|(_, cast)| cast.choice != Choice::Withdraw);
     voters.filter_map(|(key, _)| roster.power(key)).for_each(|power| powers.remove(power));
     match powers.approvals_needed_range(proposal.tally(), &is_enough) {
-        None => Needed::Blocked,
+        None => MissingApprovals::Blocked,
         Some((least, most)) if is_lent => {
             // The strongest delegates vote first.
             let delegates = page.waiting_delegates(proposal);
             let mut tallies = page.tallies_after_each_approval(proposal, &delegates);
             let fewest = tallies.position(|tally| is_enough(&tally)).map_or(least, |at| at + 1);
-            Needed::About { least: least.min(fewest), most }
+            MissingApprovals::About { least: least.min(fewest), most }
         }
         Some((least, most)) => {
             let enough = missing.get(..least).filter(|_| least <= REVIEW_PEOPLE_MAX);
             let enough = enough.unwrap_or_default().iter().map(ToString::to_string).collect();
-            Needed::Between { least, most, enough }
+            MissingApprovals::Between { least, most, enough }
         }
     }
 }
@@ -214,16 +214,16 @@ fn search_voter_combinations(
     proposal: &Proposal,
     missing: &[PublicKey],
     is_enough: &dyn Fn(&Tally) -> bool,
-) -> Needed {
+) -> MissingApprovals {
     let members = |set: u32| {
         missing.iter().enumerate().filter(move |(n, _)| set >> n & 1 == 1).map(|(_, key)| key)
     };
     let (enough, too_few): (Vec<u32>, Vec<u32>) = (0..1u32 << missing.len())
         .partition(|set| is_enough(&page.tally_with_approvals(proposal, &mut members(*set))));
     let Some(smallest) = enough.into_iter().min_by_key(|set| set.count_ones()) else {
-        return Needed::Blocked;
+        return MissingApprovals::Blocked;
     };
-    Needed::Between {
+    MissingApprovals::Between {
         least: smallest.count_ones() as usize,
         most: too_few.iter().map(|set| set.count_ones() as usize + 1).max().unwrap_or(0),
         enough: members(smallest).map(ToString::to_string).collect(),

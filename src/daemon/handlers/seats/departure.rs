@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    api::seats::{Departure, Loss},
+    api::seats::{DepartureForecast, DepartureKind},
     daemon::handlers::{
         Api, absences::Absences, grants::presence_of, operations, quorum::NodeAttendance,
     },
@@ -47,17 +47,17 @@ pub(crate) fn preview_roster_changes(
     api: Api<'_>,
     page: &Governance,
     changes: &[&RosterChange],
-) -> Option<Box<Departure>> {
+) -> Option<Box<DepartureForecast>> {
     if let [RosterChange::Replace(replacement)] = changes {
         let member = PublicKey::admit(replacement.old).ok()?;
-        return preview_departure(api, page, BTreeSet::from([member]), None, Loss::Keys);
+        return preview_departure(api, page, BTreeSet::from([member]), None, DepartureKind::Keys);
     }
 
     let removed = changes.iter().filter_map(|change| match change {
         RosterChange::Remove(member) => PublicKey::admit(*member).ok(),
         _ => None,
     });
-    preview_departure(api, page, removed.collect_tree(), None, Loss::Members)
+    preview_departure(api, page, removed.collect_tree(), None, DepartureKind::Members)
 }
 
 /// What would remain if members left, or lent to these delegates. `None` if that affects no loan and no proposal.
@@ -66,11 +66,11 @@ pub(super) fn preview_departure(
     page: &Governance,
     mut leavers: BTreeSet<PublicKey>,
     lends_to: Option<&[(PublicKey, u16)]>,
-    loss: Loss,
-) -> Option<Box<Departure>> {
+    loss: DepartureKind,
+) -> Option<Box<DepartureForecast>> {
     let roster = page.page().roster();
     leavers.retain(|key| roster.power(key).is_some());
-    if leavers.is_empty() && loss != Loss::Machine {
+    if leavers.is_empty() && loss != DepartureKind::Machine {
         return None;
     }
     let staying = || roster.iter().filter(|(key, _)| !leavers.contains(*key));
@@ -86,9 +86,9 @@ pub(super) fn preview_departure(
 
     let mut machines = page.seats_by_node();
     machines.retain(|node, seats| match loss {
-        Loss::Members => seats.owner.is_some_and(|owner| leavers.contains(&owner)),
-        Loss::Keys => false,
-        Loss::Machine => *node == api.node.key(),
+        DepartureKind::Members => seats.owner.is_some_and(|owner| leavers.contains(&owner)),
+        DepartureKind::Keys => false,
+        DepartureKind::Machine => *node == api.node.key(),
     });
     let node_of = |key: &PublicKey| presence_of(page, key).and_then(Presence::node);
     let is_borrowed = |key: &PublicKey| {
@@ -154,10 +154,10 @@ pub(super) fn preview_departure(
 
     // A member who lends in turn takes her own seat along.
     let is_leaving = lends_to.is_none();
-    if loss == Loss::Keys {
+    if loss == DepartureKind::Keys {
         votes += u128::from(roster.total() - total) * POWER_UNITS;
     }
-    if !is_leaving || loss == Loss::Keys {
+    if !is_leaving || loss == DepartureKind::Keys {
         seats += roster.total() - total;
         total = roster.total();
     }
@@ -167,7 +167,7 @@ pub(super) fn preview_departure(
     let vanished_count = vanished.len();
     vanished.truncate(ABSENT_REMOVED_MAX);
 
-    Some(Box::new(Departure {
+    Some(Box::new(DepartureForecast {
         page: page.page().name().clone(),
         members: leavers.iter().copied().collect(),
         is_leaving,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     api::{
         change::EntryChange,
-        vote::{Caution, Replacement},
+        vote::{VoteCaution, BatchReplacement},
     },
     governance::{
         Governance, Proposal,
@@ -28,11 +28,11 @@ const RIVALS_EXAMINED_MAX: usize = 100;
 #[derive(Default)]
 pub(super) struct VoteCoverage {
     pub remainders: Vec<(Id, Vec<Id>)>,
-    pub cautions: Vec<Caution>,
+    pub cautions: Vec<VoteCaution>,
     pub partial: Vec<Id>,
     pub taken_back: Vec<(Id, PublicKey)>,
     pub own_corrections: Vec<(Id, Id)>,
-    pub replacements: Vec<Replacement>,
+    pub replacements: Vec<BatchReplacement>,
     pub dropped: Vec<Id>,
     pub marks: BTreeMap<String, Vec<Id>>,
 }
@@ -51,7 +51,7 @@ impl VoteCoverage {
                 coverage.dropped.extend(split_dropped_operations(page, &item).0);
             }
             for later in voted_replacements(page, &item, voter) {
-                coverage.replacements.push(Replacement { batch: *target, later, author });
+                coverage.replacements.push(BatchReplacement { batch: *target, later, author });
             }
 
             let is_corrected_in_part = correction.is_some() && item.approvable_operations().is_some();
@@ -60,11 +60,11 @@ impl VoteCoverage {
             {
                 None
             } else if item.is_stranded() && !item.is_batch() {
-                Some(Caution::WouldSplit(*target))
+                Some(VoteCaution::WouldSplit(*target))
             } else if item.is_stranded() && !can_remainder_apply_alone(node, page, &item) {
-                Some(Caution::Incomplete(*target))
+                Some(VoteCaution::Incomplete(*target))
             } else if let Some(rival) = approved.find_rival_target(page, &item) {
-                Some(Caution::Conflict { target: *target, rival })
+                Some(VoteCaution::Conflict { target: *target, rival })
             } else {
                 approved.add_item(&item);
                 coverage.add_item(node, page, &item, voter);
@@ -96,7 +96,7 @@ impl VoteCoverage {
         });
         self.remainders.extend(remainder.map(|remainder| (item.id(), remainder)));
         if let Some(later) = item.correcting_batch().filter(|later| !contains_all_operations(page, item, later)) {
-            self.cautions.push(Caution::Corrected { target: item.id(), later: later.id() });
+            self.cautions.push(VoteCaution::Corrected { target: item.id(), later: later.id() });
         }
     }
 
@@ -116,7 +116,7 @@ impl VoteCoverage {
             let mut rest = item.operations.iter().filter(|proposal| !all.contains(&proposal.statement().id()));
             let is_author = item.statement.author().raw() == voter;
             if rest.any(|proposal| is_author || proposal.cast().all(|(key, _)| key.raw() != voter)) {
-                self.cautions.push(Caution::Part { target: *id, batch });
+                self.cautions.push(VoteCaution::Part { target: *id, batch });
             }
         }
     }

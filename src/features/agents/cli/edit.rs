@@ -34,7 +34,7 @@ pub(super) struct Edit {
     #[arg(long, value_name = "PROGRAM", group = "setting")]
     run: Option<PathBuf>,
     /// Time limit for one task
-    #[arg(long, value_name = "T", value_parser = args::span, group = "setting")]
+    #[arg(long, value_name = "T", value_parser = args::parse_duration, group = "setting")]
     time: Option<Duration>,
     /// Memory limit for one task
     #[arg(long, value_name = "S", value_parser = args::size, group = "setting")]
@@ -59,9 +59,9 @@ impl Edit {
             });
         }
 
-        context.note(format!("{} is changed, and keeps its key", agent.name));
+        context.show_note(format!("{} is changed, and keeps its key", agent.name));
         if let Some(proposal) = proposal {
-            context.note(format!(
+            context.show_note(format!(
                 "{} {}",
                 proposal.id.short(),
                 propose::tally(&proposal, &People::unnamed())

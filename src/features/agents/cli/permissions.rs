@@ -9,7 +9,7 @@ use crate::{
         context::Context,
         output::{self, clean},
     },
-    client::{Result, signing::Acquaintances},
+    client::{Result, signing::KeyNames},
     features::agents::client::permissions::AgentPermissions,
 };
 
@@ -54,7 +54,7 @@ pub(crate) fn print(context: &mut Context, permissions: &AgentPermissions) -> Re
         });
         [first.to_owned()].into_iter().chain(paths).collect::<Vec<_>>().join(", ")
     };
-    let known = Acquaintances::with_keys(context);
+    let known = KeyNames::load_with_key_suffixes(context);
     let senders = only_from.iter().map(|sender| clean(known.name(sender).unwrap_or(sender)));
     let senders = senders.collect::<Vec<_>>().join(", ");
     output::print(&format!(

@@ -5,7 +5,7 @@ use zeroize::Zeroizing;
 use crate::{
     client::{
         Client, ClientError, Result,
-        input::{Input, Limit},
+        input::{InputSource, InputLimit},
     },
     features::{
         agents::{
@@ -23,14 +23,14 @@ use crate::{
 /// The source of a task's input.
 pub(super) enum Source<'a> {
     Bytes(&'a [u8]),
-    Stream(Input),
+    Stream(InputSource),
 }
 
 impl Source<'_> {
-    /// See [`Input::append`].
+    /// See [`InputSource::read_next`].
     fn append(&mut self, part: &mut Vec<u8>, count: u64) -> Result<u64> {
         match self {
-            Source::Stream(input) => input.append(part, count),
+            Source::Stream(input) => input.read_next(part, count),
             Source::Bytes(bytes) => {
                 let (next, rest) = bytes.split_at(count.min(bytes.len() as u64) as usize);
                 part.extend_from_slice(next);
@@ -40,10 +40,10 @@ impl Source<'_> {
         }
     }
 
-    /// See [`Input::check`].
-    fn check(&self, bytes_read: u64, limit: Limit<'_>) -> Result<()> {
+    /// See [`InputSource::check_size`].
+    fn check(&self, bytes_read: u64, limit: InputLimit<'_>) -> Result<()> {
         match self {
-            Source::Stream(input) => input.check(bytes_read, limit),
+            Source::Stream(input) => input.check_size(bytes_read, limit),
             Source::Bytes(rest) if bytes_read + rest.len() as u64 <= limit.bytes => Ok(()),
             Source::Bytes(_) => Err(ClientError::refused(format!(
                 "the input is too large\nThe limit for {} is {} bytes.\n{}",
@@ -73,7 +73,7 @@ pub(super) fn attach(
         PLAIN_BYTES_MAX => "Split the input into several tasks",
         _ => "Split the input, or use an agent that was created with a larger --max-size",
     };
-    let limit = Limit { bytes, of: "the input of this task", remedy };
+    let limit = InputLimit { bytes, of: "the input of this task", remedy };
     input.check(total, limit)?;
     // A pipe that is too long for an agent with the default limit is refused before anything is stored.
     total += input.append(&mut part, bytes.min(JOB_OUTPUT))?;

@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use super::{Agent, AgentProgram};
 use crate::{
-    client::{Client, ClientError, Proposal, ProposeOptions, Result, propose::plan::Plan},
+    client::{Client, ClientError, Proposal, ProposeOptions, Result, propose::plan::EditPlan},
     features::agents::calls,
 };
 
@@ -54,7 +54,7 @@ impl Client {
                 .iter()
                 .any(|offer| Some(offer.key) == key && offer.capabilities == edit.capabilities);
             let page = settings.page.as_deref().filter(|_| is_new);
-            plan = page.map(|page| Plan::on_page(self, page, options)).transpose()?;
+            plan = page.map(|page| EditPlan::for_page(self, page, options)).transpose()?;
             settings.capabilities = edit.capabilities;
         }
         self.call(calls::settings(name.clone(), Some(settings)))?;

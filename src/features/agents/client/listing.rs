@@ -4,7 +4,7 @@ use super::Agent;
 use crate::{
     client::{
         Client, ClientError, Proposal, ProposeOptions, Result,
-        propose::{entry, plan::Plan},
+        propose::{entry, plan::EditPlan},
     },
     features::agents::api::AgentNote,
     page::{entry::Rdata, rdata::AgentEntry, record::RecordType},
@@ -23,14 +23,14 @@ impl Client {
         agent: &Agent,
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
-        let plan = Plan::on_page(self, page, options)?;
+        let plan = EditPlan::for_page(self, page, options)?;
         self.list_agent_with(&plan, name, agent)
     }
 
     /// [`Client::list_agent`] with a plan, whose key is unlocked.
     pub(crate) fn list_agent_with(
         &mut self,
-        plan: &Plan,
+        plan: &EditPlan,
         name: &str,
         agent: &Agent,
     ) -> Result<Option<Proposal>> {
@@ -42,15 +42,15 @@ impl Client {
         let data = Rdata(data.ok_or(ClientError::UnexpectedResponse)?.into());
         if plan.needs_request() {
             let strings = [vec![identity.to_string(), beacon], agent.capabilities.clone()].concat();
-            self.note(
+            self.show_note(
                 "you are not a participant of the page. Ask its participants to list the agent:",
             );
-            self.suggest(&AgentNote::RequestListing { page, name, strings }.to_string());
+            self.suggest_command(&AgentNote::RequestListing { page, name, strings }.to_string());
             return Ok(None);
         }
 
-        let owner = entry::owner(self, &plan.page.name, name)?;
-        plan.change(self, &owner, &|sets| entry::set(sets, RecordType::AGENT, None, data.clone()))
+        let owner = entry::parse_owner_with_hint(self, &plan.page.name, name)?;
+        plan.change_name(self, &owner, &|sets| entry::set_record(sets, RecordType::AGENT, None, data.clone()))
             .map(Some)
     }
 }

@@ -150,7 +150,7 @@ impl Client {
 impl Delivery {
     fn of(report: api::Delivery) -> Result<Delivery> {
         Ok(Delivery {
-            id: field::id(&report.id)?,
+            id: field::parse_id(&report.id)?,
             to: report.to,
             state: match report.state.as_str() {
                 DELIVERED => DeliveryState::Delivered,
@@ -166,13 +166,13 @@ impl Delivery {
 fn message(letter: Letter) -> Result<AgentMessage> {
     Ok(AgentMessage {
         agent: letter.agent,
-        from: field::key(&letter.from)?,
+        from: field::parse_key(&letter.from)?,
         from_name: letter.name.clone(),
         sender_name: letter.name,
         created: letter.created,
         text: letter.text,
         is_returned: letter.is_returned,
-        id: field::id(&letter.id)?,
+        id: field::parse_id(&letter.id)?,
         received: Timestamp(letter.received),
         is_read: letter.is_read,
     })

@@ -85,7 +85,7 @@ impl Client {
             self.warn(warning);
         }
         if report.policy.only_from.is_empty() {
-            self.hint(AgentNote::OpenToAnyone { name });
+            self.show_hint(AgentNote::OpenToAnyone { name });
         }
     }
 
@@ -93,7 +93,7 @@ impl Client {
     pub(super) fn policy(&mut self, permissions: &AgentPermissions) -> Result<Policy> {
         let real = |path: &PathBuf| {
             let real =
-                fs::canonicalize(path).map_err(|error| ClientError::file("read", path, &error))?;
+                fs::canonicalize(path).map_err(|error| ClientError::from_file_error("read", path, &error))?;
             match real.to_str() {
                 Some(_) => Ok(real),
                 None => Err(ClientError::invalid(format!("{} is not UTF-8", path.display()))),
@@ -120,7 +120,7 @@ impl Client {
         if text == PARTICIPANTS {
             return Ok(Sender::Participants);
         }
-        let unknown = match signing::public_key(self, text) {
+        let unknown = match signing::resolve_key_with_demo_note(self, text) {
             Ok(key) => return Ok(Sender::Key(key.raw())),
             Err(error) => error,
         };
@@ -144,7 +144,7 @@ impl Client {
 
         let reports = self.call(calls::senders(senders.iter().map(PublicKey::raw).collect()))?;
         let has_people = reports.iter().any(|report| !report.people.is_empty());
-        let known = has_people.then(|| signing::Acquaintances::with_keys(self));
+        let known = has_people.then(|| signing::KeyNames::load_with_key_suffixes(self));
         let names = reports.into_iter().map(|report| {
             let people =
                 report.people.iter().map(|key| PublicKey::admitted_before(*key).to_string());

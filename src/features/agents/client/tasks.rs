@@ -4,7 +4,7 @@ use std::{io::Write, path::Path, time::Duration};
 
 use super::{POLL_INTERVAL, attachment};
 use crate::{
-    client::{Client, ClientError, Result, input::Input, report_fields as field},
+    client::{Client, ClientError, Result, input::InputSource, report_fields as field},
     clock,
     features::agents::{
         Attachment,
@@ -116,7 +116,7 @@ impl Client {
     ) -> Result<Task> {
         let source = match input {
             TaskInput::Bytes(bytes) => attachment::Source::Bytes(bytes),
-            TaskInput::File(path) => attachment::Source::Stream(Input::file(path)?),
+            TaskInput::File(path) => attachment::Source::Stream(InputSource::open_file(path)?),
         };
         self.submit_task(capability, source, options)
     }
@@ -125,7 +125,7 @@ impl Client {
     pub(crate) fn start_task_from(
         &mut self,
         capability: &str,
-        input: Input,
+        input: InputSource,
         options: &TaskOptions,
     ) -> Result<Task> {
         self.submit_task(capability, attachment::Source::Stream(input), options)
@@ -239,7 +239,7 @@ fn task(report: TaskReport) -> Result<Task> {
     let is_sender_name = |name: &&String| !report.is_given && PublicKey::parse(name).is_err();
     let sender_name = report.others.first().filter(is_sender_name).cloned();
     Ok(Task {
-        id: field::id(&report.id)?,
+        id: field::parse_id(&report.id)?,
         agent: report.agent,
         is_outgoing: report.is_given,
         other_agents: report.others,

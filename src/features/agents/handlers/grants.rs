@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        grants::{GrantProblem, Holder, Right},
+        grants::{GrantProblem, GrantHolder, GrantedRight},
         problem::{InternalProblem, Problem},
     },
     beacon::Code,
@@ -21,7 +21,7 @@ pub(crate) fn recorded(api: Api<'_>, search: &mut GrantSearch<'_>) {
             continue;
         };
 
-        search.add_recorded(&page, &owner, Right::Agent { name }, listed_node(&entry));
+        search.add_recorded(&page, &owner, GrantedRight::Agent { name }, listed_node(&entry));
     }
 }
 
@@ -77,14 +77,14 @@ pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
     for (agent, own, page, senders) in found.unwrap_or_default() {
         let named = senders.iter().filter_map(|sender| match sender {
             Sender::Key(key) => {
-                PublicKey::admit(*key).ok().filter(|key| *key != own).map(Holder::Key)
+                PublicKey::admit(*key).ok().filter(|key| *key != own).map(GrantHolder::Key)
             }
             Sender::Participants => None,
         });
-        let holders = if senders.is_empty() { vec![Holder::Anyone] } else { named.collect() };
+        let holders = if senders.is_empty() { vec![GrantHolder::Anyone] } else { named.collect() };
 
         for holder in holders {
-            search.add_local(page, Right::AgentTasks { agent: agent.clone() }, holder, None);
+            search.add_local(page, GrantedRight::AgentTasks { agent: agent.clone() }, holder, None);
         }
     }
 }

@@ -68,10 +68,10 @@ impl Pass {
 
         if self.header {
             output::print(&format!("{header}\n"))?;
-            context.note(header_advice(link, expires));
+            context.show_note(header_advice(link, expires));
         } else {
             output::print(&format!("{link}\n"))?;
-            context.note(advice(expires));
+            context.show_note(advice(expires));
         }
         Ok(())
     }

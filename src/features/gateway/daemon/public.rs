@@ -50,7 +50,7 @@ pub(crate) fn bind(settings: &PublicSettings, access: &Access) -> anyhow::Result
              List the proxy's address in the configuration, as in `allow = [\"192.0.2.7\"]`, or choose 127.0.0.1 for `listen` in [gateway]"
         );
     }
-    Ok(http::bind(address).map_err(|error| BindFailure::of_tcp(address, &error)))
+    Ok(http::bind(address).map_err(|error| BindFailure::for_tcp(address, &error)))
 }
 
 /// Serves the socket until the result is dropped.

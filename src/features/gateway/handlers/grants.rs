@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        grants::{GrantProblem, Holder, Right},
+        grants::{GrantProblem, GrantHolder, GrantedRight},
         problem::{InternalProblem, Problem},
     },
     daemon::handlers::{Api, grants::GrantSearch},
@@ -13,8 +13,8 @@ pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
 
     for bearer in api.node.bearers(&scope) {
         for page in bearer.pages {
-            let right = Right::Pass { domain: scope.domain.clone() };
-            search.add_local(Some(page), right, Holder::Key(bearer.key), Some(bearer.key));
+            let right = GrantedRight::Pass { domain: scope.domain.clone() };
+            search.add_local(Some(page), right, GrantHolder::Key(bearer.key), Some(bearer.key));
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::{
         news::NewsKind,
         request::Failure,
         review::{ReviewAnswer, ReviewRequest},
-        sentence::Review,
+        sentence::ChangeReview,
     },
     daemon::handlers::{Api, keys, news, review},
     features::gateway::{limits::passes::START_VOTES_MAX, pass::Bearer},
@@ -19,7 +19,7 @@ pub(crate) struct Waiting {
     /// The names that the members of these pages give themselves.
     pub people: People,
     /// Proposals and requests, each with its page.
-    pub votes: Vec<(Name, Review)>,
+    pub votes: Vec<(Name, ChangeReview)>,
     /// The number of votes that are not listed.
     pub more: usize,
 }
@@ -42,7 +42,7 @@ pub(crate) fn waiting(api: Api<'_>, bearer: &Bearer) -> Result<Waiting, Failure>
         let page = club.page_id.to_string();
         let request = ReviewRequest::Describe { page, ids, viewers: Vec::new() };
         if let ReviewAnswer::Reviews(changes) = review::collect_changes(api, request)? {
-            let reviews = Review::all(changes).into_iter();
+            let reviews = ChangeReview::all(changes).into_iter();
             waiting.votes.extend(reviews.map(|review| (club.page.clone(), review)));
         }
     }

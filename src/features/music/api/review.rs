@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{api::totals::Totals, id::Id, page::name::Owner};
+use crate::{api::totals::ChangeCounts, id::Id, page::name::Owner};
 
 /// Changes of music records, as albums.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -12,7 +12,7 @@ pub struct MusicChange {
     /// The first albums: removed, then changed, then added.
     pub albums: Vec<AlbumChange>,
     /// The numbers of all albums.
-    pub totals: Totals,
+    pub totals: ChangeCounts,
     /// The number of songs in added albums.
     pub added_songs: usize,
     /// The first changed name that belongs to none of the albums, and the number of further names.
@@ -42,7 +42,7 @@ pub enum AlbumAction {
     },
     /// A changed song is a renamed song.
     Edit {
-        songs: Totals,
+        songs: ChangeCounts,
         is_cover_new: bool,
         is_title_new: bool,
         is_artist_new: bool,

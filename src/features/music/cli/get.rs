@@ -12,7 +12,7 @@ use crate::{
         out::{Out, means_stdout},
         output,
     },
-    client::{ClientError, Question, Result},
+    client::{ClientError, QuestionKind, Result},
     features::music::{
         api::Fetched,
         client::{Selection, Track},
@@ -54,7 +54,7 @@ pub(crate) fn run(context: &mut Context, name: &str, output: Option<PathBuf>, ye
         });
     }
     if is_album && let Some(folder) = &output {
-        fs::create_dir_all(folder).map_err(|error| ClientError::file("made", folder, &error))?;
+        fs::create_dir_all(folder).map_err(|error| ClientError::from_file_error("made", folder, &error))?;
     }
 
     let mut all = Vec::new();
@@ -67,7 +67,7 @@ pub(crate) fn run(context: &mut Context, name: &str, output: Option<PathBuf>, ye
 fn get(context: &mut Context, track: &Track, destination: &Destination) -> Result<Fetched> {
     let fetched = context.fetch_track(track)?;
     for (peer, count) in &fetched.faulty_peers {
-        context.note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
+        context.show_note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
     }
 
     let out = match destination {
@@ -85,13 +85,13 @@ fn get(context: &mut Context, track: &Track, destination: &Destination) -> Resul
     match destination {
         Destination::Stdout => {}
         Destination::Store => {
-            context.note(format!("{title} is on this machine, and players can open it"));
+            context.show_note(format!("{title} is on this machine, and players can open it"));
         }
         Destination::Named(path) | Destination::New(path) => {
-            context.note(format!("{title} is written to {}", path.display()));
+            context.show_note(format!("{title} is written to {}", path.display()));
         }
         Destination::Equal(path) => {
-            context.note(format!("{title} is already in {}", path.display()));
+            context.show_note(format!("{title} is already in {}", path.display()));
         }
     }
     Ok(Fetched { size: fetched.size, liars: fetched.faulty_peers })
@@ -119,7 +119,7 @@ fn named(context: &mut Context, path: &Path, track: &Track, yes: bool) -> Result
     let has_bytes = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
     if has_bytes && !yes && !has_track(path, track) {
         let fact = format!("{} exists, and has other contents", path.display());
-        if !context.may_ask(Question::Consent) {
+        if !context.may_ask(QuestionKind::Consent) {
             context.warn(format!("{fact}, which will be replaced"));
         } else if !context.confirm(&format!("{fact}. Replace it?"))? {
             return Err(ClientError::refused("nothing was written"));

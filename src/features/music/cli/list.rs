@@ -79,7 +79,7 @@ fn album_json<'a>((album, details): (&'a AlbumRow, &'a AlbumDetails)) -> AlbumJs
 pub(super) fn run(context: &mut Context, page: Option<&str>) -> Result<()> {
     let (report, details) = catalog::albums(context, page)?;
     if page.is_none() {
-        context.note_pages_left_out()?;
+        context.report_omitted_pages()?;
     }
 
     let albums = report.albums.iter().zip(&details);
@@ -92,7 +92,7 @@ pub(super) fn run(context: &mut Context, page: Option<&str>) -> Result<()> {
         });
     }
     if report.albums.is_empty() {
-        context.note("no page on this machine lists music. To add some: `djdns track add FOLDER --page PAGE`");
+        context.show_note("no page on this machine lists music. To add some: `djdns track add FOLDER --page PAGE`");
     }
     let mut shown = String::new();
     for (album, details) in albums {

@@ -11,10 +11,10 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, Question, Result,
+        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, QuestionKind, Result,
         propose::{
-            batch::first_names,
-            plan::{Plan, free_slots},
+            batch::format_first_names,
+            plan::{EditPlan, count_free_slots},
         },
     },
     clock, demo,
@@ -73,8 +73,8 @@ impl Client {
         // First, because it may ask for a passphrase, and no connection should be open meanwhile.
         let dry_run = options.dry_run;
         let plan = match dry_run {
-            true => Plan::dry_run(self, page, &options.propose)?,
-            false => Plan::on_page(self, page, &options.propose)?,
+            true => EditPlan::dry_run(self, page, &options.propose)?,
+            false => EditPlan::for_page(self, page, &options.propose)?,
         };
         let user = plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
         let user = user.ok_or(ClientError::UnexpectedResponse)?;
@@ -98,12 +98,12 @@ impl Client {
         note_relations(self, page, &albums, &changes);
         if changes.albums.is_empty() && changes.equal.is_empty() {
             if changes.including.is_empty() {
-                self.note(format!("{} already lists all of this music", listing.name));
+                self.show_note(format!("{} already lists all of this music", listing.name));
             }
             return Ok(None);
         }
         confirm_replacements(self, &albums, options)?;
-        plan.change_all(self, &listing.edits(changes)).map(Some)
+        plan.change_names(self, &listing.edits(changes)).map(Some)
     }
 
     /// Stores and serves music files without proposing them. Returns their records as lines of a zone file.
@@ -140,7 +140,7 @@ fn added(groups: &[Vec<File>]) -> impl Iterator<Item = &File> {
 /// Says how many albums fit in the free slots and on the disk, before any file is stored.
 fn forecast(
     client: &mut Client,
-    plan: &Plan,
+    plan: &EditPlan,
     listing: &Listing,
     listed: &[ListedAlbum],
     found: &Found,
@@ -149,7 +149,7 @@ fn forecast(
         listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect_tree();
     let albums = listing.merge(&found.groups);
     let changed = listing.changes(&albums, &found.groups, &BTreeSet::new()).albums;
-    let slots = free_slots(client, plan, changed.iter().map(Vec::len).sum())?;
+    let slots = count_free_slots(client, plan, changed.iter().map(Vec::len).sum())?;
     let fitting = fitting_count(changed.iter().map(|album| album.len() as u64), slots.fits as u64);
     if albums.len() > 1 {
         let bytes: u64 = added(&found.groups).map(|file| file.track.size).sum();
@@ -165,10 +165,10 @@ fn forecast(
         };
         let albums = albums.len();
         client
-            .note(format!("found {albums} albums with {tracks} ({}){state}{all_fit}", size(bytes)));
+            .show_note(format!("found {albums} albums with {tracks} ({}){state}{all_fit}", size(bytes)));
     }
     if let Some(raise) = slots.raise {
-        client.note(format!(
+        client.show_note(format!(
             "{fitting} of {} {} in your free slots, and can be proposed now\nTo get more slots: {raise}",
             counted(changed.len(), "album"),
             agree(fitting, "fits", "fit"),
@@ -181,7 +181,7 @@ fn forecast(
     let needed: u64 = albums.iter().map(new_bytes).sum();
     let free = listing.free_bytes;
     if free < needed {
-        client.advise(advice!(
+        client.warn_with_remedy(advice!(
             "the new files need {}, and the storage limit leaves {}: enough for {}",
             size(needed), size(free), counted(fitting_count(albums.iter().map(new_bytes), free), "album");
             "Unless the files are already stored, raise `max-size` in [content] of the configuration first"
@@ -207,28 +207,28 @@ fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Chan
     let apart: Vec<String> = apart.map(|merged| format!("`{}`", merged.album.title)).collect();
     if !apart.is_empty() {
         client
-            .hint(MusicNote::ListedApart { titles: first_names(apart.iter().map(String::as_str)) });
+            .show_hint(MusicNote::ListedApart { titles: format_first_names(apart.iter().map(String::as_str)) });
     }
     let joined = albums.iter().filter(|merged| merged.joined > 0);
     let joined: Vec<String> = joined.map(|merged| format!("`{}`", merged.album.title)).collect();
     if !joined.is_empty() {
-        client.hint(format!(
+        client.show_hint(format!(
             "tracks that are listed separately are joined into one album: {}",
-            first_names(joined.iter().map(String::as_str))
+            format_first_names(joined.iter().map(String::as_str))
         ));
     }
     if let Some(proposals) = first_ids(&changes.including) {
-        client.note(MusicNote::PartlyProposed { page: page.to_owned(), proposals });
+        client.show_note(MusicNote::PartlyProposed { page: page.to_owned(), proposals });
     }
     if let Some(proposals) = first_ids(&changes.awaited) {
         let note = MusicNote::BuildsOnProposals { page: page.to_owned(), proposals };
-        client.note_of_kind(NoteKind::Result, note);
+        client.show_note_of_kind(NoteKind::Result, note);
     }
 }
 
 fn first_ids<'i>(ids: impl IntoIterator<Item = &'i Id>) -> Option<String> {
     let ids: Vec<String> = ids.into_iter().map(Id::short).collect();
-    (!ids.is_empty()).then(|| first_names(ids.iter().map(String::as_str)))
+    (!ids.is_empty()).then(|| format_first_names(ids.iter().map(String::as_str)))
 }
 
 /// Names the tracks that are replaced, and asks for consent if the user can reply.
@@ -263,8 +263,8 @@ fn confirm_replacements(
         lines.push(format!("  and {} more; --dry-run shows all", count - NAMED_REPLACEMENTS_MAX));
     }
     let text = format!("{} would be replaced:\n{}", counted(count, "track"), lines.join("\n"));
-    if options.dry_run || options.yes || !client.may_ask(Question::Consent) {
-        client.note_of_kind(NoteKind::Result, text);
+    if options.dry_run || options.yes || !client.may_ask(QuestionKind::Consent) {
+        client.show_note_of_kind(NoteKind::Result, text);
     } else if !client.confirm(&format!("{text}\nPropose this?"))? {
         return Err(ClientError::refused("nothing was proposed"));
     }

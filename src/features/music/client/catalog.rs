@@ -121,7 +121,7 @@ impl Track {
     fn of(album: &AlbumRow, n: usize, row: &TrackRow, song: Option<&SongDetails>) -> Result<Track> {
         let SongDetails { artists, genres, disc, number, .. } = song.cloned().unwrap_or_default();
         Ok(Track {
-            hash: field::id(&row.content)?,
+            hash: field::parse_id(&row.content)?,
             title: row.title.clone(),
             artist: row.artist.clone(),
             artists,

@@ -3,7 +3,7 @@
 use super::{Track, TrackState, absent};
 use crate::{
     api::problem::Problem,
-    client::{Client, ClientError, Question, Result, propose::batch::first_names},
+    client::{Client, ClientError, QuestionKind, Result, propose::batch::format_first_names},
     features::music::{
         api::{
             MusicNote, MusicProblem,
@@ -41,17 +41,17 @@ impl Client {
         if tracks.is_empty() {
             return Err(absent(name));
         }
-        if self.is_daemon_before(LAST_COPIES_SINCE)? {
+        if self.is_daemon_older_than(LAST_COPIES_SINCE)? {
             return self.for_stored_tracks(name, calls::forget);
         }
 
-        let asks = !yes && self.may_ask(Question::Consent);
+        let asks = !yes && self.may_ask(QuestionKind::Consent);
         let policy = if asks { LastCopies::Stop } else { LastCopies::Delete };
         let mut forgotten = self.call(calls::forget_all(contents.clone(), policy))?;
 
         let last = tracks.iter().filter(|track| forgotten.last.contains(&track.hash));
         let titles: Vec<String> = last.map(|track| format!("`{}`", clean(&track.title))).collect();
-        let titles = first_names(titles.iter().map(String::as_str));
+        let titles = format_first_names(titles.iter().map(String::as_str));
         if !forgotten.last.is_empty() && asks {
             self.confirm_last_copies(&titles)?;
             forgotten = self.call(calls::forget_all(contents, LastCopies::Delete))?;
@@ -60,7 +60,7 @@ impl Client {
         }
 
         if let Some(page) = forgotten.kept_page {
-            self.note(MusicNote::StillKeeps { page: typed_page(page) });
+            self.show_note(MusicNote::StillKeeps { page: typed_page(page) });
         }
         Ok(tracks)
     }
@@ -85,7 +85,7 @@ impl Client {
         policy: LastCopies,
     ) -> Result<KeepResult> {
         let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
-        if self.is_daemon_before(LAST_COPIES_SINCE)? {
+        if self.is_daemon_older_than(LAST_COPIES_SINCE)? {
             let copies = copies.unwrap_or(MUSIC_COPIES_DEFAULT);
             let bytes_max = bytes_max.unwrap_or(CONTENT_STORE_BYTES);
             self.call(calls::keep(page, copies, bytes_max))?;

@@ -20,7 +20,7 @@ pub(crate) struct TaggedFile {
 /// Finds the music at these paths, and reads its tags. Every file comes once. Notes name the music that is left out.
 pub(crate) fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
     let Walk { files, mut left_out, .. } = Walk::of(paths)?;
-    let mut progress = client.progress();
+    let mut progress = client.start_progress();
     let count = files.len() as u64;
     let mut found = Vec::new();
     let mut errors = Vec::new();

@@ -114,7 +114,7 @@ pub(crate) fn group(
         folder.files.push((file, location, true));
     }
     let mut found = Found::default();
-    let mut progress = client.progress();
+    let mut progress = client.start_progress();
     let count = folders.len();
     for (n, (path, mut folder)) in folders.into_iter().enumerate() {
         progress.update("finding albums", n as u64, count as u64);

@@ -30,7 +30,7 @@ impl Import {
 
     /// Stores a file, and reports the progress of a large file.
     pub(crate) fn file(&mut self, client: &mut Client, path: &Path) -> Result<Stored> {
-        let failed = |error: std::io::Error| ClientError::file("read", path, &error);
+        let failed = |error: std::io::Error| ClientError::from_file_error("read", path, &error);
         let mut file = file_system::open_without_blocking(path).map_err(failed)?;
         let size = file.metadata().map_err(failed)?.len();
         if size > CONTENT_BYTES_MAX {
@@ -65,7 +65,7 @@ impl Import {
         name: &Path,
     ) -> Result<Stored> {
         let mut digester = Digester::default();
-        let mut progress = client.progress();
+        let mut progress = client.start_progress();
         let mut at = 0;
         loop {
             let is_last = size - at <= PART_BYTES;
@@ -73,7 +73,7 @@ impl Import {
             let mut part = Vec::with_capacity(length as usize + 1);
             // One more byte shows whether the file has grown.
             let read = Read::take(&mut *from, length + u64::from(is_last)).read_to_end(&mut part);
-            if read.map_err(|error| ClientError::file("read", name, &error))? as u64 != length {
+            if read.map_err(|error| ClientError::from_file_error("read", name, &error))? as u64 != length {
                 return Err(ClientError::refused(format!(
                     "a file changed while it was read, so nothing was proposed: {}",
                     name.display()

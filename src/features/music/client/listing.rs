@@ -6,7 +6,7 @@ use crate::{
     client::{
         Client, ClientError, Result,
         pages::export,
-        propose::{diff::Differing, plan::NameEdit},
+        propose::{diff::EntryDiff, plan::NameEdit},
     },
     features::music::{
         api::ProposedEntry,
@@ -40,9 +40,9 @@ pub(crate) struct Listing {
 #[derive(Default)]
 pub(crate) struct Changes {
     /// The changed entries of each album. Albums with fewer entries come first, so that a box does not hold up the rest.
-    pub albums: Vec<Vec<Differing>>,
+    pub albums: Vec<Vec<EntryDiff>>,
     /// Entries that open proposals change in exactly this way. The user's vote goes to these proposals.
-    pub equal: Vec<Differing>,
+    pub equal: Vec<EntryDiff>,
     /// Open proposals that have the files, and more.
     pub including: Vec<Id>,
     /// Open proposals of other participants that the changes depend on.
@@ -52,7 +52,7 @@ pub(crate) struct Changes {
 impl Listing {
     /// Reads a page. Proposals that `user` has rejected are left out.
     pub(crate) fn read(client: &mut Client, page: &str, user: &PublicKey) -> Result<Listing> {
-        let contents = export::contents(client, page)?;
+        let contents = export::fetch_all_records(client, page)?;
         let entries = contents.entries.into_iter().collect();
         let mut listing =
             Listing { name: contents.name, entries, open: BTreeMap::new(), free_bytes: 0 };
@@ -108,12 +108,12 @@ impl Listing {
                 let open = self.open.get(&owner);
                 if before != after {
                     changes.awaited.extend(open.iter().flat_map(|(open, _)| &open.by_others));
-                    changed.push(Differing { owner, before, after });
+                    changed.push(EntryDiff { owner, before, after });
                 } else if let Some((open, ratified)) = open {
                     let is_single = open.by_user.len() + open.by_others.len() == 1;
                     if is_single && (open.by_others.is_empty() || adds_only(own, ratified, &after))
                     {
-                        changes.equal.push(Differing { owner, before: ratified.clone(), after });
+                        changes.equal.push(EntryDiff { owner, before: ratified.clone(), after });
                     } else {
                         changes.including.extend(open.by_user.iter().chain(&open.by_others));
                     }
@@ -149,7 +149,7 @@ impl Listing {
     }
 
     /// Gives a name the music of `entry`, unless that would overwrite music which was added since the page was read.
-    fn replace_music(&self, entry: &Differing, sets: &mut Vec<RecordSet>) -> Result<()> {
+    fn replace_music(&self, entry: &EntryDiff, sets: &mut Vec<RecordSet>) -> Result<()> {
         let music = |sets: &[RecordSet]| -> Vec<RecordSet> {
             sets.iter().filter(|set| set.rtype.is_music()).cloned().collect()
         };

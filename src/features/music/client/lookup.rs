@@ -60,7 +60,7 @@ impl<'a> Item<'a> {
 
 /// Finds an album by its title or id, a track by its title or hash, or a file that no page lists by its hash.
 pub(crate) fn find(all: &Albums, name: &str) -> Result<Match> {
-    let digits = parse::prefix(name).unwrap_or_else(|_| name.to_ascii_lowercase());
+    let digits = parse::parse_id_prefix(name).unwrap_or_else(|_| name.to_ascii_lowercase());
     let is_hash =
         digits.len() >= PREFIX_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
     let files = all.unlisted.iter().filter(|file| is_hash && file.content.starts_with(&digits));

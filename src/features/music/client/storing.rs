@@ -53,7 +53,7 @@ pub(crate) fn recognize(client: &mut Client, found: &mut Found, listed: &[Listed
     let titles: BTreeSet<String> =
         added.filter_map(|files| Some(title_key(&files.first()?.track.album))).collect_tree();
     let mut hasher = Import::new(true);
-    let mut progress = client.progress();
+    let mut progress = client.start_progress();
     for file in found.groups.iter_mut().flatten() {
         let key = (title_key(&file.track.album), file.track.size);
         let Some(tracks) = known.get(&key).filter(|_| titles.contains(&key.0)) else { continue };
@@ -79,10 +79,10 @@ pub(crate) fn store_files(client: &mut Client, found: &mut Found, dry_run: bool)
     let mut import = Import::new(dry_run);
     let mut done = 0;
     // One bar until the next note, which would tear it.
-    let mut progress = client.progress();
+    let mut progress = client.start_progress();
     for (files, number) in albums.iter_mut().zip(1usize..) {
         if count <= NAMED_ALBUMS_MAX {
-            progress = client.progress();
+            progress = client.start_progress();
             name_tracks(client, files, number, count);
         }
         for file in files.iter_mut().filter(|file| file.is_added) {
@@ -92,8 +92,8 @@ pub(crate) fn store_files(client: &mut Client, found: &mut Found, dry_run: bool)
             set_hashes(&mut file.track, stored);
         }
         if count > NAMED_ALBUMS_MAX && number.is_multiple_of(count.div_ceil(PROGRESS_NOTES)) {
-            progress = client.progress();
-            client.note(format!("{past} {number} of {}", counted(count, "album")));
+            progress = client.start_progress();
+            client.show_note(format!("{past} {number} of {}", counted(count, "album")));
         }
     }
     drop(progress);
@@ -103,11 +103,11 @@ pub(crate) fn store_files(client: &mut Client, found: &mut Found, dry_run: bool)
 fn name_tracks(client: &Client, files: &[File], number: usize, count: usize) {
     let Summary { title, artist, date, .. } = Summary::of_files(files);
     let album = heading(&title, &artist, &date);
-    client.note(if count > 1 { format!("{album} ({number} of {count})") } else { album });
+    client.show_note(if count > 1 { format!("{album} ({number} of {count})") } else { album });
     let has_discs = files.iter().any(|file| file.details.place.disc > 1);
     for (file, position) in files.iter().zip(1..).filter(|(file, _)| file.is_added) {
         let place = file.details.place.label(has_discs, position);
-        client.note(format!(
+        client.show_note(format!(
             "  {place:>2} {} ({})",
             file.track.title,
             minutes(file.track.duration)
@@ -127,7 +127,7 @@ pub(crate) fn store_covers(
 ) -> Result<BTreeSet<Id>> {
     let mut import = Import::new(dry_run);
     let mut covers = BTreeSet::new();
-    let mut progress = client.progress();
+    let mut progress = client.start_progress();
     let count = albums.len() as u64;
     for (Merged { album, groups, has_first_track, .. }, n) in albums.iter_mut().zip(0..) {
         if album.cover.is_some() && !*has_first_track {
@@ -163,6 +163,6 @@ fn picture(client: &Client, sources: &[&Source]) -> Option<Vec<u8>> {
         let folders =
             [first.path.parent()?.canonicalize().ok(), Some(first.location.album.clone())];
         let folders: BTreeSet<_> = folders.into_iter().flatten().collect_tree();
-        folders.iter().rev().find_map(|folder| tags::picture_in(folder, &|why| client.hint(why)))
+        folders.iter().rev().find_map(|folder| tags::picture_in(folder, &|why| client.show_hint(why)))
     })
 }

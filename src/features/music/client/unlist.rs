@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::{
     client::{
         Client, ClientError, ProposeOptions, ProposedBatch, Result,
-        propose::plan::{NameEdit, Plan},
+        propose::plan::{NameEdit, EditPlan},
     },
     features::music::{
         album::ListedAlbum, client::listing::Listing, correction::Correction, entries, layout,
@@ -47,7 +47,7 @@ impl Client {
         }
 
         let row = selection.album;
-        let plan = Plan::on_page(self, &row.page, options)?;
+        let plan = EditPlan::for_page(self, &row.page, options)?;
         let user = plan.author().ok_or(ClientError::UnexpectedResponse)?;
         let listing = Listing::read(self, &row.page, &user)?;
         let is_meant = |album: &ListedAlbum| {
@@ -66,7 +66,7 @@ impl Client {
         let album = correction.apply(&old, &served).map_err(ClientError::refused)?;
         for track in old.items.iter().map(|item| &item.track) {
             if album.items.iter().all(|kept| kept.track.content != track.content) {
-                self.note(format!("this change withdraws the track `{}`", track.title));
+                self.show_note(format!("this change withdraws the track `{}`", track.title));
             }
         }
         if album.items.is_empty() {
@@ -75,7 +75,7 @@ impl Client {
 
         let changes =
             listing.changes(&[Merged { album, ..Merged::default() }], &[], &BTreeSet::new());
-        plan.change_all(self, &listing.edits(changes))
+        plan.change_names(self, &listing.edits(changes))
     }
 
     /// Proposes to delete the TRACK, ALBUM and TAGS records of an album. Other records at its names stay, and so do the
@@ -91,7 +91,7 @@ impl Client {
             )));
         }
         let page = selection.album.page;
-        let plan = Plan::on_page(self, &page, options)?;
+        let plan = EditPlan::for_page(self, &page, options)?;
         let owners = selection.album.names.iter().map(|name| Owner::parse(name, &Name::root()));
         let owners: Vec<Owner> = owners.collect::<Result<_, _>>().map_err(ClientError::refused)?;
 
@@ -102,6 +102,6 @@ impl Client {
                 Ok(())
             }));
         }
-        plan.change_all(self, &edits)
+        plan.change_names(self, &edits)
     }
 }

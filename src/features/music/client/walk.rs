@@ -42,7 +42,7 @@ impl Walk {
         let mut walk = Walk::default();
         let mut folders = Vec::new();
         for path in paths {
-            let meta = path.metadata().map_err(|error| ClientError::file("read", path, &error))?;
+            let meta = path.metadata().map_err(|error| ClientError::from_file_error("read", path, &error))?;
             if !walk.is_new(path) {
                 continue;
             }
@@ -52,7 +52,7 @@ impl Walk {
             }
         }
         for folder in folders {
-            walk.folder(folder, 0).map_err(|error| ClientError::file("read", folder, &error))?;
+            walk.folder(folder, 0).map_err(|error| ClientError::from_file_error("read", folder, &error))?;
         }
         Ok(walk)
     }

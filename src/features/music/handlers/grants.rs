@@ -1,13 +1,13 @@
 //! Reports the password for music players as a grant.
 
 use crate::{
-    api::grants::{Holder, Right},
+    api::grants::{GrantHolder, GrantedRight},
     daemon::handlers::{Api, grants::GrantSearch},
     features::music::store::PLAYER_PASSWORD,
 };
 
 pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
     if api.node.data_dir().join(PLAYER_PASSWORD.name).exists() {
-        search.add_local(None, Right::PlayerPassword, Holder::Anyone, None);
+        search.add_local(None, GrantedRight::PlayerPassword, GrantHolder::Anyone, None);
     }
 }

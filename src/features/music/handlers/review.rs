@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::{
-    api::{change::EntryChange, totals::Totals},
+    api::{change::EntryChange, totals::ChangeCounts},
     features::music::{
         api::review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum, ProposedSong},
         library::{Release, Shelf, Song},
@@ -53,7 +53,7 @@ pub(crate) fn of(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
     MusicChange {
         names: entries.len(),
         albums: albums().take(REVIEW_PARTS_MAX).map(album_change).collect(),
-        totals: Totals { added: added.len(), changed: changed.len(), removed: gone.len() },
+        totals: ChangeCounts { added: added.len(), changed: changed.len(), removed: gone.len() },
         added_songs: added.iter().map(|album| album.songs.len()).sum(),
         other_names: others.next().map(|first| (first.owner.clone(), others.count())),
         stray_files,
@@ -78,7 +78,7 @@ fn edit(old: &Release, new: &Release) -> AlbumAction {
     };
     let changed = new.songs.iter().filter(|song| is_retagged(song)).count();
     AlbumAction::Edit {
-        songs: Totals { added, changed, removed },
+        songs: ChangeCounts { added, changed, removed },
         is_cover_new: old.cover != new.cover,
         is_title_new: old.title != new.title,
         is_artist_new: old.artist != new.artist,

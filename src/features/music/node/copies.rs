@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 
 use super::Track;
 use crate::{
-    api::{request::Failure, space::CopyNote},
+    api::{request::Failure, space::ReplicationWarning},
     content::{
         claims::Offer,
         replicas::{Keep, share::File},
@@ -333,18 +333,18 @@ impl Node {
         lacking.map(|coverage| (coverage.name.clone(), coverage.without_copy)).collect()
     }
 
-    pub(crate) fn music_copy_notes(&self) -> Vec<CopyNote> {
+    pub(crate) fn music_copy_notes(&self) -> Vec<ReplicationWarning> {
         let choices = self.keep_choices();
         let mut notes = Vec::new();
         for (id, coverage) in &*lock(&self.copy_state().coverage) {
             let page = || coverage.name.clone();
             if coverage.single_copies > 0 {
-                notes.push(CopyNote::SingleCopies { page: page(), tracks: coverage.single_copies });
+                notes.push(ReplicationWarning::SingleCopies { page: page(), tracks: coverage.single_copies });
             }
             if self.effective_keep(&choices, id).is_none() && self.hosts_page(id) {
-                notes.push(CopyNote::NotAgreed { page: page() });
+                notes.push(ReplicationWarning::NotAgreed { page: page() });
             } else if coverage.is_full {
-                notes.push(CopyNote::Full { page: page() });
+                notes.push(ReplicationWarning::Full { page: page() });
             }
         }
         notes

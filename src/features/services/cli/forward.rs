@@ -18,7 +18,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns forward db.ourclub 5432")]
 pub(crate) struct Forward {
     /// The name of the service
-    #[arg(value_parser = args::name)]
+    #[arg(value_parser = args::parse_name)]
     name: Name,
     /// The TCP port at 127.0.0.1 and ::1, or 0 for any free port
     port: u16,
@@ -34,12 +34,12 @@ impl Forward {
         } else {
             output::print(&format!("{address}\n"))?;
         }
-        context.note(format!("your programs reach {name} at this address. Press Ctrl-C to stop"));
+        context.show_note(format!("your programs reach {name} at this address. Press Ctrl-C to stop"));
         let mut last = String::new();
         // A web page can cause the same refusal again and again.
         for failure in forwarding.failures().map(|failure| failure.to_string()) {
             if failure != last {
-                context.note(format!("note: {failure}"));
+                context.show_note(format!("note: {failure}"));
             }
             last = failure;
         }

@@ -24,7 +24,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns pipe shell.ourclub")]
 pub(crate) struct Pipe {
     /// The name of the service
-    #[arg(value_parser = args::name)]
+    #[arg(value_parser = args::parse_name)]
     name: Name,
 }
 

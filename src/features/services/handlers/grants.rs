@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        grants::{GrantProblem, Holder, Right},
+        grants::{GrantProblem, GrantHolder, GrantedRight},
         problem::{InternalProblem, Problem, Remedy},
     },
     daemon::handlers::{
@@ -21,7 +21,7 @@ pub(crate) fn recorded(search: &mut GrantSearch<'_>) {
             let records = services.flat_map(|set| &set.rdata);
 
             for record in records.filter_map(|data| ServiceRecord::read(&data.0)) {
-                let right = Right::Service { name: name.clone() };
+                let right = GrantedRight::Service { name: name.clone() };
                 search.add_recorded(&page, &owner, right, PublicKey::admit(record.node).ok());
             }
         }
@@ -33,15 +33,15 @@ pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
 
     for share in services.list() {
         if share.is_public {
-            let right = Right::PublicService { name: share.name.clone() };
-            search.add_local(Some(share.page), right, Holder::Anyone, None);
+            let right = GrantedRight::PublicService { name: share.name.clone() };
+            search.add_local(Some(share.page), right, GrantHolder::Anyone, None);
         }
 
         for gateway in share.gateways.iter().filter(|gateway| services.admits(&share, &gateway.node)) {
             let owner = services.gateway_owner(&share, &gateway.node);
             let right =
-                Right::Gateway { service: share.name.clone(), domain: gateway.domain.clone() };
-            search.add_local(Some(share.page), right, Holder::Node(gateway.node), owner);
+                GrantedRight::Gateway { service: share.name.clone(), domain: gateway.domain.clone() };
+            search.add_local(Some(share.page), right, GrantHolder::Node(gateway.node), owner);
         }
     }
 }
@@ -64,7 +64,7 @@ pub(crate) fn closed_gateways(api: Api<'_>) -> Vec<Problem> {
                 member,
             };
             let problem = Problem::from(InternalProblem::Grants(closed));
-            problems.push(problem.with(Remedy::Share(Box::new(open.clone()))));
+            problems.push(problem.with_remedy(Remedy::Share(Box::new(open.clone()))));
         }
     }
 

@@ -12,7 +12,7 @@ use crate::{
         context::Context,
         output::{self, clean},
     },
-    client::{Result, signing::Acquaintances},
+    client::{Result, signing::KeyNames},
     clock,
     features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED},
     page::name::Name,
@@ -28,7 +28,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns site get www.ourclub our-site")]
 pub(crate) struct Get {
     /// The site's full name, such as www.ourclub
-    #[arg(value_name = "NAME", value_parser = args::name)]
+    #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
     /// A folder that is new or empty
     #[arg(value_name = "FOLDER")]
@@ -45,7 +45,7 @@ pub(crate) struct Get {
 #[command(after_help = "EXAMPLE\n  djdns site versions www.ourclub")]
 pub(crate) struct Versions {
     /// The site's full name, such as www.ourclub
-    #[arg(value_name = "NAME", value_parser = args::name)]
+    #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
 }
 
@@ -58,16 +58,16 @@ impl Get {
                 &json!({ "version": version.record.root.to_string(), "copy": copy }),
             )?;
         }
-        context.note(format!(
+        context.show_note(format!(
             "copied {} of {} to {} ({})",
             counted(copy.files, "file"),
             self.name.to_host(),
             self.folder.display(),
             version.title().to_lowercase()
         ));
-        copy.remarks().take(SITE_CHANGES_LISTED).for_each(|line| context.note(line));
+        copy.remarks().take(SITE_CHANGES_LISTED).for_each(|line| context.show_note(line));
         if copy.missing.len() + copy.renamed.len() > SITE_CHANGES_LISTED {
-            context.note("and more; --json lists all");
+            context.show_note("and more; --json lists all");
         }
         if copy.missing.is_empty() {
             return Ok(());
@@ -89,14 +89,14 @@ impl Versions {
         if context.json {
             return output::print_json(&versions.iter().map(to_json).collect::<Vec<_>>());
         }
-        let people = Acquaintances::of(context);
+        let people = KeyNames::load(context);
         for version in &versions {
-            let facts = version.facts(&|key| people.short(key), clock::timestamp());
+            let facts = version.facts(&|key| people.name_or_abbreviation(key), clock::timestamp());
             let id = version.record.root.short();
             output::print(&clean(&format!("{id}  {}: {facts}\n", version.title())))?;
         }
         let name = self.name.to_host();
-        context.note(format!("to copy a version: `djdns site get {name} FOLDER --version ID`"));
+        context.show_note(format!("to copy a version: `djdns site get {name} FOLDER --version ID`"));
         Ok(())
     }
 }

@@ -62,7 +62,7 @@ pub(super) struct Folder {
 impl Folder {
     /// Lists a folder and its subfolders. Follows no link inside it.
     pub(super) fn scan(dir: &Path) -> Result<Folder> {
-        let found = fs::metadata(dir).map_err(|error| ClientError::file("read", dir, &error))?;
+        let found = fs::metadata(dir).map_err(|error| ClientError::from_file_error("read", dir, &error))?;
         if !found.is_dir() {
             return Err(ClientError::invalid(format!(
                 "{} is not a folder\nName the folder that contains index.html",
@@ -86,7 +86,7 @@ impl Folder {
 
     /// Refuses a folder that contains one of djdns's own directories or lies inside it, or that has a copy of a secret.
     pub(super) fn refuse_secrets(&self, own: &[PathBuf]) -> Result<()> {
-        let failed = |error: io::Error| ClientError::file("read", &self.dir, &error);
+        let failed = |error: io::Error| ClientError::from_file_error("read", &self.dir, &error);
         let dir = self.dir.canonicalize().map_err(failed)?;
         let mut own = own.iter().filter_map(|path| path.canonicalize().ok());
         let mut paths = self.files.iter().map(|file| dir.join(&file.path));
@@ -106,7 +106,7 @@ impl Folder {
     /// Lists the subfolder whose paths begin with `prefix`, and adds the prefixes of its own subfolders.
     fn scan_one(&mut self, prefix: &str, prefixes: &mut Vec<String>) -> Result<()> {
         let dir = self.dir.join(prefix);
-        let failed = |error: io::Error| ClientError::file("read", &dir, &error);
+        let failed = |error: io::Error| ClientError::from_file_error("read", &dir, &error);
         let mut lowercase = HashSet::new();
         for entry in fs::read_dir(&dir).map_err(failed)? {
             let entry = entry.map_err(failed)?;
@@ -179,7 +179,7 @@ impl Folder {
         match read() {
             Ok(true) => Ok(()),
             Ok(false) => Err(changed()),
-            Err(error) => Err(ClientError::file("read", &path, &error).to_string()),
+            Err(error) => Err(ClientError::from_file_error("read", &path, &error).to_string()),
         }
     }
 }

@@ -71,7 +71,7 @@ impl Client {
 
     /// The version whose id begins with these digits. By default the served version, or else the newest previous version.
     pub(crate) fn site_version(&mut self, name: &Name, id: Option<&str>) -> Result<SiteVersion> {
-        let prefix = id.map(parse::prefix).transpose().map_err(ClientError::invalid)?;
+        let prefix = id.map(parse::parse_id_prefix).transpose().map_err(ClientError::invalid)?;
         let is_meant = |version: &SiteVersion| match &prefix {
             Some(prefix) => version.record.root.has_hex_prefix(prefix),
             None => matches!(version.state, VersionState::Served | VersionState::Previous),
@@ -88,13 +88,13 @@ impl Client {
         let allowed = |name: &str| allowed_name(Platform::CURRENT, name);
         let mut names = FileNames::new(&allowed, Platform::CURRENT != Platform::Linux);
         let mut copy = SiteCopy::default();
-        let mut progress = parts.client.progress();
+        let mut progress = parts.client.start_progress();
         let mut done = 0;
         for (path, file) in index.files() {
             let local = names.of(path);
             let target: PathBuf =
                 folder.iter().chain(local.split('/').map(AsRef::as_ref)).collect();
-            let failed = |error: io::Error| ClientError::file("written", &target, &error);
+            let failed = |error: io::Error| ClientError::from_file_error("written", &target, &error);
             fs::create_dir_all(target.parent().unwrap_or(folder)).map_err(failed)?;
             let mut out = fs::File::create_new(&target).map_err(failed)?;
             let copied =
@@ -151,7 +151,7 @@ impl Client {
 fn check_empty(folder: &Path) -> Result<()> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        entries => entries.map_err(|error| ClientError::file("used", folder, &error))?,
+        entries => entries.map_err(|error| ClientError::from_file_error("used", folder, &error))?,
     };
     let mut names = entries.flatten().map(|entry| entry.file_name());
     if names.all(|name| file_system::is_file_manager_file(&name.to_string_lossy())) {

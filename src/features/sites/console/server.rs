@@ -24,7 +24,7 @@ use crate::{
 
 /// The archive of the version that the query names.
 pub(crate) fn download(client: &mut Client, query: &Fields) -> Result<Response<Full<Bytes>>> {
-    let name = parse::name(query.get("name")).map_err(ClientError::invalid)?;
+    let name = parse::parse_name(query.get("name")).map_err(ClientError::invalid)?;
     let version = client.site_version(&name, Some(query.get("version")))?;
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-.".contains(letter);
     let host = name.to_host().replace(|letter| !is_plain(letter), "_");

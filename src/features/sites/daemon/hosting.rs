@@ -60,7 +60,7 @@ pub(crate) fn problems(sites: &Sites) -> Vec<Problem> {
             // Publishing the same folder again completes a site before the next attempt.
             SiteError::Unavailable(_) if is_complete(&listed.record) => return None,
             SiteError::Unavailable(reason) => {
-                Problem::new(ProblemKind::SiteIncomplete { site, reason }).with(Remedy::ShowPeers)
+                Problem::new(ProblemKind::SiteIncomplete { site, reason }).with_remedy(Remedy::ShowPeers)
             }
             SiteError::Invalid(reason) => Problem::new(ProblemKind::SiteInvalid { site, reason }),
         })

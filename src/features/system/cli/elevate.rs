@@ -4,7 +4,7 @@ use std::{env, ffi::OsString, path, process::Command};
 
 use crate::{
     cli::context::Context,
-    client::{ClientError, Result, session::environment},
+    client::{ClientError, Result, session::read_env_var},
     config,
     os::{platform::Platform, privileges, process},
     text::shell_word::typed,
@@ -32,7 +32,7 @@ pub(crate) fn run_as_root(context: &mut Context) -> Result<()> {
         return Err(refusal(format!("{tool} {line}")));
     }
 
-    context.note(format!("{}, so {tool} may ask for your password", ClientError::RootRequired));
+    context.show_note(format!("{}, so {tool} may ask for your password", ClientError::RootRequired));
     context.disconnect();
     let error = process::replace_with(Command::new(tool).args(words));
     Err(ClientError::refused(format!("cannot run {tool}: {error}")))
@@ -57,9 +57,9 @@ fn command_line(context: &Context) -> Result<Vec<OsString>> {
         add("--data-dir", &data_dir);
     }
 
-    let from_home = |name: &str| environment(name).filter(|_| name == "HOME");
+    let from_home = |name: &str| read_env_var(name).filter(|_| name == "HOME");
     if context.options().config_file.is_none()
-        && let Ok(file) = config::own_file(&environment)
+        && let Ok(file) = config::own_file(&read_env_var)
         && config::own_file(&from_home).ok().as_ref() != Some(&file)
         && context.config().is_ok_and(|config| config.file.as_ref() == Some(&file))
     {

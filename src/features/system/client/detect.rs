@@ -8,7 +8,7 @@ use super::{
     record::Record,
 };
 use crate::{
-    api::files::SERVICE_RECORD,
+    api::files::SERVICE_CHANGES_FILE,
     client::Result,
     config::{
         file,
@@ -195,7 +195,7 @@ pub(crate) fn is_kept(root: &Root) -> bool {
     let is_enabled = |at: &&str| {
         root.has(&format!("{at}/systemd/system/multi-user.target.wants/djdns-system.service"))
     };
-    root.has(SERVICE_RECORD) || ["/etc", "/usr/lib", "/lib"].iter().any(is_enabled)
+    root.has(SERVICE_CHANGES_FILE) || ["/etc", "/usr/lib", "/lib"].iter().any(is_enabled)
 }
 
 impl Sight<'_> {

@@ -1,7 +1,7 @@
 //! Finds the machine's container engines, and reads the nameservers in their settings.
 
 use super::files::Root;
-use crate::{api::upstream::RELAY_ADDRESS, features::system::api::Engine};
+use crate::{api::upstream::CONTAINER_NAMESERVER, features::system::api::Engine};
 
 /// An engine as a package installs it.
 pub(crate) struct Installation {
@@ -46,7 +46,7 @@ impl Installation {
 
     /// Whether the settings give the relay to all containers, as version 0.7 advised.
     pub(crate) fn names_relay(&self, root: &Root) -> bool {
-        self.chosen_servers(root).unwrap_or_default().contains(&RELAY_ADDRESS.to_string())
+        self.chosen_servers(root).unwrap_or_default().contains(&CONTAINER_NAMESERVER.to_string())
     }
 }
 

@@ -186,7 +186,7 @@ impl Root {
     /// Reads a path.
     pub(crate) fn read(&self, path: &str) -> Result<Thing> {
         let at = self.at(path);
-        read(&at).map_err(|error| ClientError::file("read", &at, &error))
+        read(&at).map_err(|error| ClientError::from_file_error("read", &at, &error))
     }
 
     /// The text of a file, through links. Empty if it cannot be read.
@@ -213,7 +213,7 @@ impl Root {
                      Run `umount {0}`, or set the nameserver in the container engine",
                 at.display()
             )),
-            _ => ClientError::file("written", &at, &error),
+            _ => ClientError::from_file_error("written", &at, &error),
         })
     }
 
@@ -251,7 +251,7 @@ impl Root {
     /// Removes the temporary file that an interrupted [`Root::put`] may have left.
     pub(crate) fn sweep(&self, path: &str) -> Result<()> {
         let at = aside(&self.at(path));
-        remove(&at).map_err(|error| ClientError::file("removed", &at, &error))
+        remove(&at).map_err(|error| ClientError::from_file_error("removed", &at, &error))
     }
 
     /// The missing directories above a path, the innermost first.
@@ -269,7 +269,7 @@ impl Root {
             Err(error)
                 if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::DirectoryNotEmpty) =>
             {
-                Err(ClientError::file("removed", &at, &error))
+                Err(ClientError::from_file_error("removed", &at, &error))
             }
             _ => Ok(()),
         }

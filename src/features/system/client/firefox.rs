@@ -140,7 +140,7 @@ fn with_entries(root: &Root, base: &Thing, domains: &[String]) -> Option<(Thing,
 /// [`enable`] as the last step of `system enable`, which works without it.
 pub(crate) fn enable_and_report(client: &Client, root: &Root, domains: &[String], has_guard: bool) {
     match enable(root, domains, has_guard) {
-        Ok(Some(advice)) => client.hint(advice),
+        Ok(Some(advice)) => client.show_hint(advice),
         Ok(None) => {}
         Err(error) => client.warn(format!("the policies of Firefox were not changed\n{error}")),
     }

@@ -29,7 +29,7 @@ use super::{
     systemd::is_service_behind,
 };
 use crate::{
-    client::{Client, ClientError, Question, Result},
+    client::{Client, ClientError, QuestionKind, Result},
     clock,
     features::{
         gateway::{
@@ -116,7 +116,7 @@ impl Client {
         let Wanted { settings, takes_ports, .. } = wanted.without_obstacle()?;
         if let Some(cause) = takes_ports {
             let warning = Advice::HttpsTakesPorts(cause);
-            if !asks || !self.may_ask(Question::Consent) {
+            if !asks || !self.may_ask(QuestionKind::Consent) {
                 self.warn(warning);
             } else if !self.ui().confirm(&format!("{warning}\nTake the ports anyway?"))? {
                 return Err(ClientError::refused("nothing was changed"));

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::Thing;
 use crate::{
-    api::upstream::RELAY_ADDRESS,
+    api::upstream::CONTAINER_NAMESERVER,
     client::{ClientError, Result},
 };
 
@@ -51,7 +51,7 @@ impl DesiredSetup {
                      Run djdns on port 53, for example as a service"
             ))),
             None => {
-                let relay = self.with_relay.then_some(IpAddr::V4(RELAY_ADDRESS));
+                let relay = self.with_relay.then_some(IpAddr::V4(CONTAINER_NAMESERVER));
                 Ok(self.addresses.iter().map(SocketAddr::ip).chain(relay).collect())
             }
         }

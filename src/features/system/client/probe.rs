@@ -17,8 +17,8 @@ use crate::{
     api::report::Status,
     client::{
         Client, ClientError, Result,
-        location::Location,
-        session::{SERVICE, daemon_status, environment},
+        location::NodeLocation,
+        session::{SERVICE_DIR, daemon_status, read_env_var},
     },
     clock,
     control::{calls, client::Client as Connection},
@@ -42,22 +42,22 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The status of the running daemon, and the top-level domains of its pages.
 pub(crate) fn daemon(client: &Client) -> Option<(Status, Vec<String>)> {
-    let mut dirs = callers_data_dir(client).into_iter().chain([SERVICE.into()]);
+    let mut dirs = callers_data_dir(client).into_iter().chain([SERVICE_DIR.into()]);
     dirs.find_map(|dir| daemon_at(&dir))
 }
 
 /// The data directory that the same command would mean without `sudo`, which removes the user's variables.
 pub(crate) fn callers_data_dir(client: &Client) -> Result<PathBuf> {
-    let id = environment("SUDO_UID").and_then(|id| id.into_string().ok());
+    let id = read_env_var("SUDO_UID").and_then(|id| id.into_string().ok());
     let Some(user) = users::find(|user| Some(user.id.to_string()) == id) else {
         return client.data_dir();
     };
 
     let env = |name: &str| match name {
         "HOME" => Some(user.home.clone().into_os_string()),
-        _ => environment(name),
+        _ => read_env_var(name),
     };
-    Ok(Location::find(client.options(), &env).map_err(ClientError::refused)?.data_dir)
+    Ok(NodeLocation::find(client.options(), &env).map_err(ClientError::refused)?.data_dir)
 }
 
 /// The status of the daemon of a data directory, if it runs.

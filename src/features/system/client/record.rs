@@ -23,7 +23,7 @@ use crate::{
 pub(crate) const RECORD_DIR: &str = "/var/lib/djdns-system";
 
 /// The file of the record.
-pub(crate) const RECORD: &str = crate::api::files::SYSTEM_RECORD;
+pub(crate) const RECORD: &str = crate::api::files::SYSTEM_CHANGES_FILE;
 
 /// The progress of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,7 +105,7 @@ pub(crate) fn put_public(root: &Root, path: &str, thing: &Thing) -> Result<()> {
     directories.extend(path.starts_with(RECORD_DIR).then(|| RECORD_DIR.to_owned()));
     for at in directories.iter().map(|directory| root.at(directory)).filter(|at| at.is_dir()) {
         permissions::make_dir_public(&at)
-            .map_err(|error| ClientError::file("written", &at, &error))?;
+            .map_err(|error| ClientError::from_file_error("written", &at, &error))?;
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use super::{
     detect::Sight,
     plan::{DesiredSetup, HEAD, Plan},
 };
-use crate::{api::upstream::RELAY_ADDRESS, client::Result};
+use crate::{api::upstream::CONTAINER_NAMESERVER, client::Result};
 
 const PARTS_HEAD: &str = "/etc/resolvconf/resolv.conf.d/head";
 const PARTS_BASE: &str = "/etc/resolvconf/resolv.conf.d/base";
@@ -46,7 +46,7 @@ pub(crate) fn plan_settings(sight: &Sight, desired: &DesiredSetup) -> Result<Pla
     if desired.with_relay {
         let default = "127.* 0.0.0.0 255.255.255.255 ::1";
         lines +=
-            &format!("local_nameservers=\"${{local_nameservers:-{default}}} {RELAY_ADDRESS}\"\n");
+            &format!("local_nameservers=\"${{local_nameservers:-{default}}} {CONTAINER_NAMESERVER}\"\n");
     }
     if !desired.search.is_empty() {
         let search = desired.search.join(" ");

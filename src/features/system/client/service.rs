@@ -50,7 +50,7 @@ pub(super) fn enable(
         return Err(SystemError::EnableFailed { platform, cause, roll_back }.into());
     }
     if !already {
-        client.note(format!("the service serves the pages in {}", record.daemon.data_dir));
+        client.show_note(format!("the service serves the pages in {}", record.daemon.data_dir));
     }
     enabled(client, machine, already)
 }
@@ -165,7 +165,7 @@ fn enabled(client: &Client, machine: &Machine, already: bool) -> Result<SystemCh
     let (table, routes) = machine.routes(clock::now())?;
     let unresolved = check::after_change(machine)?.map(|advice| advice.to_string());
     for obstacle in unresolved.into_iter().chain(status::obstacles(machine, &routes)) {
-        client.hint(obstacle);
+        client.show_hint(obstacle);
     }
     Ok(SystemChange::Enabled { addresses: table.servers(), domains: table.suffixes(), already })
 }
@@ -203,7 +203,7 @@ fn undo(
         let platform = machine.platform();
         apply::run(client, machine, steps)
             .map_err(|error| SystemError::DisableFailed { platform, cause: error.to_string() })?;
-        client.note(Advice::ServiceRemoved(platform));
+        client.show_note(Advice::ServiceRemoved(platform));
     }
     Ok(SystemChange::Disabled { already: steps.is_none(), https })
 }

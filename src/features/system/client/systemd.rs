@@ -52,8 +52,8 @@ use super::{
     writer,
 };
 use crate::{
-    api::upstream::ResolverNeeds,
-    client::{Client, ClientError, Question, Result, session::SERVICE},
+    api::upstream::ResolverRequirements,
+    client::{Client, ClientError, QuestionKind, Result, session::SERVICE_DIR},
     clock,
     features::system::{
         api::{Advice, PauseEnd, RollBack, SystemError},
@@ -74,7 +74,7 @@ pub(super) fn is_available(root: &Root) -> bool {
 pub(super) fn can_convert(client: &Client, addresses: &[SocketAddr]) -> bool {
     let dns = |dir: &Path| probe::status_at(dir).map_or(Vec::new(), |status| status.dns);
     let own = probe::callers_data_dir(client).map_or(Vec::new(), |dir| dns(&dir));
-    let known = [own, dns(SERVICE.as_ref())].concat();
+    let known = [own, dns(SERVICE_DIR.as_ref())].concat();
 
     addresses.iter().all(|address| {
         probe::is_among(*address, &known)
@@ -178,7 +178,7 @@ fn expected(root: &Root, record: &ServiceRecord) -> DesiredSetup {
 
     let address = household::expected_address(root, record);
     let with_relay = engines::is_any_installed(root);
-    record.desired(&SuffixList { address, suffixes, needs: ResolverNeeds::default(), with_relay })
+    record.desired(&SuffixList { address, suffixes, needs: ResolverRequirements::default(), with_relay })
 }
 
 /// Refuses what would fail, or would give up protection, before anything is changed.
@@ -431,7 +431,7 @@ fn ask_about_fallback(
     record: &mut ServiceRecord,
     list: &SuffixList,
 ) -> Result<()> {
-    if record.fallback.is_none() && !record.may_fall_back(list) && client.may_ask(Question::Consent)
+    if record.fallback.is_none() && !record.may_fall_back(list) && client.may_ask(QuestionKind::Consent)
     {
         record.fallback = Some(client.ui().confirm(&Advice::FallbackQuestion.to_string())?);
     }
@@ -439,11 +439,11 @@ fn ask_about_fallback(
 }
 
 fn report_service(client: &Client, record: &ServiceRecord) {
-    client.note(format!("{} starts at boot, with the pages in {}", record.unit(), record.data_dir));
+    client.show_note(format!("{} starts at boot, with the pages in {}", record.unit(), record.data_dir));
     if let Daemon::Own { options, .. } = &record.daemon
         && !options.is_empty()
     {
-        client.note(format!("it has the daemon's options: {}", options.join(" ")));
+        client.show_note(format!("it has the daemon's options: {}", options.join(" ")));
     }
 }
 
@@ -460,21 +460,21 @@ fn report(
         Daemon::Own { user, .. } => format!("the account {}", setup::account_name(*user)),
         Daemon::Existing { unit } => format!("every account that may control {unit}"),
     };
-    client.hint(Advice::WhoDecides { account, is_limited: record.split && !record.is_automatic });
+    client.show_hint(Advice::WhoDecides { account, is_limited: record.split && !record.is_automatic });
     if record.is_automatic && desired.split {
-        client.hint(Advice::WidensWithSettings);
+        client.show_hint(Advice::WidensWithSettings);
     }
 
     for advice in status::search_advice(record, desired) {
-        client.hint(advice);
+        client.show_hint(advice);
     }
 
     // There is no plan while a VPN's file hides the manager.
     if let Ok((_, plan)) = apply::planned(root, desired) {
-        plan.notes.iter().for_each(|note| client.hint(note));
+        plan.notes.iter().for_each(|note| client.show_hint(note));
     }
     if !record.may_fall_back(list) {
-        client.hint(Advice::NoFallback);
+        client.show_hint(Advice::NoFallback);
     }
 }
 
@@ -552,7 +552,7 @@ pub(super) fn disable(
         let _ = vpn::renew_fallback(root).inspect_err(|error| tracing::debug!("{error}"));
         install::stop_guard(root)?;
         if vpn::undo(root, record.as_ref())? {
-            client.hint(Advice::RestoredAfterVpn);
+            client.show_hint(Advice::RestoredAfterVpn);
         }
         install::remove(root, record.as_ref())
     };
@@ -571,9 +571,9 @@ pub(super) fn disable(
 
     let is_own = |record: &&ServiceRecord| matches!(record.daemon, Daemon::Own { .. });
     if let Some(record) = record.as_ref().filter(is_own) {
-        client.note(Advice::ServiceRemoved(Platform::Linux));
+        client.show_note(Advice::ServiceRemoved(Platform::Linux));
         if starts_daemon && !install::start_own_daemon(record) {
-            client.hint(Advice::DaemonStopped);
+            client.show_hint(Advice::DaemonStopped);
         }
     }
     Ok(())

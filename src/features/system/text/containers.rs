@@ -1,7 +1,7 @@
 //! The sentences about container engines and their networks.
 
 use crate::{
-    api::upstream::RELAY_ADDRESS,
+    api::upstream::CONTAINER_NAMESERVER,
     features::system::api::{Barrier, ContainerNetwork, CutOff, Engine},
     text::{
         advice::{Advice, advice},
@@ -17,15 +17,15 @@ impl CutOff {
         let networks = joined(self.networks.iter().map(ContainerNetwork::text), ", ");
         let mut advice = advice!(
             "containers in {engine}'s {noun} {networks} may resolve no names";
-            "They cannot reach {RELAY_ADDRESS}, the nameserver that they get at their start"
+            "They cannot reach {CONTAINER_NAMESERVER}, the nameserver that they get at their start"
         );
 
         if let Some(settings) = &self.settings {
             return advice
-                .then(&format!("Remove {RELAY_ADDRESS} from {settings}"))
+                .then(&format!("Remove {CONTAINER_NAMESERVER} from {settings}"))
                 .then(self.engine.restart())
                 .then(&format!(
-                    "Start a container that needs page names with `--dns {RELAY_ADDRESS}`"
+                    "Start a container that needs page names with `--dns {CONTAINER_NAMESERVER}`"
                 ));
         }
 
@@ -34,7 +34,7 @@ impl CutOff {
             advice.then(&format!("Create them with `--dns {server}`, or with `dns:` in Compose"));
         if self.networks.iter().any(|network| network.barrier == Barrier::Firewall) {
             advice =
-                advice.then(&format!("Or let the firewall forward port 53 of {RELAY_ADDRESS}"));
+                advice.then(&format!("Or let the firewall forward port 53 of {CONTAINER_NAMESERVER}"));
         }
         advice
     }

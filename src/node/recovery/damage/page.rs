@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        page::{Condition, PageDamage, PageRow},
+        page::{PageCondition, PageDamage, PageRow},
         report::{PageSummary, UNKNOWN_NAME},
         request::PageSelector,
     },
@@ -31,7 +31,7 @@ impl DamagedPage {
             demonstration: self.demonstration,
             ..PageSummary::default()
         };
-        let condition = Condition { damage: Some(self.what.clone()), awaited_seal: None };
+        let condition = PageCondition { damage: Some(self.what.clone()), awaited_seal: None };
         PageRow { summary, condition }
     }
 

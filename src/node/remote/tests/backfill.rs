@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    api::trust::Hole,
+    api::trust::HistoryGap,
     node::{
         history::{
             backfill::{Backfill, find_false_seal, read_genesis_entries},
@@ -76,7 +76,7 @@ fn with_two_holes() -> (Home, Home, Id) {
 }
 
 fn holes(home: &Home, id: &Id) -> Vec<std::ops::RangeInclusive<u64>> {
-    LogHoles::read(&home.node, id).unwrap().list.iter().map(Hole::heights).collect()
+    LogHoles::read(&home.node, id).unwrap().list.iter().map(HistoryGap::heights).collect()
 }
 
 fn fill(home: &Home, id: &Id, source: PeerRequestFn) {

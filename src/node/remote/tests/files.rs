@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::{
-    api::increment::{Silence, VisitReport},
+    api::increment::{NotSigningReason, IncrementReport},
     governance::increment::IncrementalBundle,
     key::RawKey,
     node::visit,
@@ -58,7 +58,7 @@ impl Club {
     }
 
     /// Fails if the file shows that a node has signed twice.
-    fn export(&mut self, n: usize, since: u64) -> (Vec<u8>, VisitReport) {
+    fn export(&mut self, n: usize, since: u64) -> (Vec<u8>, IncrementReport) {
         self.restart(n);
         let (file, report) = visit::export_increment(&self.homes[n].node, self.id, since).unwrap();
 
@@ -73,7 +73,7 @@ impl Club {
         (file, report)
     }
 
-    fn import(&mut self, n: usize, file: &[u8]) -> Result<VisitReport, String> {
+    fn import(&mut self, n: usize, file: &[u8]) -> Result<IncrementReport, String> {
         self.restart(n);
         visit::import_increment(&self.homes[n].node, file).map_err(|failure| failure.message)
     }
@@ -243,7 +243,7 @@ fn no_file_makes_a_restored_node_sign() {
     for _ in 0..3 {
         club.wait(9 * DAY);
         let report = club.import(proposer, &file).unwrap();
-        assert!(matches!(report.silence, Some(Silence::Restored)));
+        assert!(matches!(report.silence, Some(NotSigningReason::Restored)));
 
         let written = IncrementalBundle::decode(&club.export(proposer, 1).0).unwrap();
         assert!(written.messages.votes.is_empty() && written.messages.proposals.is_empty());

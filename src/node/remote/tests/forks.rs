@@ -149,7 +149,7 @@ fn seals_of(home: &Home, id: &Id) -> Vec<SealRecord> {
 
 fn decide(home: &Home, page: &Id, seal: &Id) -> Result<Chosen, Failure> {
     resolve_fork_and_report(Api::offline(&home.node), &page.to_string(), &seal.to_string()[..12])
-        .map(crate::api::page::ChosenPage::described)
+        .map(crate::api::page::ForkChoiceResult::described)
 }
 
 fn head(network: &TestNetwork, at: usize, id: &Id) -> Id {

@@ -2,7 +2,7 @@
 
 use super::{network::TestNetwork, *};
 use crate::{
-    api::problem::{InternalProblem, stop::PageStop},
+    api::problem::{InternalProblem, stop::PageStall},
     governance::speakers::OLD_NODE_LOST,
     store::backup::mark_restored,
 };
@@ -124,8 +124,8 @@ impl Club {
     /// The members whom Ann's node reports that it waits for.
     fn awaited(&self) -> Option<Vec<PublicKey>> {
         let problem = self.home(ANN).node.witness_problem(&self.id)?;
-        let Some(InternalProblem::Stop(stop)) = problem.internal() else { panic!("{problem}") };
-        let PageStop::AwaitsWitnesses { members, .. } = &**stop else { panic!("{problem}") };
+        let Some(InternalProblem::Stop(stop)) = problem.as_internal() else { panic!("{problem}") };
+        let PageStall::AwaitsWitnesses { members, .. } = &**stop else { panic!("{problem}") };
         Some(members.clone())
     }
 

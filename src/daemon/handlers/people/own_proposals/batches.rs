@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{ProposalHistory, SetbackRow};
 use crate::{
     api::{
-        people::{BatchParts, Setback},
+        people::{BatchOutcomeCounts, ProposalSetback},
         report::effect::fingerprint,
     },
     governance::{
@@ -23,7 +23,7 @@ use crate::{
 /// The setback of an operation outside batches, or of a whole batch.
 pub(super) struct GroupedSetback {
     pub row: SetbackRow,
-    pub parts: BatchParts,
+    pub parts: BatchOutcomeCounts,
 }
 
 impl ProposalHistory<'_> {
@@ -31,7 +31,7 @@ impl ProposalHistory<'_> {
     pub(super) fn group_by_batch(&self, author: &PublicKey, rows: &[SetbackRow]) -> Vec<GroupedSetback> {
         let mut joined = Vec::new();
         for row in rows.iter().filter(|row| !row.is_settled) {
-            joined.push(GroupedSetback { row: *row, parts: BatchParts::default() });
+            joined.push(GroupedSetback { row: *row, parts: BatchOutcomeCounts::default() });
         }
         if joined.is_empty() {
             return joined;
@@ -47,7 +47,7 @@ impl ProposalHistory<'_> {
             let first = members.iter().min_by_key(|row| {
                 (
                     !row.has_failed(),
-                    matches!(row.setback, Setback::ParentFailed | Setback::Incomplete),
+                    matches!(row.setback, ProposalSetback::ParentFailed | ProposalSetback::Incomplete),
                 )
             });
             let Some(first) = first else { continue };
@@ -87,8 +87,8 @@ impl ProposalHistory<'_> {
         batch: &Statement,
         members: &[SetbackRow],
         rows: &[SetbackRow],
-    ) -> BatchParts {
-        let mut parts = BatchParts::default();
+    ) -> BatchOutcomeCounts {
+        let mut parts = BatchOutcomeCounts::default();
         parts.set_back.extend(members.iter().map(|row| row.id));
 
         // Members are admitted one after another, so that is no fault of their batch.

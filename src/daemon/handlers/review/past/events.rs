@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use super::{ChangeDescriber, LogTail, list_final_changes_of_seal, replaced_keys};
 use crate::{
     api::{
-        change::Change, proposal::ProposalState, request::Failure, sentence::Review,
+        change::ChangeDetails, proposal::ProposalState, request::Failure, sentence::ChangeReview,
         timeline::EventCards,
     },
     daemon::handlers::{Api, operations::closed_state},
@@ -50,7 +50,7 @@ pub(in crate::daemon::handlers::review) fn build_proposal_cards(
     }
 
     Ok(EventCards {
-        cards: changes.into_iter().map(|(event, change)| (event, Review::of(change))).collect(),
+        cards: changes.into_iter().map(|(event, change)| (event, ChangeReview::of(change))).collect(),
         failures,
         replaced_keys: replaced_keys::list_for_page(api.node, page),
     })
@@ -79,7 +79,7 @@ fn read_tail_containing(node: &Node, page: &Id, events: &[Id]) -> Result<LogTail
 }
 
 /// The changes that the seals of a tail have made final, each after its seal.
-fn list_final_changes(reviewer: &mut ChangeDescriber<'_>, tail: &LogTail) -> Result<Vec<(Id, Change)>, Failure> {
+fn list_final_changes(reviewer: &mut ChangeDescriber<'_>, tail: &LogTail) -> Result<Vec<(Id, ChangeDetails)>, Failure> {
     let seals = Vec::from_iter(tail.seals.iter().map(|seal| (seal, tail.group_operations_by_batch(seal))));
 
     let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_MAX));
@@ -96,7 +96,7 @@ fn list_final_changes(reviewer: &mut ChangeDescriber<'_>, tail: &LogTail) -> Res
 }
 
 /// How an ended proposal has failed, unless its author has taken it back or the page has forgotten that.
-fn find_failure_state(reviewer: &ChangeDescriber<'_>, change: &Change) -> Option<ProposalState> {
+fn find_failure_state(reviewer: &ChangeDescriber<'_>, change: &ChangeDetails) -> Option<ProposalState> {
     let statement = reviewer.find_statement(&change.id).filter(|_| change.withdrawal.is_none())?;
     let first = statement.as_batch().map_or(Some(&change.id), |batch| batch.operations.first())?;
     Some(closed_state(reviewer.page.outcome(first)?)).filter(|state| state.has_failed())

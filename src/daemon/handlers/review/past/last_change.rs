@@ -3,7 +3,7 @@
 use super::{KnownOperation, ChangeDescriber, LogTail, build_final_change, build_timeline_row};
 use crate::{
     api::{
-        change::{Change, Tense},
+        change::{ChangeDetails, ChangeTense},
         request::Failure,
         review::FinalChange,
         timeline::LastChange,
@@ -22,7 +22,7 @@ pub(in crate::daemon::handlers::review) fn find_last_change(
     api: Api<'_>,
     page: &Governance,
     owner: &Owner,
-) -> Result<Option<LastChange<Change>>, Failure> {
+) -> Result<Option<LastChange<ChangeDetails>>, Failure> {
     let Some(operation) = last_operation(page, owner).or_else(|| find_wildcard_or_link_removal(api, page, owner))
     else {
         return Ok(None);
@@ -66,7 +66,7 @@ fn build_operation_row(
     api: Api<'_>,
     page: &Governance,
     operation: Id,
-) -> Result<Option<FinalChange<Change>>, Failure> {
+) -> Result<Option<FinalChange<ChangeDetails>>, Failure> {
     let node = api.node;
     let page_id = page.page().id();
     let Some(statement) = node.stored_statement(&page_id, &operation) else { return Ok(None) };
@@ -99,10 +99,10 @@ fn build_operation_row(
         return Ok(None);
     }
     let author = statement.author();
-    let mut review = reviewer.describe_operations(id, author, Tense::Done, &[operation]);
+    let mut review = reviewer.describe_operations(id, author, ChangeTense::Done, &[operation]);
     tail.add_votes(page, &mut review, &[]);
     review.requests =
-        reviewer.find_cited_requests(&[operation], &tail.find_approvals(&[operation], &author), Tense::Done);
+        reviewer.find_cited_requests(&[operation], &tail.find_approvals(&[operation], &author), ChangeTense::Done);
     review.more_in_seal = ids.len() - 1;
     Ok(Some(build_timeline_row(&reviewer, seal, review)))
 }

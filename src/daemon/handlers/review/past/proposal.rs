@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{ChangeDescriber, LogTail, replaced_keys};
 use crate::{
     api::{
-        change::{Tense, Withdrawal},
+        change::{ChangeTense, WithdrawalKind},
         error::proposal::ProposalError,
         proposal::ProposalState,
         request::Failure,
-        review::{Group, Voter},
+        review::{VoterGroup, Voter},
         timeline::{ProposalCard, ProposalPlace},
     },
     daemon::handlers::{Api, operations},
@@ -108,11 +108,11 @@ pub(in crate::daemon::handlers) fn card(
     };
     // No member is asked to vote on a proposal that its author has given up.
     let has_approval = change.votes.as_ref().is_some_and(|votes| !votes.agreed.is_empty());
-    if change.withdrawal.is_some_and(|how| how == Withdrawal::Replaced || !has_approval) {
-        not_voted = Group::default();
+    if change.withdrawal.is_some_and(|how| how == WithdrawalKind::Replaced || !has_approval) {
+        not_voted = VoterGroup::default();
     }
     if is_final {
-        change.tense = Tense::Done;
+        change.tense = ChangeTense::Done;
     }
 
     Ok(ProposalCard {
@@ -234,11 +234,11 @@ impl VoteEnd {
     }
 
     /// The present members who could have voted, and did not. Empty if this machine may lack some ballots.
-    fn not_voted(&self, node: &Node, page: &Governance, tail: &LogTail, id: &Id) -> Group {
+    fn not_voted(&self, node: &Node, page: &Governance, tail: &LogTail, id: &Id) -> VoterGroup {
         let cast = tail.latest_votes_on(id);
         let approvals = cast.values().filter(|(_, choice, _)| *choice == Choice::Approve);
         if approvals.count() < self.approvers || tail.start > self.start && !tail.covers_entire_log() {
-            return Group::default();
+            return VoterGroup::default();
         }
 
         let later = self.later_members(node, page);
@@ -267,10 +267,10 @@ impl VoteEnd {
     }
 }
 
-fn members_except(page: &Governance, is_left_out: impl Fn(&PublicKey) -> bool) -> Group {
+fn members_except(page: &Governance, is_left_out: impl Fn(&PublicKey) -> bool) -> VoterGroup {
     let mut keys = page.page().roster().iter().map(|(key, _)| key).filter(|key| !is_left_out(key));
     let voter = |key: &PublicKey| Voter { key: key.to_string(), ..Voter::default() };
 
     let named = keys.by_ref().take(NOT_VOTED_NAMED_MAX).map(voter).collect();
-    Group { named, more: keys.count() }
+    VoterGroup { named, more: keys.count() }
 }

@@ -1,7 +1,7 @@
 //! Finds the members behind keys that have been replaced, so that the timeline can still name them.
 
 use crate::{
-    api::{change::Change, review::ReplacedKey, sentence::Review},
+    api::{change::ChangeDetails, review::ReplacedKey, sentence::ChangeReview},
     governance::{Governance, operation::RosterChange},
     key::PublicKey,
     node::Node,
@@ -25,12 +25,12 @@ pub(super) fn list_for_page(node: &Node, page: &Governance) -> Vec<ReplacedKey> 
 }
 
 /// The replaced keys that the row of a change mentions.
-pub(super) fn filter_mentioned_in_change(replaced: &[ReplacedKey], change: &Change) -> Vec<ReplacedKey> {
+pub(super) fn filter_mentioned_in_change(replaced: &[ReplacedKey], change: &ChangeDetails) -> Vec<ReplacedKey> {
     if replaced.is_empty() {
         return Vec::new();
     }
 
-    let review = Review::of(change.clone());
+    let review = ChangeReview::of(change.clone());
     let people = Vec::from_iter(review.people());
     replaced.iter().filter(|key| people.contains(&key.old.as_str())).cloned().collect()
 }

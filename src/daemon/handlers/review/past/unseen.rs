@@ -3,9 +3,9 @@
 use super::{ChangeDescriber, AppliedSeal, LogTail, build_final_change};
 use crate::{
     api::{
-        change::Change,
+        change::ChangeDetails,
         request::Failure,
-        timeline::{Seen, Unseen},
+        timeline::{SeenHeight, UnseenChanges},
     },
     daemon::handlers::{Api, absences, news::decisions::find_name_owner, review::pages_with_participants},
     governance::{Governance, ballot::Choice, petition::citation::RequestCitation},
@@ -18,9 +18,9 @@ use crate::{
 pub(in crate::daemon::handlers::review) fn list_unseen_changes(
     api: Api<'_>,
     keys: &[PublicKey],
-    seen: &[Seen],
+    seen: &[SeenHeight],
     count: usize,
-) -> Result<Vec<Unseen<Change>>, Failure> {
+) -> Result<Vec<UnseenChanges<ChangeDetails>>, Failure> {
     let mut pages = Vec::new();
     for (page, own) in pages_with_participants(api.node, keys) {
         let id = page.page().id();
@@ -65,7 +65,7 @@ impl ReadingMember<'_> {
         api: Api<'_>,
         page: &Governance,
         count: usize,
-    ) -> Result<Option<Unseen<Change>>, Failure> {
+    ) -> Result<Option<UnseenChanges<ChangeDetails>>, Failure> {
         let node = api.node;
         let id = page.page().id();
         let mut tail = LogTail::read(node, &id)?;
@@ -106,10 +106,10 @@ impl ReadingMember<'_> {
             changes.extend(build_final_change(&reviewer, &tail, seal, *id, ids));
         }
 
-        Ok(Some(Unseen {
+        Ok(Some(UnseenChanges {
             name: page.page().name().clone(),
             selector: node.name_selector(page.page()),
-            mark: Seen { page: id, key: self.key, height: newest },
+            mark: SeenHeight { page: id, key: self.key, height: newest },
             changes,
             has_more,
         }))

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::{
     client::{
         Client, ClientError, Result,
-        session::{SERVICE, call_daemon_at},
+        session::{SERVICE_DIR, call_daemon_at},
     },
     control::calls::TypedCall,
     features::{gateway::api::https::HttpsReport, system::client::probe},
@@ -58,7 +58,7 @@ pub(crate) fn top_label(domain: &str) -> String {
 /// Without a chosen data directory, the candidates are the daemons of the user who ran `sudo`, of this user, and of the
 /// system service. A running daemon that has the labels is preferred, then the one on port 53.
 pub(crate) fn find(client: &Client, present: Option<&Path>, labels: &[String]) -> Result<Daemon> {
-    let own = client.data_dir_from();
+    let own = client.data_dir_with_source();
     let is_chosen =
         own.as_ref().is_ok_and(|(_, from)| ["--data-dir", "$DJDNS_DATA_DIR"].contains(from));
     let own = own.ok().map(|(dir, _)| dir);
@@ -66,7 +66,7 @@ pub(crate) fn find(client: &Client, present: Option<&Path>, labels: &[String]) -
         _ if is_chosen => own.into_iter().collect(),
         Some(dir) => vec![dir.to_owned()],
         None => {
-            probe::callers_data_dir(client).into_iter().chain(own).chain([SERVICE.into()]).collect()
+            probe::callers_data_dir(client).into_iter().chain(own).chain([SERVICE_DIR.into()]).collect()
         }
     };
     let rank = |daemon: &Daemon| {

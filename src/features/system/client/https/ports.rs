@@ -299,7 +299,7 @@ pub(crate) fn start_commands(endpoint: Endpoint, running: Running, program: &Pat
 pub(crate) fn serve() -> Result<()> {
     let file = &settings::dir().map_err(ClientError::refused)?.join(SETTINGS_NAME);
     let socket = Path::new(HELPER_SOCKET);
-    let settings = Settings::load(file).map_err(|error| ClientError::file("read", file, &error))?;
+    let settings = Settings::load(file).map_err(|error| ClientError::from_file_error("read", file, &error))?;
     let Some(settings) = settings else {
         return Err(SystemError::HttpsNotSetUp.into());
     };
@@ -314,7 +314,7 @@ pub(crate) fn serve() -> Result<()> {
         ClientError::refused(format!("cannot start the keeper of the nftables rules: {error}"))
     })?;
 
-    let failed = |error| ClientError::file("written", socket, &error);
+    let failed = |error| ClientError::from_file_error("written", socket, &error);
     let helper = Helper::bind(socket).map_err(failed)?;
     if let Some(machine) = service::Machine::of(Root::new(Path::new("/")))? {
         service::https::add_alias(&machine, address)

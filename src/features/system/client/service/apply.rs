@@ -88,7 +88,7 @@ fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> 
         Step::RemoveEmptyTable => route_table::remove_if_empty(machine.platform(), root)?,
         Step::RemoveHome => remove_dir(&root.at(&layout.home))?,
         _ if !root.is_real() => client
-            .note(format!("skipped, because this is a test directory: {}", step.describe(layout))),
+            .show_note(format!("skipped, because this is a test directory: {}", step.describe(layout))),
         Step::Start(service) if is_windows => windows_services::start(service.name())?,
         Step::Start(service) => {
             // A job stays disabled even after its file is removed, and `bootstrap` then reports only an I/O error.
@@ -108,7 +108,7 @@ fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> 
             if let Err(error) = open_firewall(&layout.program()) {
                 let program = layout.program();
                 let cause = error.to_string();
-                client.hint(Advice::NoFirewallRule { program, cause }.to_string());
+                client.show_hint(Advice::NoFirewallRule { program, cause }.to_string());
             }
         }
         Step::CloseFirewall => close_firewall(),
@@ -240,7 +240,7 @@ pub(crate) fn stop_user_daemon(client: &Client, data_dir: &str) -> Result<()> {
     let mut own = Client::new(Options::default().data_dir(data_dir));
     if own.daemon_runs()? {
         own.stop_daemon()?;
-        client.note("stopped your daemon, because the service replaces it");
+        client.show_note("stopped your daemon, because the service replaces it");
     }
     Ok(())
 }

@@ -333,7 +333,7 @@ impl Run<'_> {
                     Err(error) if self.force => {
                         let name = name.clone();
                         let cause = format!("{error:#}");
-                        self.client.hint(Advice::RootLeft { name, cause }.to_string());
+                        self.client.show_hint(Advice::RootLeft { name, cause }.to_string());
                     }
                     result => result?,
                 }

@@ -56,7 +56,7 @@ impl Machine {
             return Ok(None);
         }
         let bytes = file::read(&path, TEXT_FILE_BYTES_MAX)
-            .map_err(|error| ClientError::file("read", &path, &error))?;
+            .map_err(|error| ClientError::from_file_error("read", &path, &error))?;
         match serde_json::from_slice::<Record>(&bytes) {
             Ok(record) if record.version == 1 => Ok(Some(record)),
             _ => Err(SystemError::RecordDamaged { platform: self.platform(), path }.into()),

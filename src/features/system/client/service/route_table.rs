@@ -76,7 +76,7 @@ pub(crate) fn write(platform: Platform, root: &Root, table: &Table, wanted: &[Ru
     for (rule, server) in missing {
         let dir = root.at(RESOLVERS);
         permissions::create_public_dirs(&dir)
-            .map_err(|error| ClientError::file("created", &dir, &error))?;
+            .map_err(|error| ClientError::from_file_error("created", &dir, &error))?;
         root.put(&format!("{RESOLVERS}/{}", rule.name), &Thing::text(text(server)))?;
     }
     Ok(())

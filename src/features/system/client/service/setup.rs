@@ -7,7 +7,7 @@ use super::{
     plan::{Daemon, User},
 };
 use crate::{
-    client::{Client, ClientError, Result, session::environment},
+    client::{Client, ClientError, Result, session::read_env_var},
     config::{self, Config},
     features::system::api::SystemError,
     node,
@@ -21,7 +21,7 @@ const STAFF: u32 = 20;
 pub(crate) fn daemon(client: &Client, machine: &Machine, installed: Option<&Daemon>) -> Result<Daemon> {
     let config_file = client.options().config_file.as_deref();
     let names_data_dir = client.options().data_dir.is_some()
-        || environment("DJDNS_DATA_DIR").is_some_and(|dir| !dir.is_empty());
+        || read_env_var("DJDNS_DATA_DIR").is_some_and(|dir| !dir.is_empty());
     let named_dir = names_data_dir.then(|| client.data_dir()).transpose()?;
     if let Some(installed) = installed {
         let is_other_config = |file: &Path| !is_same_path(file, installed.config.as_ref());
@@ -43,7 +43,7 @@ pub(crate) fn daemon(client: &Client, machine: &Machine, installed: Option<&Daem
     };
     let env = |name: &str| match &home {
         Some(home) if name == "HOME" => Some(home.clone().into_os_string()),
-        _ => environment(name),
+        _ => read_env_var(name),
     };
     let configured = Config::load(config_file, &env).map_err(ClientError::refused)?.data_dir;
     let data_dir = match named_dir.or(configured) {
@@ -105,7 +105,7 @@ pub(crate) fn path_text(path: &Path) -> Result<String> {
 
 /// The user who ran `sudo`, or else the user of this process. Also returns the home directory, unless this is a test.
 fn sudo_user(machine: &Machine) -> Result<(User, Option<PathBuf>)> {
-    let variable = |name| environment(name).and_then(|value| value.into_string().ok());
+    let variable = |name| read_env_var(name).and_then(|value| value.into_string().ok());
     let group = variable("SUDO_GID").and_then(|id| id.parse().ok()).unwrap_or(STAFF);
     let id = variable("SUDO_UID").unwrap_or_else(|| users::effective_id().to_string());
     let (name, home) = match variable("SUDO_USER").filter(|_| !machine.root.is_real()) {

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use super::{commands::systemctl, relay, units::RELAY};
 use crate::{
-    api::upstream::RELAY_ADDRESS,
+    api::upstream::CONTAINER_NAMESERVER,
     client::Client,
     features::system::{
         api::{Advice, NameserverProblem},
@@ -58,10 +58,10 @@ pub(crate) fn report(client: &Client, root: &Root, is_new: bool) {
 
     let missing = missing_options(root);
     if is_new && missing.is_empty() && relay::is_running(root) {
-        client.hint(Advice::ContainersFollow);
+        client.show_hint(Advice::ContainersFollow);
     }
     for advice in missing {
-        client.hint(advice);
+        client.show_hint(advice);
     }
 }
 
@@ -73,7 +73,7 @@ pub(crate) fn missing_options(root: &Root) -> Vec<Advice> {
     }
 
     // An engine passes on the servers of resolv.conf, except those at a loopback address.
-    let relay = RELAY_ADDRESS.to_string();
+    let relay = CONTAINER_NAMESERVER.to_string();
     let text = root.text(RESOLV_CONF);
     let servers = nameservers(&text);
     let is_loopback = |server: &&str| server.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());

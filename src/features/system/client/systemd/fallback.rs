@@ -71,7 +71,7 @@ pub(crate) fn allow(root: &Root, is_allowed: bool) -> Result<()> {
     }
 
     let from = root.at(from);
-    fs::rename(&from, root.at(to)).map_err(|error| ClientError::file("renamed", &from, &error))
+    fs::rename(&from, root.at(to)).map_err(|error| ClientError::from_file_error("renamed", &from, &error))
 }
 
 /// Runs the script, even if it is blocked. Returns false if none is prepared, or if another program has resolv.conf.

@@ -150,7 +150,7 @@ pub(crate) fn report(
         return SystemChange::Enabled { addresses: Vec::new(), domains: Vec::new(), already };
     }
     if let Some(server) = server {
-        client.note(format!("the clients of {} get the page names too", server.program));
+        client.show_note(format!("the clients of {} get the page names too", server.program));
     }
     SystemChange::Enabled { addresses: vec![list.address], domains: target.domains, already }
 }

@@ -14,7 +14,7 @@ use super::{
     vpn,
 };
 use crate::{
-    api::files::SERVICE_RECORD,
+    api::files::SERVICE_CHANGES_FILE,
     client::Client,
     clock,
     features::system::{
@@ -184,7 +184,7 @@ pub(crate) fn remove(root: &Root, record: Option<&ServiceRecord>) -> anyhow::Res
     }
 
     remove_dir(&root.at(DAEMON_DIR))?;
-    for path in [PREVIOUS_PROGRAM, PROGRAM, SERVICE_RECORD] {
+    for path in [PREVIOUS_PROGRAM, PROGRAM, SERVICE_CHANGES_FILE] {
         root.put(path, &Thing::Absent)?;
     }
     Ok(root.remove_empty(RECORD_DIR)?)
@@ -210,12 +210,12 @@ pub(crate) fn start_own_daemon(record: &ServiceRecord) -> bool {
 /// Whether `djdns system enable` has left a part of the service.
 pub(crate) fn has_traces(root: &Root) -> bool {
     let mut units = [GUARD, USER_SERVICE, RELAY].into_iter().flat_map(units::paths);
-    root.has(SERVICE_RECORD) || root.has(PROGRAM) || units.any(|path| root.has(&path))
+    root.has(SERVICE_CHANGES_FILE) || root.has(PROGRAM) || units.any(|path| root.has(&path))
 }
 
 /// The paths that [`remove`] removes.
 pub(crate) fn paths(root: &Root, record: Option<&ServiceRecord>) -> Vec<String> {
     let units = record.map(units::files).unwrap_or_default().into_iter().map(|(path, _)| path);
-    let all = units.chain([PROGRAM, SERVICE_RECORD].map(str::to_owned));
+    let all = units.chain([PROGRAM, SERVICE_CHANGES_FILE].map(str::to_owned));
     all.filter(|path| root.has(path)).collect()
 }

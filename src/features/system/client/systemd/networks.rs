@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::{commands::output_within, record::ServiceRecord, relay};
 use crate::{
-    api::upstream::RELAY_ADDRESS,
+    api::upstream::CONTAINER_NAMESERVER,
     config::system_dns::REPLACED,
     features::system::{
         api::{Advice, Barrier, ContainerNetwork, CutOff, Engine, NameserverProblem},
@@ -46,7 +46,7 @@ struct Network {
 
 /// Whether resolv.conf lists the relay now.
 pub(crate) fn lists_relay(root: &Root) -> bool {
-    nameservers(&root.text(RESOLV_CONF)).contains(&RELAY_ADDRESS.to_string().as_str())
+    nameservers(&root.text(RESOLV_CONF)).contains(&CONTAINER_NAMESERVER.to_string().as_str())
 }
 
 /// Whether resolv.conf lists the relay once the machine has these settings.
@@ -140,7 +140,7 @@ fn giving_relay(root: &Root, is_listed: bool) -> Vec<Installation> {
 fn outside_server(root: &Root) -> Option<IpAddr> {
     let text = root.text(if root.has(REPLACED) { REPLACED } else { RESOLV_CONF });
     let mut servers = nameservers(&text).into_iter().filter_map(|server| server.parse::<IpAddr>().ok());
-    let is_outside = |ip: &IpAddr| *ip != RELAY_ADDRESS && !interfaces::is_local(*ip);
+    let is_outside = |ip: &IpAddr| *ip != CONTAINER_NAMESERVER && !interfaces::is_local(*ip);
 
     servers.find(is_outside).or_else(|| interfaces::default_routes()[0]?.gateway)
 }

@@ -7,7 +7,7 @@ use std::{net::SocketAddr, path::Path};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    api::files::SERVICE_RECORD,
+    api::files::SERVICE_CHANGES_FILE,
     client::Result,
     config::file,
     features::system::{
@@ -79,8 +79,8 @@ pub(crate) enum Daemon {
 
 impl ServiceRecord {
     pub(crate) fn load(root: &Root) -> Result<Option<ServiceRecord>> {
-        let path = root.at(SERVICE_RECORD);
-        if !root.has(SERVICE_RECORD) {
+        let path = root.at(SERVICE_CHANGES_FILE);
+        if !root.has(SERVICE_CHANGES_FILE) {
             return Ok(None);
         }
 
@@ -92,7 +92,7 @@ impl ServiceRecord {
     }
 
     pub(crate) fn save(&self, root: &Root) -> Result<()> {
-        root.put(SERVICE_RECORD, &json(self)?)
+        root.put(SERVICE_CHANGES_FILE, &json(self)?)
     }
 
     /// The unit of the daemon.

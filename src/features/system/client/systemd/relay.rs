@@ -25,7 +25,7 @@ use tokio::{
 
 use super::commands::run_line;
 use crate::{
-    api::upstream::RELAY_ADDRESS,
+    api::upstream::CONTAINER_NAMESERVER,
     config::system_dns,
     daemon::systemd::notify,
     discovery::is_on_guest_bridge,
@@ -60,7 +60,7 @@ pub(crate) fn is_running(root: &Root) -> bool {
 /// Whether the relay answers in the network namespace of this process.
 pub(crate) fn answers() -> bool {
     // The relay is only as fast as the machine's nameserver, so one lost query proves nothing.
-    let address = (RELAY_ADDRESS, 53).into();
+    let address = (CONTAINER_NAMESERVER, 53).into();
     probe::responds_within(address, GUARD_PROBE_TIMEOUT) || probe::silence(address).is_none()
 }
 
@@ -73,7 +73,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
     // gets a default route. The local table needs no rule, and the route ends with the link.
     run_line(&format!("ip address add {MACHINE_ADDRESS}/30 dev {LINK} noprefixroute"))?;
     run_line(&format!("ip link set {LINK} multicast off up"))?;
-    run_line(&format!("ip route add {RELAY_ADDRESS} dev {LINK} table local"))?;
+    run_line(&format!("ip route add {CONTAINER_NAMESERVER} dev {LINK} table local"))?;
 
     // Capabilities belong to threads, so this comes before `notify` starts its thread.
     privileges::give_up()?;
@@ -91,13 +91,13 @@ fn open_sockets() -> anyhow::Result<(std::net::UdpSocket, std::net::TcpListener)
     // The process id stands for the main thread, which stays in the machine's namespace.
     let process = std::process::id();
     run_line(&format!("ip link add name eth0 type veth peer name {LINK} netns {process}"))?;
-    run_line(&format!("ip address add {RELAY_ADDRESS}/30 dev eth0"))?;
+    run_line(&format!("ip address add {CONTAINER_NAMESERVER}/30 dev eth0"))?;
     run_line("ip link set eth0 up")?;
     run_line(&format!("ip route add default via {MACHINE_ADDRESS}"))?;
 
-    let udp = std::net::UdpSocket::bind((RELAY_ADDRESS, 53))?;
+    let udp = std::net::UdpSocket::bind((CONTAINER_NAMESERVER, 53))?;
     udp.set_nonblocking(true)?;
-    let tcp = std::net::TcpListener::bind((RELAY_ADDRESS, 53))?;
+    let tcp = std::net::TcpListener::bind((CONTAINER_NAMESERVER, 53))?;
     tcp.set_nonblocking(true)?;
     Ok((udp, tcp))
 }

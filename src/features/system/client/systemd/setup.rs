@@ -6,7 +6,7 @@ use super::record::{Daemon, ServiceRecord};
 use crate::{
     client::{
         Client, ClientError, Result,
-        session::{SERVICE, environment},
+        session::{SERVICE_DIR, read_env_var},
     },
     config::{self, Config, dnssec, variables},
     dns::{Upstream, upstream::Transport},
@@ -38,7 +38,7 @@ pub(crate) fn choose(
     installed: Option<&ServiceRecord>,
 ) -> Result<(String, Daemon)> {
     let is_named = client.options().data_dir.is_some()
-        || environment("DJDNS_DATA_DIR").is_some_and(|dir| !dir.is_empty());
+        || read_env_var("DJDNS_DATA_DIR").is_some_and(|dir| !dir.is_empty());
     let config = client.options().config_file.as_deref().map(path_text).transpose()?;
 
     if let Some(installed) = installed {
@@ -55,8 +55,8 @@ pub(crate) fn choose(
 
     let data_dir = match is_package_nameserver(root)? {
         true => {
-            client.note("the package's service stays this machine's nameserver");
-            SERVICE.into()
+            client.show_note("the package's service stays this machine's nameserver");
+            SERVICE_DIR.into()
         }
         false => probe::callers_data_dir(client)?,
     };
@@ -84,7 +84,7 @@ pub(crate) fn choose(
 /// Whether an earlier set-up has made the package's daemon the nameserver. That choice stays, also for a user with her own node.
 fn is_package_nameserver(root: &Root) -> Result<bool> {
     let Some(held) = Record::load(root)? else { return Ok(false) };
-    let dns = probe::status_at(SERVICE.as_ref()).map_or(Vec::new(), |status| status.dns);
+    let dns = probe::status_at(SERVICE_DIR.as_ref()).map_or(Vec::new(), |status| status.dns);
 
     Ok(held.desired.addresses.iter().any(|address| probe::is_among(*address, &dns)))
 }
@@ -93,7 +93,7 @@ fn is_package_nameserver(root: &Root) -> Result<bool> {
 fn existing_unit(root: &Root, data_dir: &Path, process: Option<u32>) -> Option<String> {
     let unit = match process.map(launcher::find) {
         Some(Launcher::Unit(unit)) if !unit.is_of_user => unit.name,
-        None if data_dir == Path::new(SERVICE) => SYSTEM_SERVICE.to_owned(),
+        None if data_dir == Path::new(SERVICE_DIR) => SYSTEM_SERVICE.to_owned(),
         _ => return None,
     };
 
@@ -102,7 +102,7 @@ fn existing_unit(root: &Root, data_dir: &Path, process: Option<u32>) -> Option<S
 
 /// The user and group of a data directory. A new directory will belong to the user who ran `sudo`, or else to its parent's owner.
 fn owner(data_dir: &Path) -> Result<(u32, u32)> {
-    let id = |name| environment(name)?.to_str()?.parse::<u32>().ok();
+    let id = |name| read_env_var(name)?.to_str()?.parse::<u32>().ok();
     if let Some(caller) = id("SUDO_UID").zip(id("SUDO_GID")).filter(|_| !data_dir.exists()) {
         return Ok(caller);
     }

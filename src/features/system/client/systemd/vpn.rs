@@ -8,7 +8,7 @@
 
 use super::{commands::systemctl, fallback, record::ServiceRecord, units};
 use crate::{
-    api::upstream::RELAY_ADDRESS,
+    api::upstream::CONTAINER_NAMESERVER,
     client::Result,
     features::system::{
         client::{
@@ -134,7 +134,7 @@ impl Forwarder {
     pub(crate) fn check(&mut self, root: &Root, holder: Option<&str>, is_answering: bool) -> bool {
         // Debian's resolvconf lists a VPN's server after djdns.
         let text = root.text(RESOLV_CONF);
-        let relay = RELAY_ADDRESS.to_string();
+        let relay = CONTAINER_NAMESERVER.to_string();
         let is_other = |server: &&str| !server.starts_with("127.") && *server != relay;
         let listed = nameservers(&text).into_iter().find(is_other);
         let server = holder.or(listed).unwrap_or_default();
