@@ -12,7 +12,7 @@ use clap_complete::CompleteEnv;
 use self::hooks::{CliHooks, FeatureCommand};
 use crate::{
     config::directories::DEFAULTS, daemon::log_buffer::LogBuffer, hooks::Features, os,
-    text::shortened,
+    text::truncate_with_length,
 };
 
 mod admit;
@@ -84,8 +84,8 @@ mod welcome;
 mod wrap;
 mod zone;
 
-use context::{Context, commands};
-use output::Style;
+use context::{CommandContext, commands};
+use output::TerminalStyle;
 
 /// A DNS server for names that people decide by vote.
 ///
@@ -94,15 +94,15 @@ use output::Style;
 /// means that the participants' nodes have signed the new state. Commands talk to the running daemon. If
 /// no daemon runs, they work on the data directory directly.
 #[derive(Parser)]
-#[command(name = "djdns", version, arg_required_else_help = true, after_help = EXAMPLE)]
+#[command(name = "djdns", version, arg_required_else_help = true, after_help = HELP_EXAMPLE)]
 struct Cli {
     #[command(flatten)]
-    global: Global,
+    global: GlobalOptions,
     #[command(subcommand)]
     command: Command,
 }
 
-const EXAMPLE: &str = "\
+const HELP_EXAMPLE: &str = "\
 EXAMPLE
   djdns serve --dns 127.0.0.1:5300
   djdns resolve brickwindows.ff.ct A --trace
@@ -111,7 +111,7 @@ Exit codes: 0 done; 1 refused or failed; 2 usage; 3 not found; 4 not reachable."
 
 /// Options that every command takes, before or after its name.
 #[derive(Args, Clone, Default)]
-struct Global {
+struct GlobalOptions {
     #[arg(help = format!("Data directory, with all pages [default: $DJDNS_DATA_DIR, the configuration, or {}]", DEFAULTS.data))]
     #[arg(long, global = true, value_name = "D", help_heading = "Global options")]
     data_dir: Option<PathBuf>,
@@ -135,60 +135,60 @@ struct Global {
 commands! {
     enum Command {
         Found(found::FoundCommand),
-        Admit(admit::Admit),
-        Invite(people::Invite),
-        People(people::People),
-        Names(names::Names),
-        Set(set::Set),
-        Add(set::Add),
-        Delete(set::Delete),
-        Commands(help::Commands),
-        Retry(retry::Retry),
-        Serve(serve::Serve),
-        Resolve(resolve::Resolve),
-        Explain(explain::Explain),
+        Admit(admit::AdmitCommand),
+        Invite(people::InviteCommand),
+        People(people::PeopleCommand),
+        Names(names::NamesCommand),
+        Set(set::SetCommand),
+        Add(set::AddCommand),
+        Delete(set::DeleteCommand),
+        Commands(help::ListCommandsCommand),
+        Retry(retry::RetryCommand),
+        Serve(serve::ServeCommand),
+        Resolve(resolve::ResolveCommand),
+        Explain(explain::ExplainCommand),
         #[command(alias = "field")]
-        Attestations(attestations::Attestations),
-        Status(status::Status),
-        Stats(stats::Stats),
-        Peers(peers::Peers),
-        Connect(connect::Connect),
-        Open(open::Open),
-        Mcp(mcp::Mcp),
-        Logs(logs::Logs),
-        Cache(cache::Cache),
-        Portal(portal::Portal),
-        Join(join::Join),
-        Key(key::Key),
-        Page(page::Page),
-        Propose(propose::Propose),
-        Proposals(proposals::Proposals),
-        Vote(vote::Vote),
-        Undo(undo::Undo),
-        Machines(machines::Machines),
-        Host(presence::Host),
-        Unhost(presence::Unhost),
-        Delegate(presence::Delegate),
-        Audit(audit::Audit),
-        Inbox(inbox::Inbox),
-        Watch(watch::Watch),
-        Request(request::Request),
-        Requests(requests::Requests),
+        Attestations(attestations::AttestationsCommand),
+        Status(status::StatusCommand),
+        Stats(stats::StatsCommand),
+        Peers(peers::PeersCommand),
+        Connect(connect::ConnectCommand),
+        Open(open::OpenCommand),
+        Mcp(mcp::McpCommand),
+        Logs(logs::LogsCommand),
+        Cache(cache::CacheCommand),
+        Portal(portal::PortalCommand),
+        Join(join::JoinCommand),
+        Key(key::KeyCommand),
+        Page(page::PageArgs),
+        Propose(propose::ProposeCommand),
+        Proposals(proposals::ProposalsCommand),
+        Vote(vote::VoteCommand),
+        Undo(undo::UndoCommand),
+        Machines(machines::MachinesCommand),
+        Host(presence::HostCommand),
+        Unhost(presence::UnhostCommand),
+        Delegate(presence::DelegateCommand),
+        Audit(audit::AuditCommand),
+        Inbox(inbox::InboxCommand),
+        Watch(watch::WatchCommand),
+        Request(request::RequestCommand),
+        Requests(requests::RequestsCommand),
         Name(name::NameCommand),
         #[command(flatten)]
         Feature(FeatureCommand),
-        Beacon(beacon::Beacon),
-        Config(config::Config),
-        Clock(clock::Clock),
-        Autostart(autostart::Autostart),
-        Menu(menu::Menu),
-        Backup(backup::Backup),
-        Restore(restore::Restore),
-        Repair(repair::Repair),
-        Uninstall(uninstall::Uninstall),
-        Simulate(simulate::Simulate),
-        Completions(shell::Completions),
-        Man(shell::Man),
+        Beacon(beacon::BeaconCommand),
+        Config(config::ConfigCommand),
+        Clock(clock::ClockCommand),
+        Autostart(autostart::AutostartCommand),
+        Menu(menu::MenuCommand),
+        Backup(backup::BackupCommand),
+        Restore(restore::RestoreCommand),
+        Repair(repair::RepairCommand),
+        Uninstall(uninstall::UninstallCommand),
+        Simulate(simulate::SimulateCommand),
+        Completions(shell::CompletionsCommand),
+        Man(shell::ManCommand),
     }
 }
 
@@ -201,7 +201,7 @@ pub fn main() -> ExitCode {
 fn start() -> ExitCode {
     // If a shell requests completions, this prints them and exits.
     CompleteEnv::with_factory(|| complete::with_candidates(Cli::command()))
-        .var(complete::VARIABLE)
+        .var(complete::COMPLETION_ENV_VAR)
         .complete();
     let arguments: Vec<OsString> = std::env::args_os().collect();
     if arguments.len() != 1 {
@@ -210,8 +210,8 @@ fn start() -> ExitCode {
     if os::terminal::closes_with_process() {
         return open_after_double_click();
     }
-    let global = Global { quiet: true, ..Global::default() };
-    welcome::print(&mut Context::new(&global, "djdns", LogBuffer::default()));
+    let global = GlobalOptions { quiet: true, ..GlobalOptions::default() };
+    welcome::print_next_steps(&mut CommandContext::new(&global, "djdns", LogBuffer::default()));
     // As for any other missing argument.
     ExitCode::from(2)
 }
@@ -228,7 +228,7 @@ fn open_after_double_click() -> ExitCode {
 
 fn run(arguments: Vec<OsString>) -> ExitCode {
     let has_yes = arguments.iter().any(|argument| argument == "--yes");
-    let (cli, name) = match parse(arguments) {
+    let (cli, name) = match parse_arguments(arguments) {
         Ok(parsed) => parsed,
         Err(error) => {
             print_usage(&error);
@@ -242,7 +242,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     if let Err(error) = os::signals::survive_file_size_limit() {
         tracing::warn!(%error, "djdns will be killed if it writes a file larger than the limit of `ulimit -f`");
     }
-    let mut context = Context::new(&cli.global, &name, recent);
+    let mut context = CommandContext::new(&cli.global, &name, recent);
     // Root must write nothing in the user's home, and must not lock a data directory that a service is about to open.
     let is_sudo =
         matches!(&cli.command, Command::Feature(command) if Features::needs_root(command));
@@ -261,7 +261,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     // Other commands may choose a node themselves, so they finish an admission afterwards.
     if is_everyday && !reminds {
         members::finish_admissions(&mut context, false);
-        machines::replace_gone(&mut context);
+        machines::replace_lost_machines(&mut context);
     }
     if is_everyday {
         people::grants::finish_removals(&mut context);
@@ -271,14 +271,14 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
         context.set_restart_offer(std::env::current_exe().ok());
     }
     if let Err(error) = cli.command.run(&mut context) {
-        return output::report(&error);
+        return output::report_error(&error);
     }
     context.set_restart_offer(None);
     if is_everyday && !context.quiet {
-        key::recovery::remind(&mut context);
+        key::recovery::print_reminders(&mut context);
     }
     if merges {
-        machines::merge(&mut context);
+        machines::merge_machine_settings(&mut context);
     }
     if reminds {
         members::finish_admissions(&mut context, true);
@@ -290,19 +290,19 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
 }
 
 /// Returns the arguments, and the command's name for the lock of the data directory, which other commands report.
-fn parse(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
-    let strict = || help::first_screen(args::expand_paths(Cli::command()));
-    let mut command = default_club::apply(strict(), ".");
-    let arguments = args::attach_texts(&command, args::mark_data(arguments.into_iter()));
+fn parse_arguments(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Error> {
+    let strict = || help::with_short_help(args::expand_paths(Cli::command()));
+    let mut command = default_club::set_default_page(strict(), ".");
+    let arguments = args::attach_texts(&command, args::escape_record_data(arguments.into_iter()));
     let mut matches = command
         .try_get_matches_from_mut(&arguments)
         .map_err(|error| guesses::add_tips(error, Cli::command(), &arguments))
         .map_err(|error| request::tips::add_tip(error, &arguments))?;
 
-    if default_club::is_needed(&matches) {
-        let global = Global { quiet: true, ..Global::from_arg_matches(&matches)? };
-        command = match Context::new(&global, "djdns", LogBuffer::default()).resolve_club(None) {
-            Ok(club) => default_club::apply(strict(), club.leak()),
+    if default_club::is_page_omitted(&matches) {
+        let global = GlobalOptions { quiet: true, ..GlobalOptions::from_arg_matches(&matches)? };
+        command = match CommandContext::new(&global, "djdns", LogBuffer::default()).resolve_club(None) {
+            Ok(club) => default_club::set_default_page(strict(), club.leak()),
             Err(_) => strict(),
         };
         matches = command.try_get_matches_from_mut(&arguments)?;
@@ -324,24 +324,24 @@ fn print_usage(error: &clap::Error) {
     });
     let values: Vec<String> = values.collect();
     let long: Vec<&String> =
-        values.iter().filter(|value| value.chars().count() > VALUE_SHOWN).collect();
-    let is_plain = values.iter().all(|value| output::clean(value) == *value);
+        values.iter().filter(|value| value.chars().count() > ERROR_VALUE_CHARS_MAX).collect();
+    let is_plain = values.iter().all(|value| output::sanitize(value) == *value);
     if !error.use_stderr() || long.is_empty() && is_plain {
         // Help goes to standard output, which a pager may have closed early: no error.
         let _ = print_fitted(error);
         return;
     }
     let cut = |text: String, value: &String| {
-        text.replace(value.as_str(), &shortened(value.clone(), VALUE_SHOWN))
+        text.replace(value.as_str(), &truncate_with_length(value.clone(), ERROR_VALUE_CHARS_MAX))
     };
     // As text it has neither colours nor the terminal codes of a value.
     let text = long.into_iter().fold(error.render().to_string(), cut);
-    let _ = std::io::stderr().write_all(output::clean(&text).as_bytes());
+    let _ = std::io::stderr().write_all(output::sanitize(&text).as_bytes());
 }
 
 /// clap wraps descriptions, but not usage lines, errors or our lists of commands.
 fn print_fitted(error: &clap::Error) -> std::io::Result<()> {
-    let style = if error.use_stderr() { Style::of_stderr() } else { Style::of_stdout() };
+    let style = if error.use_stderr() { TerminalStyle::of_stderr() } else { TerminalStyle::for_stdout() };
     match style.fit_help(&error.render()) {
         Some(text) if error.use_stderr() => std::io::stderr().write_all(text.as_bytes()),
         Some(text) => std::io::stdout().write_all(text.as_bytes()),
@@ -350,7 +350,7 @@ fn print_fitted(error: &clap::Error) -> std::io::Result<()> {
 }
 
 /// Characters of a wrong value that its error shows (choice: a line).
-const VALUE_SHOWN: usize = 80;
+const ERROR_VALUE_CHARS_MAX: usize = 80;
 
 #[cfg(test)]
 mod tests;

@@ -57,7 +57,7 @@ pub(crate) use joining::PendingJoin;
 pub(crate) use markup::{bare, link, abbreviate_id, typed_line};
 pub(crate) use this_machine::Machine;
 
-pub(crate) use crate::text::people::People;
+pub(crate) use crate::text::people::DisplayNames;
 
 use std::sync::Arc;
 
@@ -96,7 +96,7 @@ impl OwnKey {
 pub(crate) struct Console<'s> {
     /// At the daemon's own address, the client has no keys.
     pub client: &'s mut Client,
-    pub people: &'s People,
+    pub people: &'s DisplayNames,
     /// The user's keys. `None`: the console only shows.
     pub keys: Option<&'s [OwnKey]>,
     /// Whether programs on this machine use djdns, if that is known.
@@ -287,7 +287,7 @@ impl<'s> Console<'s> {
     /// A visit that only shows.
     pub(crate) fn read_only(
         client: &'s mut Client,
-        people: &'s People,
+        people: &'s DisplayNames,
         host: &'s str,
         now: Timestamp,
     ) -> Console<'s> {

@@ -54,7 +54,7 @@ use crate::{
     store::disk::pending::DISK_CALLS,
     sync::Book,
     text::{
-        error::daemon::{DEMONSTRATION_ROOT, data_dir_replaced},
+        error::daemon::{DEMO_ROOT_WARNING, describe_replaced_data_dir},
         problem,
     },
     util::{mutex::lock, plural::joined},
@@ -287,7 +287,7 @@ pub(crate) fn serve_until_shutdown(
                 request = signals.next() => request,
                 () = dir_replaced.notified() => {
                     // A failure makes a service manager start the daemon again, on the directory that is there now.
-                    outcome = Err(anyhow::anyhow!(data_dir_replaced(node.data_dir())));
+                    outcome = Err(anyhow::anyhow!(describe_replaced_data_dir(node.data_dir())));
                     break;
                 }
             };
@@ -561,7 +561,7 @@ fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     tracing::info!(dns = %joined(addresses, " and "), "ready");
     let status = api.node_status();
     if status.root().is_none() || api.node.store.is_read_only() {
-        tracing::warn!("{}", problem::summary(&status.problems));
+        tracing::warn!("{}", problem::summarize_health(&status.problems));
     }
     if quiet {
         if cfg!(unoptimised) {
@@ -583,11 +583,11 @@ fn format_startup_message(status: &NodeStatus, addresses: &[SocketAddr], of_feat
     let mut lines =
         vec![format!("djdns {} answers DNS on {}", status.version, joined(addresses, " and "))];
     if status.is_demonstration {
-        lines.push(DEMONSTRATION_ROOT.to_owned());
+        lines.push(DEMO_ROOT_WARNING.to_owned());
     }
     lines.extend(status.encrypted.iter().flat_map(|encrypted| status::encrypted_words(encrypted)));
     let notices =
-        problem::in_areas(&status.problems, &[ProblemArea::Storage, ProblemArea::General]);
+        problem::problems_in_areas(&status.problems, &[ProblemArea::Storage, ProblemArea::General]);
     lines.extend(notices.map(|notice| format!("note: {notice}")));
     if cfg!(unoptimised) {
         lines.push(UNOPTIMISED_BUILD_NOTICE.to_owned());

@@ -19,7 +19,7 @@ use std::{
     thread,
 };
 
-use protocol::{Line, Reply, Step};
+use protocol::{ParsedLine, ResponseBuilder, ServerAction};
 use serde_json::Value;
 pub(crate) use tools::Toolbox;
 
@@ -51,20 +51,20 @@ pub(crate) fn serve(
     thread::scope(|scope| {
         let served = (|| {
             while let Some(line) = read_line(input)? {
-                let Line { steps, is_batch } = protocol::parse(&line, &|| toolbox.list());
+                let ParsedLine { steps, is_batch } = protocol::parse_line(&line, &|| toolbox.describe_tools());
                 let responses =
-                    Arc::new(Responses { ready: Mutex::default(), is_batch, send: &send });
+                    Arc::new(PendingResponses { ready: Mutex::default(), is_batch, send: &send });
                 for step in steps {
                     match step {
-                        Step::Nothing => {}
-                        Step::Send(message) => responses.add(message),
-                        Step::Cancel(id) => {
+                        ServerAction::Nothing => {}
+                        ServerAction::Send(message) => responses.add(message),
+                        ServerAction::Cancel(id) => {
                             if let Some(flag) = lock(&calls).get(&id.to_string()) {
                                 flag.store(true, Ordering::Relaxed);
                             }
                         }
-                        Step::Call { reply, tool, arguments } => {
-                            let is_cancelled = match begin(&calls, &reply) {
+                        ServerAction::Call { reply, tool, arguments } => {
+                            let is_cancelled = match register_call(&calls, &reply) {
                                 Ok(flag) => flag,
                                 Err(refusal) => {
                                     responses.add(refusal);
@@ -78,10 +78,10 @@ pub(crate) fn serve(
                                 let is_cancelled = || is_cancelled.load(Ordering::Relaxed);
                                 let may_wait =
                                     || !is_cancelled() && !is_closed.load(Ordering::Relaxed);
-                                let result = toolbox.call(&tool, &arguments, &may_wait);
+                                let result = toolbox.call_tool(&tool, &arguments, &may_wait);
                                 lock(calls).remove(&reply.id.to_string());
                                 if !is_cancelled() {
-                                    responses.add(reply.of_call(&tool, result));
+                                    responses.add(reply.tool_call_response(&tool, result));
                                 }
                             })?;
                         }
@@ -96,19 +96,19 @@ pub(crate) fn serve(
 }
 
 /// The responses to one line. They are sent when the last call of the line has ended, and drops this.
-struct Responses<'s> {
+struct PendingResponses<'s> {
     ready: Mutex<Vec<Value>>,
     is_batch: bool,
     send: &'s (dyn Fn(&Value) + Sync),
 }
 
-impl Responses<'_> {
+impl PendingResponses<'_> {
     fn add(&self, response: Value) {
         lock(&self.ready).push(response);
     }
 }
 
-impl Drop for Responses<'_> {
+impl Drop for PendingResponses<'_> {
     fn drop(&mut self) {
         let ready = std::mem::take(&mut *lock(&self.ready));
         if self.is_batch && !ready.is_empty() {
@@ -123,18 +123,18 @@ impl Drop for Responses<'_> {
 ///
 /// # Errors
 /// The response that refuses the call.
-fn begin(
+fn register_call(
     calls: &Mutex<BTreeMap<String, Arc<AtomicBool>>>,
-    reply: &Reply,
+    reply: &ResponseBuilder,
 ) -> Result<Arc<AtomicBool>, Value> {
     let mut calls = lock(calls);
     let id = reply.id.to_string();
     if calls.contains_key(&id) {
-        return Err(reply.refuse("a call with this id is still running"));
+        return Err(reply.invalid_request_response("a call with this id is still running"));
     }
     if calls.len() >= MCP_CALLS_MAX {
         return Err(
-            reply.refuse(&format!("{MCP_CALLS_MAX} calls are running. Retry when one has ended"))
+            reply.invalid_request_response(&format!("{MCP_CALLS_MAX} calls are running. Retry when one has ended"))
         );
     }
     Ok(calls.entry(id).or_default().clone())

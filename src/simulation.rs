@@ -23,7 +23,7 @@ use crate::{
     key::PublicKey,
     node::log::replay::PageLog,
     sync::{AskFailed, AskId, How, Input, Replica},
-    text::simulation::repeat_scenario,
+    text::simulation::scenario_replay_command,
     util::collect::CollectTree as _,
 };
 
@@ -224,7 +224,7 @@ impl<'s> World<'s> {
             answered: self.answered,
             taken_over: self.taken_over(),
             lied: liars.len() as u64,
-            again: repeat_scenario(name, seed),
+            again: scenario_replay_command(name, seed),
         }
     }
 

@@ -57,30 +57,30 @@ pub(crate) mod user_files;
 pub(crate) mod vote_flow;
 
 /// A text with its first letter in upper case.
-pub(crate) fn capitalized(text: &str) -> String {
+pub(crate) fn capitalize(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
-/// A domain name for people: without its final dot, and [as it is spelt](spelling::spelt). The root stays a dot.
-pub(crate) fn bare(name: impl ToString) -> String {
-    spelling::spelt(&bare_ascii(name))
+/// A domain name for people: without its final dot, and [as it is spelt](spelling::to_unicode_name). The root stays a dot.
+pub(crate) fn display_domain(name: impl ToString) -> String {
+    spelling::to_unicode_name(&display_domain_ascii(name))
 }
 
-/// [`bare`] with `xn--` labels, for programs, and for names that voters have to compare.
-pub(crate) fn bare_ascii(name: impl ToString) -> String {
+/// [`display_domain`] with `xn--` labels, for programs, and for names that voters have to compare.
+pub(crate) fn display_domain_ascii(name: impl ToString) -> String {
     let name = name.to_string();
     name.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(&name).to_owned()
 }
 
 /// The name of a page within a sentence, where a single dot would be overlooked.
-pub(crate) fn page_title(name: impl ToString) -> String {
-    let name = bare(name);
+pub(crate) fn display_page_name(name: impl ToString) -> String {
+    let name = display_domain(name);
     if name == "." { "the root page".to_owned() } else { name }
 }
 
 /// Cuts a long text, and adds its length.
-pub(crate) fn shortened(text: String, chars: usize) -> String {
+pub(crate) fn truncate_with_length(text: String, chars: usize) -> String {
     match text.char_indices().nth(chars) {
         Some((at, _)) => format!("{}… ({} bytes)", &text[..at], text.len()),
         None => text,

@@ -6,10 +6,10 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{
-    args::{self, Author},
-    context::Context,
+    args::{self, SignerArgs},
+    context::CommandContext,
     members,
-    output::{self, clean},
+    output::{self, sanitize},
 };
 use crate::{
     api::request::PageSelector,
@@ -17,7 +17,7 @@ use crate::{
         AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
         PublicKey, QuestionKind, Result, key_prefix, text::abbreviate_id,
     },
-    text::{change::second_member, shell_word::typed_page},
+    text::{change::warn_of_duplicate_name, shell_word::quote_page_name},
     util::plural::counted,
 };
 
@@ -33,7 +33,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns admit ourclub\n  djdns admit ourclub ben cleo\n  djdns admit ourclub --done"
 )]
-pub(crate) struct Admit {
+pub(crate) struct AdmitCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -53,44 +53,44 @@ pub(crate) struct Admit {
     #[arg(long)]
     done: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Report {
-    admitted: Vec<Person>,
+struct AdmitJson {
+    admitted: Vec<ApplicantJson>,
     /// The batch of the new proposals, if there are several.
     #[serde(skip_serializing_if = "Option::is_none")]
     batch: Option<String>,
-    waiting: Vec<Person>,
+    waiting: Vec<ApplicantJson>,
     /// `open`, `closing` or `ended`.
     founding: &'static str,
 }
 
 #[derive(Serialize)]
-struct Person {
+struct ApplicantJson {
     name: String,
     key: String,
     operation: Option<String>,
 }
 
-impl Admit {
+impl AdmitCommand {
     /// In `admit ben`, the first word is a person who waits for the user's only club.
-    fn default_to_club(&mut self, context: &mut Context) {
+    fn default_to_club(&mut self, context: &mut CommandContext) {
         if context.page_name(&self.page).is_err()
             && let Ok(club) = context.resolve_club(None)
             && let Ok(applicants) = context.applicants_and_returning(&club)
-            && select(&applicants, std::slice::from_ref(&self.page)).is_ok()
+            && select_applicants(&applicants, std::slice::from_ref(&self.page)).is_ok()
             && !self.all
         {
             self.names.insert(0, std::mem::replace(&mut self.page, club));
         }
     }
 
-    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(mut self, context: &mut CommandContext) -> Result<()> {
         self.default_to_club(context);
-        let names = members::with_file(self.names, self.file.as_deref())?;
+        let names = members::append_names_from_file(self.names, self.file.as_deref())?;
         let options = AdmitOptions { key: self.author.key, done: self.done };
         let applicants = context.applicants_and_returning(&self.page);
         if applicants.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
@@ -101,25 +101,25 @@ impl Admit {
         let applicants = applicants?;
         let asks =
             !self.all && !self.done && names.is_empty() && context.may_ask(QuestionKind::Dialogue);
-        let mut chosen = if self.all { applicants.clone() } else { select(&applicants, &names)? };
+        let mut chosen = if self.all { applicants.clone() } else { select_applicants(&applicants, &names)? };
         for applicant in chosen.clone() {
-            let Some(warning) = warning(&applicant) else { continue };
+            let Some(warning) = describe_name_clash(&applicant) else { continue };
             let is_wanted = match applicant.lost_key() {
                 Some(_) if self.all => {
                     context.show_note(format!(
                         "--all leaves out the request of {} to replace a lost key",
-                        describe(&applicant)
+                        describe_applicant(&applicant)
                     ));
                     false
                 }
                 Some(_) if !self.lost_key && context.may_ask(QuestionKind::Dialogue) => {
-                    confirm(context, &applicant)?
+                    confirm_applicant(context, &applicant)?
                 }
                 Some(_) if !self.lost_key => {
                     return Err(ClientError::refused(format!(
                         "{} asks to replace a lost key, so nothing was approved\n{warning}\n\
                          Then run this command again with --lost-key",
-                        describe(&applicant)
+                        describe_applicant(&applicant)
                     )));
                 }
                 _ => {
@@ -130,13 +130,13 @@ impl Admit {
             chosen.retain(|other| is_wanted || *other != applicant);
         }
         for applicant in applicants.iter().filter(|_| asks) {
-            if confirm(context, applicant)? {
+            if confirm_applicant(context, applicant)? {
                 chosen.push(applicant.clone());
             }
         }
         let left_out =
             applicants.iter().filter(|applicant| self.done && !chosen.contains(applicant));
-        let left_out = left_out.map(describe).collect::<Vec<_>>().join(", ");
+        let left_out = left_out.map(describe_applicant).collect::<Vec<_>>().join(", ");
         if !left_out.is_empty() {
             context
                 .show_note(format!("warning: --done does not admit these waiting people: {left_out}"));
@@ -152,13 +152,13 @@ impl Admit {
             context.warn_with_remedy(waiting);
         }
         if !chosen.is_empty() || self.done {
-            return admit(context, &self.page, &chosen, &options);
+            return admit_applicants(context, &self.page, &chosen, &options);
         }
         if context.json {
             let founding = context.founding_state(&self.page)?;
             return print_json(context, &self.page, Vec::new(), None, founding);
         }
-        let page = typed_page(&self.page);
+        let page = quote_page_name(&self.page);
         if applicants.is_empty() {
             return output::print(&format!(
                 "no request to join {page} is waiting\n\
@@ -169,10 +169,10 @@ impl Admit {
             let lines = applicants.iter().map(|applicant| {
                 let aim =
                     if applicant.lost_key().is_some() { "replace a lost key" } else { "join" };
-                let warning = warning(applicant).map(|warning| format!("  {warning}\n"));
+                let warning = describe_name_clash(applicant).map(|warning| format!("  {warning}\n"));
                 format!(
                     "{} requested to {aim}\n{}",
-                    describe(applicant),
+                    describe_applicant(applicant),
                     warning.unwrap_or_default()
                 )
             });
@@ -189,30 +189,30 @@ impl Admit {
 ///
 /// # Errors
 /// If the reply cannot be read.
-pub(crate) fn confirm(context: &mut Context, applicant: &Applicant) -> Result<bool> {
+pub(crate) fn confirm_applicant(context: &mut CommandContext, applicant: &Applicant) -> Result<bool> {
     let warning =
-        warning(applicant).map(|warning| format!("warning: {warning}\n")).unwrap_or_default();
+        describe_name_clash(applicant).map(|warning| format!("warning: {warning}\n")).unwrap_or_default();
     let question = match applicant.lost_key() {
-        Some(lost) => format!("Replace the key of {}?", member(applicant, lost)),
-        None => format!("Admit {}?", describe(applicant)),
+        Some(lost) => format!("Replace the key of {}?", describe_replaced_member(applicant, lost)),
+        None => format!("Admit {}?", describe_applicant(applicant)),
     };
     context.confirm(&(warning + &question))
 }
 
 /// The member whose key an applicant asks to replace.
-fn member(applicant: &Applicant, lost: PublicKey) -> String {
-    if applicant.name.is_empty() { lost.stub() } else { clean(&applicant.name) }
+fn describe_replaced_member(applicant: &Applicant, lost: PublicKey) -> String {
+    if applicant.name.is_empty() { lost.stub() } else { sanitize(&applicant.name) }
 }
 
 /// The warning for voters about an applicant who has the name of a member.
-fn warning(applicant: &Applicant) -> Option<String> {
+fn describe_name_clash(applicant: &Applicant) -> Option<String> {
     let Some(lost) = applicant.lost_key() else {
-        return applicant.has_taken_name.then(|| second_member(&clean(&applicant.name)));
+        return applicant.has_taken_name.then(|| warn_of_duplicate_name(&sanitize(&applicant.name)));
     };
     Some(format!(
         "The sender takes over the vote of {}, and anyone can send this request. \
          Check in person or by phone that the new key begins with {}",
-        member(applicant, lost),
+        describe_replaced_member(applicant, lost),
         applicant.key.stub()
     ))
 }
@@ -221,25 +221,25 @@ fn warning(applicant: &Applicant) -> Option<String> {
 ///
 /// # Errors
 /// As `Client::admit`.
-pub(crate) fn admit(
-    context: &mut Context,
+pub(crate) fn admit_applicants(
+    context: &mut CommandContext,
     page: &str,
     chosen: &[Applicant],
     options: &AdmitOptions,
 ) -> Result<()> {
     let admitted = context.admit(page, chosen, options)?;
-    let name = typed_page(&admitted.page);
+    let name = quote_page_name(&admitted.page);
     let people = chosen.iter().zip(&admitted.proposals);
     if context.json {
         let people =
-            people.map(|(applicant, id)| person(applicant, Some(id.to_string()))).collect();
+            people.map(|(applicant, id)| applicant_to_json(applicant, Some(id.to_string()))).collect();
         return print_json(context, page, people, admitted.batch, admitted.founding);
     }
     for (applicant, proposal) in people {
         let who = if context.details || applicant.name.is_empty() {
-            describe(applicant)
+            describe_applicant(applicant)
         } else {
-            clean(&applicant.name)
+            sanitize(&applicant.name)
         };
         output::print(&match admitted.founding {
             _ if applicant.lost_key().is_some() => {
@@ -255,7 +255,7 @@ pub(crate) fn admit(
         })?;
     }
     if let Some(batch) = admitted.batch {
-        return members::describe(context, page, &[batch]);
+        return members::print_proposal_details(context, page, &[batch]);
     }
 
     let is_accepted = |id: &Id| {
@@ -289,36 +289,36 @@ pub(crate) fn admit(
 }
 
 fn print_json(
-    context: &mut Context,
+    context: &mut CommandContext,
     page: &str,
-    admitted: Vec<Person>,
+    admitted: Vec<ApplicantJson>,
     batch: Option<Id>,
     founding: FoundingState,
 ) -> Result<()> {
     let waiting =
-        context.applicants(page)?.iter().map(|applicant| person(applicant, None)).collect();
+        context.applicants(page)?.iter().map(|applicant| applicant_to_json(applicant, None)).collect();
     let founding = match founding {
         FoundingState::Open { .. } => "open",
         FoundingState::Closing => "closing",
         FoundingState::Ended => "ended",
     };
     let batch = batch.map(|batch| batch.to_string());
-    output::print_json(&Report { admitted, batch, waiting, founding })
+    output::print_json(&AdmitJson { admitted, batch, waiting, founding })
 }
 
-fn person(applicant: &Applicant, operation: Option<String>) -> Person {
-    Person { name: applicant.name.clone(), key: applicant.key.to_string(), operation }
+fn applicant_to_json(applicant: &Applicant, operation: Option<String>) -> ApplicantJson {
+    ApplicantJson { name: applicant.name.clone(), key: applicant.key.to_string(), operation }
 }
 
-fn describe(applicant: &Applicant) -> String {
+fn describe_applicant(applicant: &Applicant) -> String {
     match applicant.name.is_empty() {
         true => applicant.key.stub(),
-        false => format!("{} ({})", clean(&applicant.name), applicant.key.stub()),
+        false => format!("{} ({})", sanitize(&applicant.name), applicant.key.stub()),
     }
 }
 
 /// The applicants with these names or keys. Each name must match exactly one applicant.
-fn select(applicants: &[Applicant], names: &[String]) -> Result<Vec<Applicant>> {
+fn select_applicants(applicants: &[Applicant], names: &[String]) -> Result<Vec<Applicant>> {
     let mut chosen = Vec::new();
     for name in names {
         // A name that looks like a key must not match: an applicant could choose another applicant's key as a name.
@@ -327,7 +327,7 @@ fn select(applicants: &[Applicant], names: &[String]) -> Result<Vec<Applicant>> 
             None => applicant.name.to_lowercase() == name.to_lowercase(),
         };
         let list = |people: Vec<&Applicant>| {
-            people.into_iter().map(describe).collect::<Vec<_>>().join(", ")
+            people.into_iter().map(describe_applicant).collect::<Vec<_>>().join(", ")
         };
         match applicants.iter().filter(matches).collect::<Vec<_>>() {
             found if found.len() > 1 => {

@@ -1,23 +1,23 @@
 //! Prints the result of trusting a page.
 
 use crate::{
-    cli::{context::Context, output},
+    cli::{context::CommandContext, output},
     client::{Result, TrustedPage},
     demo,
-    text::{bare, shell_word::typed},
+    text::{display_domain, shell_word::shell_quote},
 };
 
 /// Prints where the names come from now, and how to go back.
 ///
 /// # Errors
 /// When standard output cannot be written.
-pub(crate) fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
+pub(crate) fn print_trusted_page(context: &CommandContext, trusted: &TrustedPage) -> Result<()> {
     let name = &trusted.name;
     let page = trusted.page;
     output::print(&match trusted.is_here() {
-        true if !context.details => format!("this machine now has the names of {}\n", bare(name)),
+        true if !context.details => format!("this machine now has the names of {}\n", display_domain(name)),
         false if !context.details => {
-            format!("{} has not arrived yet. Its names will resolve when it arrives\n", bare(name))
+            format!("{} has not arrived yet. Its names will resolve when it arrives\n", display_domain(name))
         }
         true => format!("{name} and all names below it now come from the page {page}\n"),
         false => format!(
@@ -28,8 +28,8 @@ pub(crate) fn report(context: &Context, trusted: &TrustedPage) -> Result<()> {
     })?;
     if let Some(before) = &trusted.replaced {
         let way_back = match trusted.replaced_is_above {
-            true => format!("djdns page forget {} --untrust", typed(name)),
-            false => format!("djdns page join {} {before} --replace", typed(name)),
+            true => format!("djdns page forget {} --untrust", shell_quote(name)),
+            false => format!("djdns page join {} {before} --replace", shell_quote(name)),
         };
         let source = match demo::has_page(before) {
             true => "the demonstration".to_owned(),

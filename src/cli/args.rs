@@ -27,7 +27,7 @@ const GLOBAL_SHORT_OPTIONS: &[u8] = b"hqv";
 
 /// The identity that signs.
 #[derive(Args, Clone, Default)]
-pub(crate) struct Author {
+pub(crate) struct SignerArgs {
     /// The key that signs: its name, its did:key, or demo:alice [default: your only key that is a participant]
     #[arg(id = "signing-key", long = "as", value_name = "KEY", global = true)]
     pub key: Option<String>,
@@ -47,7 +47,7 @@ pub(crate) fn expand_paths(command: Command) -> Command {
 ///
 /// # Errors
 /// A sentence.
-pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
+pub(crate) fn parse_assignment(text: &str) -> Result<(String, String), String> {
     let (name, value) =
         text.split_once('=').ok_or_else(|| format!("`{text}` has no value: write NAME=VALUE"))?;
     Ok((name.to_owned(), value.to_owned()))
@@ -57,13 +57,13 @@ pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
 ///
 /// # Errors
 /// A sentence.
-pub(crate) fn key_with_power(text: &str) -> Result<(String, u32), String> {
+pub(crate) fn parse_key_with_power(text: &str) -> Result<(String, u32), String> {
     if text.contains('=') { parse_key_and_power(text) } else { Err(format!("`{text}` has no `=POWER`")) }
 }
 
 /// Marks data of records that begins with a minus sign, as in `set @ TXT v=spf1 mx -all`, so that it is not read as
-/// an option. The mark is an octet that no argument can have; [`data_word`] removes it.
-pub(crate) fn mark_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
+/// an option. The mark is an octet that no argument can have; [`parse_record_data_word`] removes it.
+pub(crate) fn escape_record_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments: Vec<OsString> = arguments.collect();
     let is = |words: &[&str], argument: &OsString| words.iter().any(|word| argument == word);
     let is_everyday = arguments.get(1).is_some_and(|word| is(&["set", "add", "delete"], word));
@@ -86,7 +86,7 @@ pub(crate) fn mark_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsStri
             && bytes[0] == b'-'
             && bytes[1..].iter().any(|letter| !GLOBAL_SHORT_OPTIONS.contains(letter))
             && bytes[1] != b'-'
-            && !awaits_value(arguments[at - 1].as_encoded_bytes());
+            && !may_take_value(arguments[at - 1].as_encoded_bytes());
         if is_data {
             let mut marked = OsString::from("\0");
             marked.push(&arguments[at]);
@@ -141,17 +141,17 @@ fn takes_text(command: &Command, option: &OsStr) -> bool {
 }
 
 /// Whether the argument after this one may be the value of an option.
-fn awaits_value(argument: &[u8]) -> bool {
+fn may_take_value(argument: &[u8]) -> bool {
     argument.starts_with(b"--") && !argument.contains(&b'=')
 }
 
 /// A word of a record's data.
-pub(crate) fn data_word(text: &str) -> Result<String, Infallible> {
+pub(crate) fn parse_record_data_word(text: &str) -> Result<String, Infallible> {
     Ok(text.strip_prefix('\0').unwrap_or(text).to_owned())
 }
 
 /// Reads `HEIGHT:SEAL`, or the word of an invitation.
-pub(crate) fn known_seal(text: &str) -> Result<KnownSeal, ParseKnownSealError> {
+pub(crate) fn parse_known_seal(text: &str) -> Result<KnownSeal, ParseKnownSealError> {
     KnownSeal::find(text)?.map_or_else(|| crate::util::pasted::code(text).parse(), Ok)
 }
 
@@ -174,7 +174,7 @@ mod tests {
         assert!(parse_key_and_power("alice=99999999999").unwrap_err().contains("1 to 2147483647"));
         check("alice=-1", None);
         check("alice=", None);
-        assert!(key_with_power("alice").is_err());
+        assert!(parse_key_with_power("alice").is_err());
     }
 
     #[test]

@@ -4,9 +4,9 @@ use clap::Args;
 
 use super::{
     args,
-    context::Context,
-    output::{self, Paint, Style, clean},
-    table::{Table, number, text},
+    context::CommandContext,
+    output::{self, TextColor, TerminalStyle, sanitize},
+    table::{TextTable, number_cell, text_cell},
 };
 use crate::{
     api::{
@@ -29,14 +29,14 @@ use crate::{
 /// The names of a stale page still resolve, but are cached only briefly and with a warning for the client (EDE 3).
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns attestations ff.ct")]
-pub(crate) struct Attestations {
+pub(crate) struct AttestationsCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
 }
 
-impl Attestations {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl AttestationsCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let report = context.attestations_report(&self.page)?;
         if context.json {
             return output::print_json(&report);
@@ -47,38 +47,38 @@ impl Attestations {
     }
 }
 
-fn render(report: &FieldReport, known: &KeyNames, style: Style) -> String {
+fn render(report: &FieldReport, known: &KeyNames, style: TerminalStyle) -> String {
     let (paint, word) =
-        if report.fresh { (Paint::Good, "fresh") } else { (Paint::Notice, "stale") };
+        if report.fresh { (TextColor::Good, "fresh") } else { (TextColor::Notice, "stale") };
     let mut out = format!(
         "{} is {}: {}\n{} strength, {} coherence\n",
-        clean(&report.page),
+        sanitize(&report.page),
         style.paint(paint, word),
-        clean(&report.freshness),
+        sanitize(&report.freshness),
         padded_percent(report.strength_bp),
         padded_percent(report.coherence_bp)
     );
-    let mut table = Table::new(["HEIGHT", "SEAL", "SUPPORT", "STRENGTH", "REMARKS"]);
+    let mut table = TextTable::new(["HEIGHT", "SEAL", "SUPPORT", "STRENGTH", "REMARKS"]);
     for candidate in &report.candidates {
-        table.row([
-            number(candidate.height),
-            text(abbreviate_id(&candidate.seal)).painted(Paint::Bold),
-            number(format!("{} of {}", candidate.support, report.total_power)),
-            number(padded_percent(candidate.share_bp)),
-            text(remark(candidate, report)),
+        table.add_row([
+            number_cell(candidate.height),
+            text_cell(abbreviate_id(&candidate.seal)).with_color(TextColor::Bold),
+            number_cell(format!("{} of {}", candidate.support, report.total_power)),
+            number_cell(padded_percent(candidate.share_bp)),
+            text_cell(describe_candidate_seal(candidate, report)),
         ]);
     }
     let (head, rows) = table.lines(style);
     out.extend(head.into_iter().map(|head| head + "\n"));
     for (row, candidate) in rows.into_iter().zip(&report.candidates) {
         out += &(row + "\n");
-        out.extend(candidate.voices.iter().map(|voice| attestation_line(voice, known)));
+        out.extend(candidate.voices.iter().map(|voice| format_attestation(voice, known)));
     }
-    out.extend(report.contradictions.iter().map(contradicted));
+    out.extend(report.contradictions.iter().map(describe_contradiction));
     out
 }
 
-fn remark(candidate: &CandidateReport, report: &FieldReport) -> &'static str {
+fn describe_candidate_seal(candidate: &CandidateReport, report: &FieldReport) -> &'static str {
     match candidate.held {
         true if candidate.seal == report.seal => "newest here",
         true => "older, also here",
@@ -87,7 +87,7 @@ fn remark(candidate: &CandidateReport, report: &FieldReport) -> &'static str {
 }
 
 /// The line for one node's attestation, below the seal that it names.
-fn attestation_line(voice: &VoiceReport, known: &KeyNames) -> String {
+fn format_attestation(voice: &VoiceReport, known: &KeyNames) -> String {
     let mut seats: Vec<String> = voice.seats.iter().map(|key| known.name_or_abbreviation(key)).collect();
     if voice.seats_count > seats.len() {
         seats.push(format!("{} more", voice.seats_count - seats.len()));
@@ -100,10 +100,10 @@ fn attestation_line(voice: &VoiceReport, known: &KeyNames) -> String {
         voice.power,
         date(voice.time)
     );
-    clean(line.trim_end()) + "\n"
+    sanitize(line.trim_end()) + "\n"
 }
 
-fn contradicted(contradiction: &Contradiction) -> String {
+fn describe_contradiction(contradiction: &Contradiction) -> String {
     let seal = |(height, seal): &(u64, String)| format!("{} at height {height}", abbreviate_id(seal));
     format!(
         "- {} contradicted itself at {}: it confirmed {}. A copy of its key may be in use\n",
@@ -159,7 +159,7 @@ mod tests {
         };
         let known = KeyNames::just(crate::key::SecretKey::from_seed(&[1; 32]).public(), "me");
         assert_eq!(
-            render(&report, &known, Style::plain()),
+            render(&report, &known, TerminalStyle::plain()),
             "\
 ct. is stale: the best supported seal, at height 3, is not here
 37.50 % strength, 50.00 % coherence

@@ -8,10 +8,10 @@ use crate::{
     api::{history::HistoryRow, request::PageSelector},
     cli::{
         args,
-        context::Context,
+        context::CommandContext,
         input,
-        output::{self, Style},
-        table::{Table, number, text},
+        output::{self, TerminalStyle},
+        table::{TextTable, number_cell, text_cell},
     },
     client::{
         AuditFormat, ClientError, HistoryOptions, Result,
@@ -39,7 +39,7 @@ use crate::{
     after_help = "EXAMPLE\n  djdns audit ff.ct --format csv --from 2026-11-01 > november.csv\n  \
                   djdns audit ff.ct --check november.csv"
 )]
-pub(crate) struct Audit {
+pub(crate) struct AuditCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -65,12 +65,12 @@ enum Format {
     Table,
 }
 
-impl Audit {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl AuditCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(file) = &self.check {
             let log = context.audit_log(&self.page)?;
             let checked = log.check(file, &input::read(file, input_size_limit(&log.rows))?)?;
-            return output::print(&(covered(checked.into_inner(), log.rows.len()) + "\n"));
+            return output::print(&(describe_row_range(checked.into_inner(), log.rows.len()) + "\n"));
         }
         let bound = |text: &Option<String>| {
             text.as_deref().map(|text| time::past(text, clock::now())).transpose()
@@ -86,7 +86,7 @@ impl Audit {
             Format::Csv => AuditFormat::Csv,
             Format::Table => {
                 let rows = HistoryPager::new(&self.page, &HistoryOptions::default()).fetch_remaining(context)?;
-                let text = table(&rows, times, &KeyNames::load_with_key_suffixes(context), context.style);
+                let text = render_table(&rows, times, &KeyNames::load_with_key_suffixes(context), context.style);
                 return context.print_paged(&text);
             }
         };
@@ -95,24 +95,24 @@ impl Audit {
 }
 
 /// The rows within these times, oldest first. `rows` is the whole history, newest first.
-fn table(rows: &[HistoryRow], times: Range<u64>, known: &KeyNames, style: Style) -> String {
-    let mut table = Table::new(["ROW", "WHEN", "WHAT", "ID", "BY", "CONTENT"]);
+fn render_table(rows: &[HistoryRow], times: Range<u64>, known: &KeyNames, style: TerminalStyle) -> String {
+    let mut table = TextTable::new(["ROW", "WHEN", "WHAT", "ID", "BY", "CONTENT"]);
     let numbered = (1u64..).zip(rows.iter().rev());
     for (n, row) in numbered.filter(|(_, row)| times.contains(&row.time.map_or(0, |time| time.0))) {
-        table.row([
-            number(n),
-            text(row.time.map_or(String::new(), |time| time.to_string())),
-            text(String::from(row.kind)),
-            text(row.id.short()),
-            text(joined(row.signers().map(|key| known.display_name(key)), ", ")),
-            text(row.audited(known.people())),
+        table.add_row([
+            number_cell(n),
+            text_cell(row.time.map_or(String::new(), |time| time.to_string())),
+            text_cell(String::from(row.kind)),
+            text_cell(row.id.short()),
+            text_cell(joined(row.signers().map(|key| known.display_name(key)), ", ")),
+            text_cell(row.audited(known.people())),
         ]);
     }
     table.render(style)
 }
 
 /// A sentence that says which rows of the log a file has.
-fn covered((first, last): (u64, u64), all: usize) -> String {
+fn describe_row_range((first, last): (u64, u64), all: usize) -> String {
     if (first, last) == (1, all as u64) {
         return format!("all {all} rows match the log");
     }
@@ -128,9 +128,9 @@ mod tests {
 
     #[test]
     fn a_file_with_some_rows_is_reported_as_a_part() {
-        assert_eq!(covered((1, 21), 21), "all 21 rows match the log");
+        assert_eq!(describe_row_range((1, 21), 21), "all 21 rows match the log");
         let part = "rows 13–20 of 21 match the log. The other rows are not in this file";
-        assert_eq!(covered((13, 20), 21), part);
-        assert!(covered((2, 2), 3).starts_with("row 2 of 3 matches"));
+        assert_eq!(describe_row_range((13, 20), 21), part);
+        assert!(describe_row_range((2, 2), 3).starts_with("row 2 of 3 matches"));
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use serde::Serialize;
 
-use super::{beginning, context::Context, output, watch::Targets};
+use super::{beginning, context::CommandContext, output, watch::NoticeTargetArgs};
 use crate::client::{Result, notices::settings::NoticeSettings};
 
 /// Start djdns and its notices, now and at each login.
@@ -19,9 +19,9 @@ use crate::client::{Result, notices::settings::NoticeSettings};
 #[command(
     after_help = "EXAMPLE\n  djdns autostart\n  djdns autostart --url https://ntfy.sh/ann-k3v9q2x7m4\n  djdns autostart --url off"
 )]
-pub(crate) struct Autostart {
+pub(crate) struct AutostartCommand {
     #[command(flatten)]
-    targets: Targets,
+    targets: NoticeTargetArgs,
     /// No longer start djdns and its notices at login
     #[arg(long, conflicts_with_all = ["url", "token", "command", "club"])]
     off: bool,
@@ -29,17 +29,17 @@ pub(crate) struct Autostart {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Report {
+struct AutostartJson {
     /// The files that start djdns at login.
     entries: Vec<PathBuf>,
     #[serde(flatten)]
     settings: NoticeSettings,
 }
 
-impl Autostart {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl AutostartCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let before = context.notice_settings();
-        let settings = self.targets.applied_to(before.clone())?;
+        let settings = self.targets.apply_to(before.clone())?;
         let shown = settings.without_secrets();
         if !self.off {
             // With a mistyped club, the watcher would send nothing.
@@ -67,7 +67,7 @@ impl Autostart {
             );
         }
         if context.json {
-            return output::print_json(&Report {
+            return output::print_json(&AutostartJson {
                 entries: context.login_entries()?,
                 settings: shown,
             });

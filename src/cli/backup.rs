@@ -11,10 +11,10 @@ use serde::Serialize;
 
 use crate::{
     cli::{
-        context::Context,
-        out::means_stdout,
+        context::CommandContext,
+        out::is_stdout_path,
         output, stats,
-        table::{Table, label, text},
+        table::{TextTable, label_cell, text_cell},
     },
     client::{BackupContents, BackupOptions, ClientError, Result, keys::ring::Keyring},
     limits::BACKUP_CHUNK_BYTES,
@@ -37,7 +37,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns backup ~/djdns.backup\n  djdns backup --keys - | gpg -c > djdns.backup.gpg"
 )]
-pub(crate) struct Backup {
+pub(crate) struct BackupCommand {
     /// The new file, which only you can read; `-` is standard output
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -54,7 +54,7 @@ pub(crate) struct Backup {
 
 /// The contents of a backup, as both commands show them.
 #[derive(Serialize)]
-pub(crate) struct Contents {
+pub(crate) struct BackupContentsReport {
     pub file: String,
     pub pages: usize,
     pub music: usize,
@@ -68,12 +68,12 @@ pub(crate) struct Contents {
     pub node_key: bool,
 }
 
-impl Contents {
-    pub(crate) fn of(file: &Path, contents: BackupContents) -> Contents {
+impl BackupContentsReport {
+    pub(crate) fn new(file: &Path, contents: BackupContents) -> BackupContentsReport {
         let BackupContents { pages, music, music_bytes, settings, people, keys, node_key } =
             contents;
         let settings = settings.map(|path| path.display().to_string());
-        Contents {
+        BackupContentsReport {
             file: file.display().to_string(),
             pages,
             music,
@@ -86,7 +86,7 @@ impl Contents {
     }
 
     /// A table of a few lines.
-    pub(crate) fn table(&self) -> Table {
+    pub(crate) fn to_table(&self) -> TextTable {
         let music = match self.music {
             0 => "none".to_owned(),
             count => format!("{count}, {}", stats::size(self.music_bytes)),
@@ -99,7 +99,7 @@ impl Contents {
             }
         };
         let settings = self.settings.clone().unwrap_or_else(|| "the defaults".to_owned());
-        let mut table = Table::new(["", ""]);
+        let mut table = TextTable::new(["", ""]);
         for (what, value) in [
             ("pages", self.pages.to_string()),
             ("music", music),
@@ -107,15 +107,15 @@ impl Contents {
             ("people", self.people.to_string()),
             ("keys", keys),
         ] {
-            table.row([label(what), text(value)]);
+            table.add_row([label_cell(what), text_cell(value)]);
         }
         table
     }
 }
 
-impl Backup {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let is_piped = means_stdout(&self.file);
+impl BackupCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let is_piped = is_stdout_path(&self.file);
         if is_piped && context.json {
             return Err(ClientError::invalid(
                 "the backup and the JSON report cannot both go to standard output\nGive a file name, or omit --json",
@@ -123,17 +123,17 @@ impl Backup {
         }
         let options = BackupOptions { keys: self.keys, no_music: self.no_music, force: self.force };
         let contents = match is_piped {
-            true => context.backup_to(&self.file, &mut stdout()?, &options)?,
+            true => context.backup_to(&self.file, &mut open_binary_stdout()?, &options)?,
             false => context.backup(&self.file, &options)?,
         };
-        self.report(context, &Contents::of(&self.file, contents), is_piped)
+        self.print_report(context, &BackupContentsReport::new(&self.file, contents), is_piped)
     }
 
-    fn report(&self, context: &Context, contents: &Contents, is_piped: bool) -> Result<()> {
+    fn print_report(&self, context: &CommandContext, contents: &BackupContentsReport, is_piped: bool) -> Result<()> {
         if context.json {
             return output::print_json(contents);
         }
-        let table = contents.table().render(context.style);
+        let table = contents.to_table().render(context.style);
         match is_piped {
             true => context.show_note(table.trim_end()),
             false => output::print(&table)?,
@@ -151,7 +151,7 @@ impl Backup {
 }
 
 /// Standard output without line buffering, unless it is a terminal.
-fn stdout() -> Result<BufWriter<File>> {
+fn open_binary_stdout() -> Result<BufWriter<File>> {
     if io::stdout().is_terminal() {
         return Err(ClientError::invalid(
             "a backup is binary and cannot be shown on a terminal\n\

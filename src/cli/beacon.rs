@@ -5,11 +5,11 @@ use serde::Serialize;
 
 use super::{
     args,
-    context::Context,
+    context::CommandContext,
     output,
-    propose::{self, Casting},
+    propose::{self, ProposerArgs},
     qr,
-    table::{Table, label, text},
+    table::{TextTable, label_cell, text_cell},
 };
 use crate::{
     api::{report::peers::PEERS_OFF_MESSAGE, request::PageSelector},
@@ -30,7 +30,7 @@ use crate::{
     args_conflicts_with_subcommands = true,
     after_help = "EXAMPLE\n  djdns beacon\n  djdns beacon --qr"
 )]
-pub(crate) struct Beacon {
+pub(crate) struct BeaconCommand {
     /// Show the long form, with signed addresses
     #[arg(long)]
     long: bool,
@@ -38,11 +38,11 @@ pub(crate) struct Beacon {
     #[arg(long)]
     qr: bool,
     #[command(subcommand)]
-    what: Option<Action>,
+    what: Option<BeaconSubcommand>,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum BeaconSubcommand {
     /// Show what a beacon contains: the node, its addresses, and when it expires.
     ///
     /// The exit code is 1 if the text is not a beacon, was changed, or has expired. The node itself is
@@ -66,13 +66,13 @@ enum Action {
         #[arg(long, value_name = "NAME", default_value = "@")]
         owner: String,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
 }
 
 /// The JSON output of `beacon decode`.
 #[derive(Serialize)]
-struct Decoded {
+struct DecodedBeaconJson {
     /// `short` or `long`.
     form: &'static str,
     short: String,
@@ -85,18 +85,18 @@ struct Decoded {
     refusal: Option<String>,
 }
 
-impl Beacon {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl BeaconCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.what {
-            Some(Action::Decode { code }) => decode(context, &code),
-            Some(Action::Publish { page, owner, casting }) => {
-                publish(context, page, &owner, &casting)
+            Some(BeaconSubcommand::Decode { code }) => print_decoded_beacon(context, &code),
+            Some(BeaconSubcommand::Publish { page, owner, casting }) => {
+                propose_beacon_record(context, page, &owner, &casting)
             }
             None => self.show(context),
         }
     }
 
-    fn show(self, context: &mut Context) -> Result<()> {
+    fn show(self, context: &mut CommandContext) -> Result<()> {
         let (beacon, peers_are_off) = context.beacon_report(self.long)?;
         if context.json {
             return output::print_json(&beacon);
@@ -115,9 +115,9 @@ impl Beacon {
     }
 }
 
-fn decode(context: &Context, text: &str) -> Result<()> {
+fn print_decoded_beacon(context: &CommandContext, text: &str) -> Result<()> {
     let beacon = DecodedBeacon::parse(text)?;
-    let decoded = Decoded {
+    let decoded = DecodedBeaconJson {
         form: if beacon.key.is_some() { "long" } else { "short" },
         short: beacon.short,
         port: beacon.port,
@@ -128,14 +128,14 @@ fn decode(context: &Context, text: &str) -> Result<()> {
     };
     match context.json {
         true => output::print_json(&decoded)?,
-        false => output::print(&table(&decoded).render(context.style))?,
+        false => output::print(&build_beacon_table(&decoded).render(context.style))?,
     }
     decoded.refusal.map_or(Ok(()), |refusal| Err(ClientError::refused(refusal)))
 }
 
-fn table(decoded: &Decoded) -> Table {
-    let mut table = Table::new(["", ""]);
-    let mut row = |what: &str, value: &str| table.row([label(what), text(value)]);
+fn build_beacon_table(decoded: &DecodedBeaconJson) -> TextTable {
+    let mut table = TextTable::new(["", ""]);
+    let mut row = |what: &str, value: &str| table.add_row([label_cell(what), text_cell(value)]);
     row("form", decoded.form);
     row("short", &decoded.short);
     decoded.key.iter().for_each(|key| row("node", key));
@@ -145,12 +145,12 @@ fn table(decoded: &Decoded) -> Table {
 }
 
 /// Proposes a BEACON record for this node at a name of a page.
-fn publish(
-    context: &mut Context,
+fn propose_beacon_record(
+    context: &mut CommandContext,
     page: PageSelector,
     owner: &str,
-    casting: &Casting,
+    casting: &ProposerArgs,
 ) -> Result<()> {
     let proposal = context.publish_beacon(&page, owner, &casting.options())?;
-    propose::show(context, &page, &proposal)
+    propose::print_proposal(context, &page, &proposal)
 }

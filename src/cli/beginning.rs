@@ -4,14 +4,14 @@ use std::{env, path::PathBuf};
 
 use clap::Args;
 
-use super::{context::Context, terminal};
+use super::{context::CommandContext, terminal};
 use crate::client::{
     ClientError, QuestionKind, Result, keys::ring::Keyring, location::LocationSource, presence::parse_person_name,
 };
 
 /// The options that `found` and `join` share.
 #[derive(Args)]
-pub(crate) struct Beginning {
+pub(crate) struct OnboardingArgs {
     /// If no daemon runs, start it and its notices now and at each login, without asking
     #[arg(long)]
     start_daemon: bool,
@@ -23,9 +23,9 @@ pub(crate) struct Beginning {
     no_wait: bool,
 }
 
-impl Beginning {
+impl OnboardingArgs {
     /// Whether the command waits because a user is at the terminal.
-    pub(crate) fn waits_for_user(&self, context: &Context) -> bool {
+    pub(crate) fn waits_for_user(&self, context: &CommandContext) -> bool {
         !self.no_wait && context.may_ask(QuestionKind::Dialogue)
     }
 
@@ -33,7 +33,7 @@ impl Beginning {
     ///
     /// # Errors
     /// If the daemon does not start.
-    pub(crate) fn offer_daemon(&self, context: &mut Context) -> Result<bool> {
+    pub(crate) fn offer_to_start_daemon(&self, context: &mut CommandContext) -> Result<bool> {
         let has_daemon = context.daemon_runs()?;
         let location = context.location()?;
         if !has_daemon && location.source == LocationSource::Service {
@@ -63,7 +63,7 @@ impl Beginning {
             return Ok(has_daemon);
         }
         if !has_daemon {
-            context.start_daemon(&program()?)?;
+            context.start_daemon(&current_exe_path()?)?;
         }
         // The club works without notices.
         if let Err(error) = start_at_login(context) {
@@ -77,8 +77,8 @@ impl Beginning {
 ///
 /// # Errors
 /// If one of them cannot be set up.
-pub(crate) fn start_at_login(context: &mut Context) -> Result<()> {
-    context.start_at_login(&program()?)?;
+pub(crate) fn start_at_login(context: &mut CommandContext) -> Result<()> {
+    context.start_at_login(&current_exe_path()?)?;
     context.show_note(
         "djdns runs, starts at each login, and shows a notice when something waits for you\n\
          To undo this: `djdns autostart --off`",
@@ -90,7 +90,7 @@ pub(crate) fn start_at_login(context: &mut Context) -> Result<()> {
 ///
 /// # Errors
 /// If the system does not report it.
-pub(crate) fn program() -> Result<PathBuf> {
+pub(crate) fn current_exe_path() -> Result<PathBuf> {
     env::current_exe()
         .map_err(|error| ClientError::refused(format!("cannot find the djdns program: {error}")))
 }
@@ -104,7 +104,7 @@ pub(crate) fn is_yes(reply: Option<String>) -> bool {
 ///
 /// # Errors
 /// If the reply cannot be read.
-pub(crate) fn own_name(context: &Context, given: Option<String>) -> Result<Option<String>> {
+pub(crate) fn ask_user_name(context: &CommandContext, given: Option<String>) -> Result<Option<String>> {
     if given.is_some()
         || !context.may_ask(QuestionKind::Dialogue)
         || !Keyring::open(context)?.names()?.is_empty()

@@ -3,19 +3,19 @@
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
-use super::{context::Context, output};
+use super::{context::CommandContext, output};
 use crate::{client::Result, util::plural::counted};
 
 /// Empty the cache of names outside the pages.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns cache flush")]
-pub(crate) struct Cache {
+pub(crate) struct CacheCommand {
     #[command(subcommand)]
-    action: Action,
+    action: CacheSubcommand,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum CacheSubcommand {
     /// Remove all answers of upstream resolvers from the running daemon's cache.
     ///
     /// That includes negative answers, recent failures, and the expired answers that are used while no upstream
@@ -27,17 +27,17 @@ enum Action {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Flushed {
+struct FlushJson {
     /// The number of removed answers.
     removed: u64,
 }
 
-impl Cache {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let Action::Flush = self.action;
+impl CacheCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let CacheSubcommand::Flush = self.action;
         let removed = context.flush_cache()?;
         if context.json {
-            return output::print_json(&Flushed { removed });
+            return output::print_json(&FlushJson { removed });
         }
         output::print(&format!("removed {} from the cache\n", counted(removed, "answer")))
     }

@@ -3,19 +3,19 @@
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
-use super::{context::Context, output};
+use super::{context::CommandContext, output};
 use crate::{client::Result, time::date};
 
 /// Confirm this machine's clock after a gap of more than a day.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns clock confirm")]
-pub(crate) struct Clock {
+pub(crate) struct ClockCommand {
     #[command(subcommand)]
-    action: Action,
+    action: ClockSubcommand,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum ClockSubcommand {
     /// Confirm that this machine's clock is right, so that seals are dated by it.
     ///
     /// If the clock jumps ahead by more than a day, djdns does not trust it until a peer or this command confirms it.
@@ -28,17 +28,17 @@ enum Action {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Confirmed {
+struct ClockConfirmJson {
     /// The confirmed time.
     time: u64,
 }
 
-impl Clock {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let Action::Confirm = self.action;
+impl ClockCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let ClockSubcommand::Confirm = self.action;
         let time = context.confirm_clock()?;
         if context.json {
-            return output::print_json(&Confirmed { time });
+            return output::print_json(&ClockConfirmJson { time });
         }
         output::print(&format!("the clock is confirmed: it is {}\n", date(time)))
     }

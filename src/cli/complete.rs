@@ -7,16 +7,16 @@ use std::{any::TypeId, env, ffi::OsStr, path::PathBuf};
 use clap::{Arg, Command};
 use clap_complete::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
 
-use super::output::clean;
+use super::output::sanitize;
 use crate::{
     client::{Client, Name, NamesOptions, Options, pages::lookup},
     config::paths,
     id::Id,
-    text::bare_ascii,
+    text::display_domain_ascii,
 };
 
 /// The environment variable by which the script requests completions. Its value is the name of the shell.
-pub(crate) const VARIABLE: &str = "DJDNS_COMPLETE";
+pub(crate) const COMPLETION_ENV_VAR: &str = "DJDNS_COMPLETE";
 
 /// The commands whose argument is a name that does not exist yet.
 const NAMING_COMMANDS: [&str; 3] = ["found", "create", "claim"];
@@ -47,10 +47,10 @@ fn add_candidates(command: Command, parent: &str) -> Command {
 
         match arg.get_value_names().and_then(<[_]>::first).map(clap::builder::Str::as_str) {
             Some("PAGE" | "CLUB") => {
-                arg.add(ArgValueCandidates::new(|| pages(&mut client(&typed_words()))))
+                arg.add(ArgValueCandidates::new(|| complete_pages(&mut create_client(&command_line_words()))))
             }
-            Some("PROPOSAL") => arg.add(ArgValueCandidates::new(|| proposals(&typed_words()))),
-            _ if is_member => arg.add(ArgValueCandidates::new(|| members(&typed_words()))),
+            Some("PROPOSAL") => arg.add(ArgValueCandidates::new(|| complete_proposals(&command_line_words()))),
+            _ if is_member => arg.add(ArgValueCandidates::new(|| members(&command_line_words()))),
             _ if is_name => arg.add(ArgValueCompleter::new(names)),
             _ => arg,
         }
@@ -59,15 +59,15 @@ fn add_candidates(command: Command, parent: &str) -> Command {
 }
 
 /// The words of the command line that is being completed, after the program's name.
-fn typed_words() -> Vec<String> {
+fn command_line_words() -> Vec<String> {
     let words = env::args_os().skip_while(|word| word != "--").skip(2);
     words.map(|word| word.to_string_lossy().into_owned()).collect()
 }
 
 /// A client for the data directory that the command line names.
-fn client(words: &[String]) -> Client {
+fn create_client(words: &[String]) -> Client {
     let path = |option| {
-        let path = PathBuf::from(value_of(words, option)?);
+        let path = PathBuf::from(find_option_value(words, option)?);
         Some(paths::resolve("".as_ref(), &path, &|name| env::var_os(name)))
     };
     let data_dir = path("--data-dir");
@@ -76,7 +76,7 @@ fn client(words: &[String]) -> Client {
 }
 
 /// The value of an option. Bash splits `--option=value` into three words.
-fn value_of<'a>(words: &'a [String], option: &str) -> Option<&'a str> {
+fn find_option_value<'a>(words: &'a [String], option: &str) -> Option<&'a str> {
     let mut rest = words.iter().skip_while(|word| word.split('=').next() != Some(option));
     match rest.next()?.split_once('=') {
         Some((_, value)) => Some(value),
@@ -96,7 +96,7 @@ fn page_names(client: &mut Client) -> Vec<String> {
     names
 }
 
-fn pages(client: &mut Client) -> Vec<CompletionCandidate> {
+fn complete_pages(client: &mut Client) -> Vec<CompletionCandidate> {
     page_names(client).into_iter().map(CompletionCandidate::new).collect()
 }
 
@@ -111,7 +111,7 @@ fn chosen_page(client: &mut Client, words: &[String]) -> Option<String> {
 
 /// The whole names in the user's pages that begin with the typed letters.
 fn names(typed: &OsStr) -> Vec<CompletionCandidate> {
-    let mut client = client(&typed_words());
+    let mut client = create_client(&command_line_words());
     let typed = typed.to_string_lossy().to_lowercase();
     let first_label = typed.split('.').next().unwrap_or_default();
     let options = NamesOptions::default().find(first_label).limit(NAMES_OFFERED_MAX);
@@ -119,27 +119,27 @@ fn names(typed: &OsStr) -> Vec<CompletionCandidate> {
     let mut names = Vec::new();
     for page in client.own_page_ids().unwrap_or_default() {
         let Ok(list) = client.names(&page, &options) else { continue };
-        names.extend(list.names.iter().map(|listed| bare_ascii(&listed.name)));
+        names.extend(list.names.iter().map(|listed| display_domain_ascii(&listed.name)));
     }
     names.retain(|name| name.starts_with(&typed));
     names.into_iter().map(CompletionCandidate::new).collect()
 }
 
 fn members(words: &[String]) -> Vec<CompletionCandidate> {
-    let mut client = client(words);
+    let mut client = create_client(words);
     let Some(page) = chosen_page(&mut client, words) else { return Vec::new() };
 
     let names = client.member_names(&page).unwrap_or_default();
-    names.iter().map(|name| CompletionCandidate::new(clean(name))).collect()
+    names.iter().map(|name| CompletionCandidate::new(sanitize(name))).collect()
 }
 
 /// The open proposals of the chosen page, each with its summary.
-fn proposals(words: &[String]) -> Vec<CompletionCandidate> {
-    let mut client = client(words);
+fn complete_proposals(words: &[String]) -> Vec<CompletionCandidate> {
+    let mut client = create_client(words);
     let Some(page) = chosen_page(&mut client, words) else { return Vec::new() };
     let Ok(open) = client.list_proposals_from_offset(&page, false, 0) else { return Vec::new() };
     let batches = open.batches.iter().map(|batch| (batch.id, "a batch of changes".to_owned()));
-    let operations = open.proposals.iter().map(|proposal| (proposal.id, clean(&proposal.summary)));
+    let operations = open.proposals.iter().map(|proposal| (proposal.id, sanitize(&proposal.summary)));
     let candidate = |(id, summary): (Id, String)| {
         CompletionCandidate::new(id.short()).help(Some(summary.into()))
     };
@@ -155,7 +155,7 @@ mod tests {
         for line in ["vote --data-dir d ct", "vote --data-dir=d ct", "--data-dir = d vote"] {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
             assert_eq!(
-                (value_of(&words, "--data-dir"), value_of(&words, "--config")),
+                (find_option_value(&words, "--data-dir"), find_option_value(&words, "--config")),
                 (Some("d"), None)
             );
         }

@@ -11,7 +11,7 @@ use std::{
 
 use clap::{Args, Subcommand};
 
-use super::{context::Context, output};
+use super::{context::CommandContext, output};
 use crate::{
     client::{ConfigCheck, Result, Setting, session::read_env_var},
     config::{self, variables},
@@ -24,13 +24,13 @@ use crate::{
 /// `-`. Text needs no quotes, and a list no brackets, as in DJDNS_PEERS_CONTACT=192.0.2.7,node.example. Options override both.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns config check\n  djdns config show")]
-pub(crate) struct Config {
+pub(crate) struct ConfigCommand {
     #[command(subcommand)]
-    what: Action,
+    what: ConfigSubcommand,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum ConfigSubcommand {
     /// Print the value of a setting.
     #[command(after_help = "EXAMPLE\n  djdns config get upstreams")]
     Get {
@@ -91,21 +91,21 @@ enum Action {
     Reload,
 }
 
-impl Config {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ConfigCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.what {
-            Action::Check { file } => check(context, file.as_deref()),
-            Action::Get { setting } => edit::get(context, &setting),
-            Action::Set { words } => edit::set(context, &words),
-            Action::Unset { settings } => edit::unset(context, &settings),
-            Action::Show => show(context),
-            Action::Example => output::print(config::EXAMPLE),
-            Action::Reload => reload(context),
+            ConfigSubcommand::Check { file } => check(context, file.as_deref()),
+            ConfigSubcommand::Get { setting } => edit::get(context, &setting),
+            ConfigSubcommand::Set { words } => edit::set(context, &words),
+            ConfigSubcommand::Unset { settings } => edit::unset(context, &settings),
+            ConfigSubcommand::Show => show(context),
+            ConfigSubcommand::Example => output::print(config::EXAMPLE),
+            ConfigSubcommand::Reload => reload(context),
         }
     }
 }
 
-fn check(context: &Context, file: Option<&Path>) -> Result<()> {
+fn check(context: &CommandContext, file: Option<&Path>) -> Result<()> {
     warn_of_misspelt_variables(context);
     let ConfigCheck { file, note, .. } = context.check_config(file)?;
     let file = file.map(|file| file.display().to_string());
@@ -135,7 +135,7 @@ fn check(context: &Context, file: Option<&Path>) -> Result<()> {
     output::print(&text)
 }
 
-fn warn_of_misspelt_variables(context: &Context) {
+fn warn_of_misspelt_variables(context: &CommandContext) {
     for name in env::vars_os().filter_map(|(name, _)| name.into_string().ok()) {
         if let Some(meant) = variables::suggestion(&name) {
             context.warn(format!("${name} is not a setting. Did you mean ${meant}?"));
@@ -143,7 +143,7 @@ fn warn_of_misspelt_variables(context: &Context) {
     }
 }
 
-fn reload(context: &mut Context) -> Result<()> {
+fn reload(context: &mut CommandContext) -> Result<()> {
     context.reload_config()?;
     match context.json {
         true => output::print_json(&serde_json::json!({ "requested": true })),
@@ -153,7 +153,7 @@ fn reload(context: &mut Context) -> Result<()> {
     }
 }
 
-fn show(context: &mut Context) -> Result<()> {
+fn show(context: &mut CommandContext) -> Result<()> {
     warn_of_misspelt_variables(context);
     let report = context.effective_config()?;
     if context.json {

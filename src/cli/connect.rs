@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{context::Context, output};
+use super::{context::CommandContext, output};
 use crate::client::Result;
 
 /// Connect to another node now, and remember it.
@@ -17,14 +17,14 @@ use crate::client::Result;
 #[command(
     after_help = "EXAMPLE\n  djdns connect 192.0.2.7:31415\n  djdns connect DMCT:0.5428:31415:a3f2c8b9"
 )]
-pub(crate) struct Connect {
+pub(crate) struct ConnectCommand {
     /// The node: its beacon, address, name, key or web address
     #[arg(value_name = "CODE|ADDR|NAME")]
     to: String,
 }
 
-impl Connect {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ConnectCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let met = context.connect_with_report(&self.to)?;
         if context.json {
             return output::print_json(&met);

@@ -7,9 +7,9 @@ use std::{
 };
 
 use super::{
-    Global,
-    output::{self, Style},
-    terminal::Terminal,
+    GlobalOptions,
+    output::{self, TerminalStyle},
+    terminal::TerminalUi,
 };
 use crate::{
     client::{
@@ -19,27 +19,27 @@ use crate::{
 };
 
 /// A [`Client`] that talks to the terminal.
-pub(crate) struct Context {
+pub(crate) struct CommandContext {
     pub json: bool,
     /// Whether to show keys, ids, records and vote power too.
     pub details: bool,
     pub quiet: bool,
-    pub style: Style,
+    pub style: TerminalStyle,
     /// The newest log lines, kept if this process is a daemon.
     pub recent: LogBuffer,
     client: Client,
 }
 
-impl Context {
+impl CommandContext {
     /// The context of the command with this name. Opens nothing.
-    pub(super) fn new(global: &Global, command: &str, recent: LogBuffer) -> Context {
+    pub(super) fn new(global: &GlobalOptions, command: &str, recent: LogBuffer) -> CommandContext {
         let options = Options {
             data_dir: global.data_dir.clone(),
             config_file: global.config.clone(),
             key_dir: None,
             program: Some(command.to_owned()),
         };
-        let mut client = Client::new(options).with_ui(Terminal::new(global.quiet));
+        let mut client = Client::new(options).with_ui(TerminalUi::new(global.quiet));
         client.output_mode = match (global.json, global.quiet) {
             (true, _) => OutputMode::Json,
             (false, true) => OutputMode::Quiet,
@@ -48,32 +48,32 @@ impl Context {
 
         let json = global.json;
         let quiet = global.quiet;
-        let style = Style::of_stdout();
-        Context { json, details: global.details, quiet, style, recent, client }
+        let style = TerminalStyle::for_stdout();
+        CommandContext { json, details: global.details, quiet, style, recent, client }
     }
 
     /// From now on the command asks nothing, and acts as it does in a script.
     pub(super) fn stop_asking(&mut self) {
         let client = mem::replace(&mut self.client, Client::new(Options::default()));
-        self.client = client.with_ui(Terminal::without_questions(self.quiet));
+        self.client = client.with_ui(TerminalUi::without_questions(self.quiet));
     }
 
     /// The names of people. With `--details`, a name that a person has chosen comes with the key.
-    pub(crate) fn people(&mut self) -> KeyNames {
+    pub(crate) fn load_key_names(&mut self) -> KeyNames {
         if self.details { KeyNames::load_with_key_suffixes(self) } else { KeyNames::load(self) }
     }
 
-    /// [`Context::people`] for these operations of a page, at a cost that other pages do not raise.
-    pub(crate) fn people_of(&mut self, page: &str, operations: &[Proposal]) -> KeyNames {
+    /// [`CommandContext::load_key_names`] for these operations of a page, at a cost that other pages do not raise.
+    pub(crate) fn key_names_for_proposals(&mut self, page: &str, operations: &[Proposal]) -> KeyNames {
         if self.details {
-            self.people()
+            self.load_key_names()
         } else {
             KeyNames::for_operations(self, page, operations)
         }
     }
 
     /// Long lists are cut on a terminal. A script gets them whole, and so does `--details`.
-    pub(crate) fn listing(&self) -> MemberListLength {
+    pub(crate) fn list_length(&self) -> MemberListLength {
         let is_whole = self.json || self.details || !io::stdout().is_terminal();
         if is_whole { MemberListLength::All } else { MemberListLength::Short }
     }
@@ -85,7 +85,7 @@ impl Context {
     }
 }
 
-impl Deref for Context {
+impl Deref for CommandContext {
     type Target = Client;
 
     fn deref(&self) -> &Client {
@@ -93,7 +93,7 @@ impl Deref for Context {
     }
 }
 
-impl DerefMut for Context {
+impl DerefMut for CommandContext {
     fn deref_mut(&mut self) -> &mut Client {
         &mut self.client
     }
@@ -116,7 +116,7 @@ macro_rules! commands {
             #[allow(dead_code, reason = "`cli::help` lists the commands of the core itself")]
             $visibility const GROUPS: &[(&str, &str)] = &[$($(($group, stringify!($variant)),)?)*];
 
-            $visibility fn run(self, context: &mut Context) -> $crate::client::Result<()> {
+            $visibility fn run(self, context: &mut CommandContext) -> $crate::client::Result<()> {
                 match self {
                     $($name::$variant(command) => command.run(context),)*
                 }

@@ -4,7 +4,7 @@
 
 use clap::{Arg, ArgMatches, Command, parser::ValueSource};
 
-const ARGUMENT: &str = "page";
+const PAGE_ARGUMENT: &str = "page";
 
 /// The commands that remove or replace a page are left out.
 const COMMANDS: &[&[&str]] = &[
@@ -27,20 +27,20 @@ const COMMANDS: &[&[&str]] = &[
     &["track", "keep"],
 ];
 
-pub(super) fn apply(command: Command, club: &'static str) -> Command {
-    COMMANDS.iter().fold(command, |command, path| apply_at(command, path, club))
+pub(super) fn set_default_page(command: Command, club: &'static str) -> Command {
+    COMMANDS.iter().fold(command, |command, path| set_default_page_at(command, path, club))
 }
 
-fn apply_at(command: Command, path: &[&str], club: &'static str) -> Command {
+fn set_default_page_at(command: Command, path: &[&str], club: &'static str) -> Command {
     // `mut_subcommand` and `mut_arg` would change the order.
     if let Some((name, rest)) = path.split_first() {
         return command.mut_subcommands(|found| {
-            if found.get_name() == *name { apply_at(found, rest, club) } else { found }
+            if found.get_name() == *name { set_default_page_at(found, rest, club) } else { found }
         });
     }
 
     command.mut_args(|argument: Arg| {
-        if argument.get_id() != ARGUMENT {
+        if argument.get_id() != PAGE_ARGUMENT {
             return argument;
         }
         let help = format!(
@@ -52,8 +52,8 @@ fn apply_at(command: Command, path: &[&str], club: &'static str) -> Command {
 }
 
 /// Whether the command line has left out the page.
-pub(super) fn is_needed(matches: &ArgMatches) -> bool {
-    let is_default = matches.ids().any(|id| id == ARGUMENT)
-        && matches.value_source(ARGUMENT) == Some(ValueSource::DefaultValue);
-    is_default || matches.subcommand().is_some_and(|(_, below)| is_needed(below))
+pub(super) fn is_page_omitted(matches: &ArgMatches) -> bool {
+    let is_default = matches.ids().any(|id| id == PAGE_ARGUMENT)
+        && matches.value_source(PAGE_ARGUMENT) == Some(ValueSource::DefaultValue);
+    is_default || matches.subcommand().is_some_and(|(_, below)| is_page_omitted(below))
 }

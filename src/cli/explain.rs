@@ -3,9 +3,9 @@
 use clap::Args;
 
 use super::{
-    context::Context,
+    context::CommandContext,
     json,
-    output::{Paint, clean},
+    output::{TextColor, sanitize},
     proposals, resolve,
 };
 use crate::{
@@ -16,8 +16,8 @@ use crate::{
         sentence::ChangeReview,
     },
     cli::{
-        proposals::cards::{self, Cards},
-        table::{Table, text},
+        proposals::cards::{self, TerminalCardRenderer},
+        table::{TextTable, text_cell},
     },
     client::{
         AnswerStatus, ClientError, ProposalState, ResponseCode, Result, hooks::ClientHooks,
@@ -25,7 +25,7 @@ use crate::{
     },
     hooks::Features,
     page::{name::Name, record::RecordType},
-    text::{answer_source, bare, plain_text::list_item, record_kinds, shell_word::typed},
+    text::{answer_source, display_domain, plain_text::format_list_item, record_kinds, shell_word::shell_quote},
 };
 
 /// Explain why a name is answered as it is.
@@ -39,29 +39,29 @@ use crate::{
 /// makes its IPv6 addresses.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns explain brickwindows.ff.ct")]
-pub(crate) struct Explain {
+pub(crate) struct ExplainCommand {
     /// The domain name, a URL, or an IP address
     #[arg(value_parser = crate::client::parse::parse_name_or_url)]
     name: Name,
 }
 
-impl Explain {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let (name, rtype) = &resolve::question(context, self.name, RecordType::A);
+impl ExplainCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let (name, rtype) = &resolve::build_question(context, self.name, RecordType::A);
         let (lookup, mut explained) = context.look_up_and_explain(name, *rtype, false)?;
         // Only a query shows which upstream resolver answers.
         if explained.status == AnswerStatus::OutsidePages && explained.code.is_none() {
-            explained.reasons.push(AnswerReason::Extended(answer_source::query_result(&lookup)));
+            explained.reasons.push(AnswerReason::Extended(answer_source::describe_query_result(&lookup)));
         }
 
         if context.json {
-            json::explained(&explained)?;
+            json::print_explanation(&explained)?;
         } else {
             if let Some(web) = context.find_web_target(name)? {
                 context.show_note(web.lines(&name.to_host()));
             }
-            Explain::show(context, &explained, &lookup)?;
-            if !resolve::suggest_whole_name(context, name, &lookup)
+            ExplainCommand::show(context, &explained, &lookup)?;
+            if !resolve::suggest_full_name(context, name, &lookup)
                 && *rtype == RecordType::A
                 && explained.owner.is_some()
                 && explained.code == Some(ResponseCode::NxDomain)
@@ -69,7 +69,7 @@ impl Explain {
             {
                 context.show_note(format!(
                     "to propose or request this name: `djdns set {} ADDRESS`",
-                    typed(name.to_host())
+                    shell_quote(name.to_host())
                 ));
             }
         }
@@ -79,7 +79,7 @@ impl Explain {
             context.warn(obstacle);
         } else if !context.json
             && !lookup.records.is_empty()
-            && is_unseen_by_programs(context, &explained)?
+            && is_bypassed_by_system(context, &explained)?
         {
             context.show_note("other programs on this machine do not ask djdns for this name. To change that: `djdns system enable`");
         }
@@ -93,51 +93,51 @@ impl Explain {
         }
     }
 
-    fn show(context: &mut Context, explanation: &NameExplanation, lookup: &LookupResult) -> Result<()> {
+    fn show(context: &mut CommandContext, explanation: &NameExplanation, lookup: &LookupResult) -> Result<()> {
         // Such as `localhost`.
         let is_built_in =
             explanation.page.is_none() && explanation.code == Some(ResponseCode::NoError);
         let (paint, status) = match explanation.status {
-            AnswerStatus::Final => (Paint::Good, "final"),
-            AnswerStatus::NotFinal => (Paint::Notice, "not final yet"),
-            AnswerStatus::Contested => (Paint::Notice, "contested"),
-            AnswerStatus::NotFound if is_built_in => (Paint::Dim, "built in"),
-            AnswerStatus::NotFound => (Paint::Dim, "not found"),
-            AnswerStatus::OutsidePages => (Paint::Dim, "outside the pages"),
-            AnswerStatus::Unknown => (Paint::Dim, "unknown"),
+            AnswerStatus::Final => (TextColor::Good, "final"),
+            AnswerStatus::NotFinal => (TextColor::Notice, "not final yet"),
+            AnswerStatus::Contested => (TextColor::Notice, "contested"),
+            AnswerStatus::NotFound if is_built_in => (TextColor::Dim, "built in"),
+            AnswerStatus::NotFound => (TextColor::Dim, "not found"),
+            AnswerStatus::OutsidePages => (TextColor::Dim, "outside the pages"),
+            AnswerStatus::Unknown => (TextColor::Dim, "unknown"),
         };
         let style = context.style;
         let status = style.paint(paint, status);
-        let mut out = format!("{}: {status}\n", clean(&explanation.name.to_string()));
-        out += &answer(context, explanation, lookup);
+        let mut out = format!("{}: {status}\n", sanitize(&explanation.name.to_string()));
+        out += &render_answer(context, explanation, lookup);
         if !context.details {
-            out += &decision(context, explanation)?;
-            out += &faults(context, explanation);
+            out += &render_decision(context, explanation)?;
+            out += &render_other_reasons(context, explanation);
             return context.print_paged(&out);
         }
 
         let known = KeyNames::load(context);
         for sentence in explanation.sentences(known.people()) {
-            out += &list_item(&sentence);
+            out += &format_list_item(&sentence);
         }
         if let Some(page) = &explanation.page {
-            out += &resolve::page_text(page, style, false);
+            out += &resolve::render_trace_page(page, style, false);
         }
-        let cards = Cards::new(&known, style);
+        let cards = TerminalCardRenderer::new(&known, style);
         for last in timeline::fetch_last_changes(context, explanation) {
-            out.extend(last.row.map(|row| cards.final_change(&row)));
+            out.extend(last.row.map(|row| cards.render_final_change(&row)));
         }
         if !explanation.operations.is_empty() {
-            out += &proposals::render(&explanation.operations, &known, style, &ReviewsById::default());
+            out += &proposals::render_operations(&explanation.operations, &known, style, &ReviewsById::default());
         }
         context.print_paged(&out)
     }
 }
 
 /// The records of the name, and the end of its aliases.
-fn answer(context: &mut Context, explained: &NameExplanation, lookup: &LookupResult) -> String {
+fn render_answer(context: &mut CommandContext, explained: &NameExplanation, lookup: &LookupResult) -> String {
     let sets = context.entry_records(explained);
-    let mut table = Table::new(["", "", ""]);
+    let mut table = TextTable::new(["", "", ""]);
     let mut records = Vec::new();
     // A site or a service has a note of its own.
     for set in
@@ -146,26 +146,26 @@ fn answer(context: &mut Context, explained: &NameExplanation, lookup: &LookupRes
         records
             .extend(set.rdata.iter().filter_map(|data| record_kinds::describe(set.rtype, &data.0)));
     }
-    for record in record_kinds::in_list_order(records.iter()) {
-        table.row([text(""), text(record.label.to_lowercase()), text(clean(&record.in_full()))]);
+    for record in record_kinds::sort_for_listing(records.iter()) {
+        table.add_row([text_cell(""), text_cell(record.label.to_lowercase()), text_cell(sanitize(&record.value_with_detail()))]);
     }
     for record in lookup.records.iter().filter(|record| {
         sets.iter().all(|set| set.rtype != record.rtype) || record.name != lookup.name
     }) {
         let kind = if record.rtype == RecordType::A { "address" } else { "alias" };
-        table.row([text(""), text(kind), text(clean(record.data.trim_end_matches('.')))]);
+        table.add_row([text_cell(""), text_cell(kind), text_cell(sanitize(record.data.trim_end_matches('.')))]);
     }
 
     let fault = lookup
-        .missing_target()
-        .map(|target| list_item(&format!("the alias leads nowhere: {target} does not exist")));
+        .missing_alias_target()
+        .map(|target| format_list_item(&format!("the alias leads nowhere: {target} does not exist")));
     let fault =
-        fault.or_else(|| lookup.has_alias_loop().then(|| list_item("the aliases form a loop")));
+        fault.or_else(|| lookup.has_alias_loop().then(|| format_list_item("the aliases form a loop")));
     table.render(context.style) + &fault.unwrap_or_default()
 }
 
 /// The change that is served, and the proposals that may replace it.
-fn decision(context: &mut Context, explained: &NameExplanation) -> Result<String> {
+fn render_decision(context: &mut CommandContext, explained: &NameExplanation) -> Result<String> {
     let Some(step) = &explained.page else { return Ok(String::new()) };
     let page = step.page.to_string();
     let served = explained.set_by().or(step.operation);
@@ -185,25 +185,25 @@ fn decision(context: &mut Context, explained: &NameExplanation) -> Result<String
     let unsealed = served.filter(|_| explained.set_by().is_none());
     let ids = waiting.iter().map(|proposal| proposal.deciding_batch().unwrap_or(proposal.id));
     let reviews = &context.fetch_reviews(&page, ids.chain(unsealed)).unwrap_or_default();
-    let cards = Cards { known: &context.people(), reviews, style: context.style };
+    let cards = TerminalCardRenderer { known: &context.load_key_names(), reviews, style: context.style };
     let mut out = match unsealed.map(|id| (id, reviews.get(id))) {
-        Some((_, Some(review))) => cards.change(review) + &loans(review, cards.known),
+        Some((_, Some(review))) => cards.render_change(review) + &render_lent_votes(review, cards.known),
         Some((id, None)) => format!("set by the proposal {}\n", id.short()),
-        None => last_changes(context, explained, &cards),
+        None => render_last_changes(context, explained, &cards),
     };
-    out.extend(waiting.iter().filter_map(|proposal| cards.operation(proposal)));
+    out.extend(waiting.iter().filter_map(|proposal| cards.render_operation(proposal)));
 
-    let seal = cards::next_seal(context, &page, &[], &explained.operations)?;
-    out.extend(seal.and_then(|seal| cards::delay(&seal, cards.known)).map(|why| list_item(&why)));
+    let seal = cards::fetch_next_seal_status(context, &page, &[], &explained.operations)?;
+    out.extend(seal.and_then(|seal| cards::describe_finality_delay(&seal, cards.known)).map(|why| format_list_item(&why)));
     Ok(out)
 }
 
 /// The rows of the timeline that have set or removed the name.
-fn last_changes(context: &mut Context, explained: &NameExplanation, cards: &Cards<'_>) -> String {
+fn render_last_changes(context: &mut CommandContext, explained: &NameExplanation, cards: &TerminalCardRenderer<'_>) -> String {
     let mut out = String::new();
     for last in timeline::fetch_last_changes(context, explained) {
         out += &match &last.row {
-            Some(row) => cards.final_change(row),
+            Some(row) => cards.render_final_change(row),
             None => format!(
                 "last changed by the proposal {}, which this machine's history lacks\n",
                 last.operation.short()
@@ -215,14 +215,14 @@ fn last_changes(context: &mut Context, explained: &NameExplanation, cards: &Card
         _ if !out.is_empty() => out,
         (Some(id), _) => format!("set by the proposal {}\n", id.short()),
         (None, Some(page)) if explained.status == AnswerStatus::Final => {
-            format!("unchanged since {} was founded\n", bare(&page.name))
+            format!("unchanged since {} was founded\n", display_domain(&page.name))
         }
         _ => out,
     }
 }
 
 /// Whose votes count with lent power.
-fn loans(review: &ChangeReview, known: &KeyNames) -> String {
+fn render_lent_votes(review: &ChangeReview, known: &KeyNames) -> String {
     let voters =
         review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
     let names: Vec<String> =
@@ -230,12 +230,12 @@ fn loans(review: &ChangeReview, known: &KeyNames) -> String {
     if names.is_empty() {
         String::new()
     } else {
-        clean(&format!("  Lent votes count with {}.\n", names.join(" and ")))
+        sanitize(&format!("  Lent votes count with {}.\n", names.join(" and ")))
     }
 }
 
 /// The reasons that the first line and the decision do not give.
-fn faults(context: &mut Context, explained: &NameExplanation) -> String {
+fn render_other_reasons(context: &mut CommandContext, explained: &NameExplanation) -> String {
     let mut rest = explained.clone();
     rest.reasons.retain(|reason| match reason {
         AnswerReason::Final { .. }
@@ -247,11 +247,11 @@ fn faults(context: &mut Context, explained: &NameExplanation) -> String {
         }
         _ => true,
     });
-    rest.sentences(context.people().people()).iter().map(|sentence| list_item(sentence)).collect()
+    rest.sentences(context.load_key_names().people()).iter().map(|sentence| format_list_item(sentence)).collect()
 }
 
 /// Whether the name is in a real page, and the system's resolver cannot be using this node.
-fn is_unseen_by_programs(context: &mut Context, explained: &NameExplanation) -> Result<bool> {
+fn is_bypassed_by_system(context: &mut CommandContext, explained: &NameExplanation) -> Result<bool> {
     let Some(step) = &explained.page else { return Ok(false) };
     if Features::is_nameserver(&context.data_dir()?)
         || context.node_status()?.dns.iter().any(|address| address.port() == 53)

@@ -7,9 +7,9 @@ use serde::Serialize;
 
 use super::{
     admit,
-    args::{self, Author},
-    beginning::{self, Beginning},
-    context::Context,
+    args::{self, SignerArgs},
+    beginning::{self, OnboardingArgs},
+    context::CommandContext,
     output, qr, terminal, zone,
 };
 use crate::{
@@ -22,11 +22,11 @@ use crate::{
     clock,
     page::outside_use::OutsideUse,
     text::{
-        bare,
-        founding::no_https,
-        links::{link_command, parent_of},
-        page_title,
-        shell_word::typed_page,
+        display_domain,
+        founding::warn_if_https_impossible,
+        links::{link_command, format_parent_name},
+        display_page_name,
+        shell_word::quote_page_name,
     },
     util::plural::counted,
 };
@@ -55,7 +55,7 @@ use crate::{
 )]
 pub(crate) struct FoundCommand {
     /// The page's name, which ends all of your group's names
-    #[arg(value_name = "NAME", value_parser = page_name)]
+    #[arg(value_name = "NAME", value_parser = parse_page_name)]
     page: Name,
     /// The number of friends, without you
     #[arg(long, value_name = "N")]
@@ -85,14 +85,14 @@ pub(crate) struct FoundCommand {
     #[arg(long)]
     qr: bool,
     #[command(flatten)]
-    beginning: Beginning,
+    beginning: OnboardingArgs,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Founded {
+struct FoundJson {
     page: String,
     page_id: String,
     key: String,
@@ -107,7 +107,7 @@ struct Founded {
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl FoundCommand {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.beginning.wait && !terminal::is_interactive() {
             return Err(ClientError::invalid(
                 "--wait needs a terminal here, to confirm each friend\nUse `djdns admit` after the friends have joined",
@@ -120,8 +120,8 @@ impl FoundCommand {
             Some(file) => Some(ZoneFile::new(file, zone::read(file)?)),
             None => None,
         };
-        let name = beginning::own_name(context, self.name)?;
-        let has_daemon = self.beginning.offer_daemon(context)?;
+        let name = beginning::ask_user_name(context, self.name)?;
+        let has_daemon = self.beginning.offer_to_start_daemon(context)?;
 
         let founding = FoundingSpec {
             name: self.page.clone(),
@@ -134,7 +134,7 @@ impl FoundCommand {
         let options = FoundOptions { name, key: self.author.key };
         let (founded, key) = context.found_page(founding, &options)?;
 
-        let page = typed_page(&self.page);
+        let page = quote_page_name(&self.page);
         let page_id = founded.invitation.page.to_string();
         if !has_daemon && self.alone {
             context.warn("the daemon is not running, so no program can resolve these names\nStart it with `djdns autostart`");
@@ -154,7 +154,7 @@ impl FoundCommand {
         }
 
         if context.json {
-            return output::print_json(&Founded {
+            return output::print_json(&FoundJson {
                 page: self.page.to_string(),
                 page_id,
                 key: founded.founder.to_string(),
@@ -188,8 +188,8 @@ impl FoundCommand {
     }
 
     /// Says before the founding if the name rules out https. A terminal asks.
-    fn confirm_name(&self, context: &mut Context) -> Result<()> {
-        let Some(warning) = no_https(&self.page) else { return Ok(()) };
+    fn confirm_name(&self, context: &mut CommandContext) -> Result<()> {
+        let Some(warning) = warn_if_https_impossible(&self.page) else { return Ok(()) };
 
         // The command can be repeated for a page that exists.
         if context.page_name(&self.page.to_string()).is_ok() {
@@ -206,19 +206,19 @@ impl FoundCommand {
 }
 
 /// Reads the page's name. For a name with spaces, the error suggests a valid name.
-fn page_name(text: &str) -> std::result::Result<Name, String> {
+fn parse_page_name(text: &str) -> std::result::Result<Name, String> {
     args::parse_name(text).map_err(|refusal| {
         let suggestion = text.split_whitespace().collect::<Vec<_>>().join("-").to_lowercase();
 
         match args::parse_name(&suggestion) {
-            Ok(name) if !suggestion.is_empty() => format!("{refusal}. Try {}", typed_page(&name)),
+            Ok(name) if !suggestion.is_empty() => format!("{refusal}. Try {}", quote_page_name(&name)),
             _ => refusal.to_string(),
         }
     })
 }
 
-fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> Result<()> {
-    let name = page_title(&founded.invitation.name);
+fn print_invitation(context: &CommandContext, founded: &FoundedPage, with_qr: bool) -> Result<()> {
+    let name = display_page_name(&founded.invitation.name);
     let already = if founded.is_new { "" } else { "already " };
     let usage = match founded.friends {
         0 => "Write down your recovery code: `djdns key code`\n\
@@ -245,7 +245,7 @@ fn print_invitation(context: &Context, founded: &FoundedPage, with_qr: bool) -> 
 }
 
 /// Whether the user wants a link from the trusted page above. Without a yes, prints the command for later.
-fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
+fn offer_link(context: &mut CommandContext, founded: &FoundedPage) -> Result<bool> {
     let name = &founded.invitation.name;
     let parent = match context.find_parent_page(name)? {
         ParentPage::Stored { page, linked: None } => page,
@@ -253,7 +253,7 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
             context.show_note(format!(
                 "{0} on this machine is only the demonstration, so a link there reaches no other machine\n\
                  Your names resolve here without a link. To try a link: `{1} --as demo:alice`",
-                parent_of(name),
+                format_parent_name(name),
                 link_command("propose", name, founded.invitation.page)
             ));
             return Ok(false);
@@ -263,7 +263,7 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
             context.show_note(format!(
                 "no link was requested, because this machine does not have {} yet\n\
                  To request the link later: `{}`",
-                parent_of(name),
+                format_parent_name(name),
                 link_command("request", name, founded.invitation.page)
             ));
             return Ok(false);
@@ -271,7 +271,7 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
         ParentPage::Stored { .. } => return Ok(false),
     };
 
-    let aim = format!("{} resolves for all readers of {}", bare(name), parent_of(name));
+    let aim = format!("{} resolves for all readers of {}", display_domain(name), format_parent_name(name));
     let question = format!("With a link, {aim}. Request the link? [Y/n]");
     if context.may_ask(QuestionKind::Dialogue) && beginning::is_yes(terminal::prompt(&question)?) {
         return Ok(true);
@@ -285,7 +285,7 @@ fn offer_link(context: &mut Context, founded: &FoundedPage) -> Result<bool> {
 }
 
 /// Whether the page directly above `name` is a demonstration. The demonstration's root is above every club, and does not count.
-fn is_below_demonstration(context: &mut Context, name: &Name) -> Result<bool> {
+fn is_below_demonstration(context: &mut CommandContext, name: &Name) -> Result<bool> {
     let Some(above) = name.parent().filter(|above| !above.is_root()) else { return Ok(false) };
 
     let above = above.to_string();
@@ -294,14 +294,14 @@ fn is_below_demonstration(context: &mut Context, name: &Name) -> Result<bool> {
 }
 
 /// Whether this machine has the page two levels above `name`, and that page does not link the name's parent.
-fn is_below_missing_link(context: &mut Context, name: &Name) -> Result<bool> {
+fn is_below_missing_link(context: &mut CommandContext, name: &Name) -> Result<bool> {
     let Some(above) = name.parent() else { return Ok(false) };
 
     Ok(matches!(context.find_parent_page(&above)?, ParentPage::Stored { linked: None, .. }))
 }
 
-fn explain_link(context: &Context, name: &Name, link: &LinkSubmission) {
-    let parent = parent_of(name);
+fn explain_link(context: &CommandContext, name: &Name, link: &LinkSubmission) {
+    let parent = format_parent_name(name);
     let id = link.id().short();
 
     context.show_note(match link {
@@ -313,7 +313,7 @@ fn explain_link(context: &Context, name: &Name, link: &LinkSubmission) {
 }
 
 /// Asks about each request as it arrives, until all friends are admitted.
-fn confirm_friends(context: &mut Context, page: &str, options: &AdmitOptions) -> Result<()> {
+fn confirm_friends(context: &mut CommandContext, page: &str, options: &AdmitOptions) -> Result<()> {
     let mut declined = Vec::new();
     while matches!(context.founding_state(page)?, FoundingState::Open { places: 1.. }) {
         match context
@@ -321,8 +321,8 @@ fn confirm_friends(context: &mut Context, page: &str, options: &AdmitOptions) ->
             .into_iter()
             .find(|applicant| !declined.contains(&applicant.key))
         {
-            Some(applicant) if admit::confirm(context, &applicant)? => {
-                admit::admit(context, page, &[applicant], options)?;
+            Some(applicant) if admit::confirm_applicant(context, &applicant)? => {
+                admit::admit_applicants(context, page, &[applicant], options)?;
             }
             Some(applicant) => declined.push(applicant.key),
             None => clock::pause(POLL_INTERVAL),

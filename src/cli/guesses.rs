@@ -11,42 +11,42 @@ use clap::{
 };
 
 /// What the user may want, and the command that does it.
-type Tip = (&'static str, &'static str);
+type CommandTip = (&'static str, &'static str);
 
-const LEAVE: Tip = ("to leave your club", "djdns people leave");
-const PEOPLE: Tip = ("to list the members of your club", "djdns people");
-const REMOVE_MEMBER: Tip = ("to remove a member", "djdns people remove NAME");
-const INVITE: Tip = ("to invite a new member", "djdns invite");
-const FOUND: Tip = ("to found a club", "djdns found CLUB --friends 4");
-const JOIN: Tip = ("to join a club", "djdns join INVITATION");
-const RECOVER: Tip =
+const LEAVE_TIP: CommandTip = ("to leave your club", "djdns people leave");
+const PEOPLE_TIP: CommandTip = ("to list the members of your club", "djdns people");
+const REMOVE_MEMBER_TIP: CommandTip = ("to remove a member", "djdns people remove NAME");
+const INVITE_TIP: CommandTip = ("to invite a new member", "djdns invite");
+const FOUND_TIP: CommandTip = ("to found a club", "djdns found CLUB --friends 4");
+const JOIN_TIP: CommandTip = ("to join a club", "djdns join INVITATION");
+const RECOVER_TIP: CommandTip =
     ("to use your recovery code on a new machine", "djdns join INVITATION --recover");
-const SET_RECORD: Tip = ("to propose an address for a name", "djdns set NAME ADDRESS");
-const PUBLISH: Tip = ("to publish a folder as a site", "djdns site publish FOLDER NAME");
-const INBOX: Tip = ("to see what waits for your vote", "djdns inbox");
-const STATUS: Tip = ("to see what needs attention", "djdns status");
-const CONSOLE: Tip = ("to open the console in a browser", "djdns open");
-const AUTOSTART: Tip = ("to start djdns now and at each login", "djdns autostart");
-const SETTINGS: Tip = ("to see how to change that setting", "djdns config set --help");
-const RELOAD: Tip = ("to make the daemon read its configuration again", "djdns config reload");
-const MACHINES: Tip = ("to list your machines", "djdns machines");
-const RECORDS: Tip = ("to list your names", "djdns names");
-const UPGRADE: Tip =
+const SET_RECORD_TIP: CommandTip = ("to propose an address for a name", "djdns set NAME ADDRESS");
+const PUBLISH_TIP: CommandTip = ("to publish a folder as a site", "djdns site publish FOLDER NAME");
+const INBOX_TIP: CommandTip = ("to see what waits for your vote", "djdns inbox");
+const STATUS: CommandTip = ("to see what needs attention", "djdns status");
+const CONSOLE_TIP: CommandTip = ("to open the console in a browser", "djdns open");
+const AUTOSTART_TIP: CommandTip = ("to start djdns now and at each login", "djdns autostart");
+const SETTINGS_TIP: CommandTip = ("to see how to change that setting", "djdns config set --help");
+const RELOAD_TIP: CommandTip = ("to make the daemon read its configuration again", "djdns config reload");
+const MACHINES_TIP: CommandTip = ("to list your machines", "djdns machines");
+const RECORDS_TIP: CommandTip = ("to list your names", "djdns names");
+const UPGRADE_TIP: CommandTip =
     ("to upgrade, install the new program over the old program, and run", "djdns serve --restart");
 
 /// The guessed words, with their tips. The most likely meaning comes first.
-const GUESSES: &[(&[&str], &[Tip])] = &[
+const TIPS_BY_GUESSED_WORD: &[(&[&str], &[CommandTip])] = &[
     // People.
-    (&["leave"], &[LEAVE, ("to leave one of several pages", "djdns people PAGE leave")]),
+    (&["leave"], &[LEAVE_TIP, ("to leave one of several pages", "djdns people PAGE leave")]),
     (
         &["members", "member", "users", "participants"],
-        &[PEOPLE, ("to list the participants of any page", "djdns page participants PAGE")],
+        &[PEOPLE_TIP, ("to list the participants of any page", "djdns page participants PAGE")],
     ),
-    (&["kick", "ban"], &[REMOVE_MEMBER]),
+    (&["kick", "ban"], &[REMOVE_MEMBER_TIP]),
     (
         &["recover", "recovery"],
         &[
-            RECOVER,
+            RECOVER_TIP,
             ("to show your recovery code", "djdns key code"),
             ("to restore a backup", "djdns restore FILE"),
             ("to get back a damaged or missing file", "djdns repair"),
@@ -68,15 +68,15 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
             ),
         ],
     ),
-    (&["init", "create", "new", "setup"], &[FOUND, JOIN, CONSOLE]),
-    (&["login", "signin"], &[CONSOLE, JOIN, RECOVER]),
+    (&["init", "create", "new", "setup"], &[FOUND_TIP, JOIN_TIP, CONSOLE_TIP]),
+    (&["login", "signin"], &[CONSOLE_TIP, JOIN_TIP, RECOVER_TIP]),
     (&["whoami"], &[("to list your identity keys", "djdns key list")]),
     (
         &["holiday", "away", "lend"],
         &[("to lend your vote while you are away", "djdns delegate PAGE --to NAME")],
     ),
     // Names and votes.
-    (&["records", "hosts"], &[RECORDS]),
+    (&["records", "hosts"], &[RECORDS_TIP]),
     (&["import"], &[("to import a hosts file or a zone file", "djdns names import FILE")]),
     (&["export"], &[("to print a zone file", "djdns page export PAGE")]),
     (&["history"], &[("to show the history of a page", "djdns page history PAGE")]),
@@ -89,17 +89,17 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
                 "to request a link from another group's page",
                 "djdns request PAGE link LABEL PAGE-ID",
             ),
-            INVITE,
+            INVITE_TIP,
         ],
     ),
-    (&["edit", "alias"], &[SET_RECORD]),
-    (&["publish", "deploy", "upload"], &[PUBLISH]),
+    (&["edit", "alias"], &[SET_RECORD_TIP]),
+    (&["publish", "deploy", "upload"], &[PUBLISH_TIP]),
     (
         &["remove", "rm"],
         &[
             ("to remove a name", "djdns delete NAME"),
             ("to remove a site", "djdns site unpublish NAME"),
-            REMOVE_MEMBER,
+            REMOVE_MEMBER_TIP,
             ("to delete a page from this machine", "djdns page forget PAGE"),
             ("to remove djdns from this machine", "djdns uninstall"),
         ],
@@ -108,20 +108,20 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         &["list", "ls"],
         &[
             ("to list the pages", "djdns page list"),
-            RECORDS,
+            RECORDS_TIP,
             ("to list the sites", "djdns site list"),
-            PEOPLE,
+            PEOPLE_TIP,
         ],
     ),
     (
         &["approve", "accept"],
         &[
-            INBOX,
+            INBOX_TIP,
             ("to approve a proposal", "djdns vote PAGE PROPOSAL"),
             ("to confirm people who want to join", "djdns admit PAGE"),
         ],
     ),
-    (&["reject"], &[INBOX, ("to reject a proposal", "djdns vote PAGE PROPOSAL --reject")]),
+    (&["reject"], &[INBOX_TIP, ("to reject a proposal", "djdns vote PAGE PROPOSAL --reject")]),
     (
         &["show", "view", "proposal"],
         &[
@@ -144,7 +144,7 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         &[
             ("to run the daemon in this terminal", "djdns serve"),
             ("to run it without a terminal", "djdns serve --background"),
-            AUTOSTART,
+            AUTOSTART_TIP,
         ],
     ),
     (
@@ -156,24 +156,24 @@ const GUESSES: &[(&[&str], &[Tip])] = &[
         ],
     ),
     (&["restart"], &[("to restart the daemon or its service", "djdns serve --restart")]),
-    (&["reload"], &[RELOAD]),
-    (&["block", "upstream", "dnssec"], &[SETTINGS]),
-    (&["devices"], &[MACHINES]),
-    (&["ip"], &[("to look up the address of a name", "djdns resolve NAME"), MACHINES]),
-    (&["upgrade"], &[UPGRADE]),
-    (&["update"], &[UPGRADE, SET_RECORD, PUBLISH]),
+    (&["reload"], &[RELOAD_TIP]),
+    (&["block", "upstream", "dnssec"], &[SETTINGS_TIP]),
+    (&["devices"], &[MACHINES_TIP]),
+    (&["ip"], &[("to look up the address of a name", "djdns resolve NAME"), MACHINES_TIP]),
+    (&["upgrade"], &[UPGRADE_TIP]),
+    (&["update"], &[UPGRADE_TIP, SET_RECORD_TIP, PUBLISH_TIP]),
     (
         &["install", "enable"],
-        &[AUTOSTART, ("to make djdns this machine's nameserver", "djdns system enable")],
+        &[AUTOSTART_TIP, ("to make djdns this machine's nameserver", "djdns system enable")],
     ),
     (&["settings"], &[("to show the settings", "djdns config show")]),
     (&["info", "doctor"], &[STATUS]),
-    (&["console", "ui", "gui"], &[CONSOLE]),
+    (&["console", "ui", "gui"], &[CONSOLE_TIP]),
     (&["version"], &[("to print the version", "djdns --version")]),
 ];
 
 /// The guessed options of some commands, with their tips. clap would advise to pass such an option as a value.
-const OPTION_GUESSES: &[(&[&str], &str, &[Tip])] = &[
+const OPTION_GUESSES: &[(&[&str], &str, &[CommandTip])] = &[
     (&["proposals"], "--mine", &[("to see your latest proposal", "djdns undo --dry-run"), STATUS]),
     (
         &["set", "add", "delete"],
@@ -198,19 +198,19 @@ pub(super) fn add_tips(
     };
     let Some(tips) = tips else { return error };
 
-    let line = |(purpose, command): &Tip| StyledStr::from(format!("{purpose}: `{command}`"));
+    let line = |(purpose, command): &CommandTip| StyledStr::from(format!("{purpose}: `{command}`"));
     error.remove(ContextKind::SuggestedSubcommand);
     error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips.iter().map(line).collect()));
     error
 }
 
-fn command_tips(command: Command, arguments: &[OsString]) -> Option<&'static [Tip]> {
-    let word = unknown_command(command, arguments)?.to_ascii_lowercase();
-    let (_, tips) = GUESSES.iter().find(|(words, _)| words.contains(&word.as_str()))?;
+fn command_tips(command: Command, arguments: &[OsString]) -> Option<&'static [CommandTip]> {
+    let word = find_unknown_command(command, arguments)?.to_ascii_lowercase();
+    let (_, tips) = TIPS_BY_GUESSED_WORD.iter().find(|(words, _)| words.contains(&word.as_str()))?;
     Some(tips)
 }
 
-fn option_tips(error: &clap::Error, arguments: &[OsString]) -> Option<&'static [Tip]> {
+fn option_tips(error: &clap::Error, arguments: &[OsString]) -> Option<&'static [CommandTip]> {
     let ContextValue::String(unknown) = error.get(ContextKind::InvalidArg)? else { return None };
     let word = arguments.get(1)?.to_str()?;
 
@@ -221,7 +221,7 @@ fn option_tips(error: &clap::Error, arguments: &[OsString]) -> Option<&'static [
 }
 
 /// The word in the place of the command, or after `help`. The error does not say at which level its unknown word stands.
-fn unknown_command(command: Command, arguments: &[OsString]) -> Option<String> {
+fn find_unknown_command(command: Command, arguments: &[OsString]) -> Option<String> {
     let lenient = command.allow_external_subcommands(true).disable_help_subcommand(true);
     let matches = lenient.try_get_matches_from(arguments).ok()?;
 
@@ -236,15 +236,15 @@ mod tests {
     use clap::CommandFactory;
 
     use super::*;
-    use crate::cli::{Cli, parse};
+    use crate::cli::{Cli, parse_arguments};
 
     fn error_of(line: &str) -> Option<clap::Error> {
-        parse(line.split(' ').map(OsString::from).collect()).err()
+        parse_arguments(line.split(' ').map(OsString::from).collect()).err()
     }
 
     #[test]
     fn every_named_command_parses() {
-        let tips = GUESSES.iter().flat_map(|(_, tips)| tips.iter());
+        let tips = TIPS_BY_GUESSED_WORD.iter().flat_map(|(_, tips)| tips.iter());
         let tips = tips.chain(OPTION_GUESSES.iter().flat_map(|(.., tips)| tips.iter()));
 
         for (_, command) in tips {
@@ -261,7 +261,7 @@ mod tests {
     fn a_guess_is_no_command_and_has_one_row() {
         let program = Cli::command();
         let words: Vec<&str> =
-            GUESSES.iter().flat_map(|(words, _)| words.iter().copied()).collect();
+            TIPS_BY_GUESSED_WORD.iter().flat_map(|(words, _)| words.iter().copied()).collect();
 
         for word in &words {
             assert!(program.find_subcommand(*word).is_none(), "{word} is a command");

@@ -5,13 +5,13 @@ use std::fmt::Write;
 use clap::{Command, builder::StyledStr};
 
 use super::hooks::FeatureCommand;
-use crate::{cli::context::Context, client::Result};
+use crate::{cli::context::CommandContext, client::Result};
 
 /// Stands for the commands that [`FeatureCommand`] puts into the group.
-const FEATURES: &str = "";
+const FEATURES_PLACEHOLDER: &str = "";
 
 /// The groups in order, with their commands.
-const GROUPS: [(&str, &[&str]); 8] = [
+const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
     ("Start here", &["found", "join", "invite", "admit", "open", "serve"]),
     ("Every day", &["status", "names", "set", "add", "delete", "inbox", "vote", "undo", "people"]),
     (
@@ -36,13 +36,13 @@ const GROUPS: [(&str, &[&str]); 8] = [
             "attestations",
         ],
     ),
-    ("Sites and services", &[FEATURES]),
-    ("Music and agents", &[FEATURES, "mcp"]),
+    ("Sites and services", &[FEATURES_PLACEHOLDER]),
+    ("Music and agents", &[FEATURES_PLACEHOLDER, "mcp"]),
     ("Peers", &["peers", "connect", "beacon"]),
     (
         "This machine",
         &[
-            FEATURES,
+            FEATURES_PLACEHOLDER,
             "autostart",
             "menu",
             "config",
@@ -61,11 +61,11 @@ const GROUPS: [(&str, &[&str]); 8] = [
 ];
 
 /// The commands of a group, in order.
-fn members<'a>(command: &'a Command, (title, names): &(&str, &[&str])) -> Vec<&'a Command> {
+fn commands_in_group<'a>(command: &'a Command, (title, names): &(&str, &[&str])) -> Vec<&'a Command> {
     let of_features = FeatureCommand::GROUPS.iter().filter(|(group, _)| group == title);
     let mut all = Vec::new();
     for name in *names {
-        if *name == FEATURES {
+        if *name == FEATURES_PLACEHOLDER {
             all.extend(of_features.clone().map(|(_, variant)| *variant));
         } else {
             all.push(name);
@@ -81,7 +81,7 @@ fn members<'a>(command: &'a Command, (title, names): &(&str, &[&str])) -> Vec<&'
 }
 
 /// The commands of `djdns --help`. With the other lines they fill a terminal of 24 lines.
-const FIRST_SCREEN: [&str; 19] = [
+const SHORT_HELP_COMMANDS: [&str; 19] = [
     "serve", "system", "found", "invite", "join", "status", "open", "names", "set", "delete",
     "resolve", "site", "share", "inbox", "vote", "delegate", "people", "machines", "config",
 ];
@@ -89,21 +89,21 @@ const FIRST_SCREEN: [&str; 19] = [
 /// List all commands, the global options and the exit codes.
 #[derive(clap::Args)]
 #[command(after_help = "EXAMPLE\n  djdns commands")]
-pub(crate) struct Commands {}
+pub(crate) struct ListCommandsCommand {}
 
-impl Commands {
+impl ListCommandsCommand {
     #[expect(clippy::unused_self, reason = "all commands run in the same way")]
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let command = <super::Cli as clap::CommandFactory>::command();
-        context.print_paged(&grouped(command).render_help().to_string())
+        context.print_paged(&with_grouped_help(command).render_help().to_string())
     }
 }
 
-/// Reduces the top-level help to [`FIRST_SCREEN`].
-pub(crate) fn first_screen(command: Command) -> Command {
+/// Reduces the top-level help to [`SHORT_HELP_COMMANDS`].
+pub(crate) fn with_short_help(command: Command) -> Command {
     let literal = command.get_styles().get_literal();
     let mut template = StyledStr::from("{about}\n{usage-heading} {usage}\n\n");
-    for found in FIRST_SCREEN.iter().filter_map(|name| command.find_subcommand(name)) {
+    for found in SHORT_HELP_COMMANDS.iter().filter_map(|name| command.find_subcommand(name)) {
         let about = found.get_about().cloned().unwrap_or_default();
         // Writing to a string cannot fail.
         let _ = writeln!(template, "  {literal}{:8}{literal:#}  {about}", found.get_name());
@@ -114,8 +114,8 @@ pub(crate) fn first_screen(command: Command) -> Command {
     command.long_about(None).help_template(template)
 }
 
-/// Replaces the flat list of commands in the top-level help with [`GROUPS`].
-fn grouped(command: Command) -> Command {
+/// Replaces the flat list of commands in the top-level help with [`COMMAND_GROUPS`].
+fn with_grouped_help(command: Command) -> Command {
     let styles = command.get_styles();
     let header = styles.get_header();
     let literal = styles.get_literal();
@@ -123,9 +123,9 @@ fn grouped(command: Command) -> Command {
     let mut template = StyledStr::new();
     // Writing to a string cannot fail.
     let _ = write!(template, "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n");
-    for group @ (title, _) in &GROUPS {
+    for group @ (title, _) in &COMMAND_GROUPS {
         let _ = writeln!(template, "\n{header}{title}:{header:#}");
-        for found in members(&command, group) {
+        for found in commands_in_group(&command, group) {
             let name = found.get_name();
             let about = found.get_about().cloned().unwrap_or_default();
             let _ = writeln!(template, "  {literal}{name:width$}{literal:#}  {about}");
@@ -147,9 +147,9 @@ mod tests {
         let command = Cli::command();
         let visible = command.get_subcommands().filter(|command| !command.is_hide_set());
         let mut visible: Vec<&str> = visible.map(Command::get_name).collect();
-        let mut listed: Vec<&str> = GROUPS
+        let mut listed: Vec<&str> = COMMAND_GROUPS
             .iter()
-            .flat_map(|group| members(&command, group))
+            .flat_map(|group| commands_in_group(&command, group))
             .map(Command::get_name)
             .collect();
         visible.sort_unstable();
@@ -159,12 +159,12 @@ mod tests {
 
     #[test]
     fn the_help_fits_on_one_screen() {
-        let help = first_screen(Cli::command()).term_width(80).render_long_help().to_string();
+        let help = with_short_help(Cli::command()).term_width(80).render_long_help().to_string();
         // A terminal of 24 lines shows 23 and the prompt.
         assert!(help.lines().count() <= 23, "{help}");
         assert_eq!(
             help.lines().filter(|line| line.starts_with("  ")).count(),
-            FIRST_SCREEN.len(),
+            SHORT_HELP_COMMANDS.len(),
             "{help}"
         );
         assert!(help.lines().all(|line| line.chars().count() <= 80), "{help}");

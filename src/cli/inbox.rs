@@ -9,11 +9,11 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{
-    args::{self, Author},
-    context::Context,
-    output::{self, Paint, Style},
+    args::{self, SignerArgs},
+    context::CommandContext,
+    output::{self, TextColor, TerminalStyle},
     page::successors::{self, SuccessionJson},
-    proposals::{self, cards::Cards, single},
+    proposals::{self, cards::TerminalCardRenderer, single},
     requests, retry,
 };
 use crate::{
@@ -34,12 +34,12 @@ use crate::{
     },
     id::Id,
     text::{
-        bare,
+        display_domain,
         news::Notice,
-        plain_text::list_item,
+        plain_text::format_list_item,
         quorum,
         review::standing,
-        shell_word::{typed, typed_page},
+        shell_word::{shell_quote, quote_page_name},
     },
     time::date,
     util::plural::joined,
@@ -75,12 +75,12 @@ mod unseen;
 /// with the other participants: anyone can found a page with any name and any keys.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns inbox --as alice\n  djdns inbox 1f2e3d4c")]
-pub(crate) struct Inbox {
+pub(crate) struct InboxCommand {
     /// Show only this proposal: its id, or its first six or more digits
     #[arg(value_name = "ID", value_parser = proposal_id)]
     id: Option<String>,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// Reads an id. A name in its place is probably a club.
@@ -92,7 +92,7 @@ fn proposal_id(text: &str) -> Result<String, String> {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct WithNotices {
+struct InboxWithNoticesJson {
     #[serde(flatten)]
     inbox: InboxReport,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -101,8 +101,8 @@ struct WithNotices {
     renewals: Vec<SuccessionJson>,
 }
 
-impl Inbox {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl InboxCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(id) = &self.id {
             let place = context.locate_proposal(None, id)?;
             return single::show(context, &place);
@@ -114,7 +114,7 @@ impl Inbox {
         let setbacks = context.list_setbacks(self.author.key.as_deref())?;
         let mut notices = context.name_decision_notices(self.author.key.as_deref())?;
         notices.extend(context.vote_loan_notices(self.author.key.as_deref())?);
-        let renewals = successors::waiting(context, self.author.key.as_deref())?;
+        let renewals = successors::find_waiting_successions(context, self.author.key.as_deref())?;
         if context.json {
             notices.extend(context.objection_notices(self.author.key.as_deref())?);
 
@@ -125,8 +125,8 @@ impl Inbox {
                 waiting.extend(inboxes.first());
             }
             return match waiting[..] {
-                [inbox] => output::print_json(&retry::WithSetbacks::new(
-                    WithNotices {
+                [inbox] => output::print_json(&retry::ReportWithSetbacks::new(
+                    InboxWithNoticesJson {
                         inbox: InboxReport::from(inbox),
                         notices,
                         renewals: renewals.iter().map(SuccessionJson::new).collect(),
@@ -143,7 +143,7 @@ impl Inbox {
                 }
             };
         }
-        let known = context.people();
+        let known = context.load_key_names();
         let mut reviews = ReviewsById::default();
         // The inboxes share their reviews, so "your vote" is clear only with one inbox.
         let viewers = match &inboxes[..] {
@@ -153,8 +153,8 @@ impl Inbox {
         for inbox in &mut inboxes {
             // The setbacks include the superseded proposals.
             inbox.pages.retain(|page| page.ids().next().is_some());
-            if context.listing() == MemberListLength::Short {
-                inbox.pages.iter_mut().for_each(shorten);
+            if context.list_length() == MemberListLength::Short {
+                inbox.pages.iter_mut().for_each(truncate_proposals);
             }
             for page in &inbox.pages {
                 let ids = Vec::from_iter(page.ids());
@@ -163,16 +163,16 @@ impl Inbox {
         }
 
         let is_at_terminal = context.may_ask(QuestionKind::Dialogue) && io::stdout().is_terminal();
-        let asked = if is_at_terminal { review::signable(context, &inboxes)? } else { Vec::new() };
+        let asked = if is_at_terminal { review::filter_signable_inboxes(context, &inboxes)? } else { Vec::new() };
 
         let mut text = successors::render_waiting(context, &renewals)?;
         let keys = context.selected_or_own_keys(self.author.key.as_deref())?;
-        let cards = Cards::new(&known, context.style);
-        text.extend(setbacks.iter().map(|own| cards.setback(own)));
-        text.extend(context.objected_proposals(&keys)?.iter().map(|own| cards.objected(own)));
+        let cards = TerminalCardRenderer::new(&known, context.style);
+        text.extend(setbacks.iter().map(|own| cards.render_setback(own)));
+        text.extend(context.objected_proposals(&keys)?.iter().map(|own| cards.render_objected_proposal(own)));
 
         let mut shown = HashSet::new();
-        let view = View {
+        let view = InboxRenderer {
             style: context.style,
             details: context.details,
             known: &known,
@@ -188,18 +188,18 @@ impl Inbox {
             }
 
             let is_asked = asked.iter().any(|other| other.key == inbox.key);
-            let listing = view.inbox(inbox, is_asked, &mut shown);
+            let listing = view.render_inbox(inbox, is_asked, &mut shown);
             if inboxes.len() > 1 && !listing.is_empty() {
                 text += &format!("for {name}:\n");
             }
             text += &listing;
         }
-        text += &notice_list(context, &notices);
+        text += &render_notice_list(context, &notices);
 
         // Only a person at a terminal sees changes. A script must not use them up.
         let mut changes = Vec::new();
         if is_at_terminal {
-            changes = timeline::fetch_unseen_changes(context, self.author.key.as_deref(), unseen::SHOWN)?;
+            changes = timeline::fetch_unseen_changes(context, self.author.key.as_deref(), unseen::CHANGES_PER_PAGE_MAX)?;
         }
         text += &unseen::render(&changes, &view, !text.is_empty());
         if !text.is_empty() {
@@ -209,14 +209,14 @@ impl Inbox {
 
         if is_at_terminal {
             review::run(context, &asked, self.author.key.as_deref(), &view)?;
-            successors::review(context, &renewals, self.author.key.as_deref())?;
+            successors::prompt_for_successors(context, &renewals, self.author.key.as_deref())?;
         }
         Ok(())
     }
 }
 
 /// Keeps a short list of the proposals that wait on a page.
-fn shorten(page: &mut PageInbox) {
+fn truncate_proposals(page: &mut PageInbox) {
     let mut batches = Vec::new();
     let mut proposals = Vec::new();
     for item in VotableItem::list_for_one_screen(&page.batches, &page.proposals) {
@@ -233,58 +233,58 @@ fn shorten(page: &mut PageInbox) {
 }
 
 /// Notices as items of a list.
-pub(crate) fn notice_list(context: &Context, notices: &[Notice]) -> String {
+pub(crate) fn render_notice_list(context: &CommandContext, notices: &[Notice]) -> String {
     notices
         .iter()
-        .map(|notice| context.style.paint(Paint::Notice, &list_item(&notice.text)))
+        .map(|notice| context.style.paint(TextColor::Notice, &format_list_item(&notice.text)))
         .collect()
 }
 
 /// Renders inboxes and their items.
-struct View<'a> {
-    style: Style,
+struct InboxRenderer<'a> {
+    style: TerminalStyle,
     details: bool,
     known: &'a KeyNames,
     reviews: &'a ReviewsById,
 }
 
-impl View<'_> {
+impl InboxRenderer<'_> {
     /// The pages and notices of an inbox. If the user `is_asked` about its items, they come later, each with its question.
-    fn inbox(&self, inbox: &client::Inbox, is_asked: bool, shown: &mut HashSet<Id>) -> String {
+    fn render_inbox(&self, inbox: &client::Inbox, is_asked: bool, shown: &mut HashSet<Id>) -> String {
         let mut parts = Vec::new();
         for page in &inbox.pages {
-            parts.push(if is_asked { self.overview(page) } else { self.page(page, shown) });
+            parts.push(if is_asked { self.render_overview(page) } else { self.render_page(page, shown) });
         }
-        parts.push(self.notices(inbox));
+        parts.push(self.render_notices(inbox));
 
         parts.retain(|part| !part.is_empty());
         parts.join("\n")
     }
 
-    fn notices(&self, inbox: &client::Inbox) -> String {
+    fn render_notices(&self, inbox: &client::Inbox) -> String {
         let obstacles = inbox.obstacles.iter().map(|obstacle| {
             if self.details {
-                quorum::obstacle(obstacle, self.known.people()).to_string()
+                quorum::describe_obstacle(obstacle, self.known.people()).to_string()
             } else {
-                standing::obstacle(obstacle, self.known.reader()).to_string()
+                standing::describe_obstacle(obstacle, self.known.reader()).to_string()
             }
         });
         let reader = inbox.key.to_string();
-        let notices = (inbox.removed.iter().map(|removal| removed(removal, removal.by == reader, self.known)))
+        let notices = (inbox.removed.iter().map(|removal| describe_key_removal(removal, removal.by == reader, self.known)))
             .chain(obstacles)
             .chain(inbox.unhosted.iter().map(|page| unhosted_problem(page).to_string()))
-            .chain(inbox.offered.iter().map(offered));
+            .chain(inbox.offered.iter().map(describe_offered_page));
 
         let mut out: String =
-            notices.map(|text| self.style.paint(Paint::Notice, &list_item(&text))).collect();
+            notices.map(|text| self.style.paint(TextColor::Notice, &format_list_item(&text))).collect();
         if !inbox.offered.is_empty() {
-            out += &(self.style.paint(Paint::Dim, COMPARE) + "\n");
+            out += &(self.style.paint(TextColor::Dim, COMPARE_ID_ADVICE) + "\n");
         }
         out
     }
 
     /// The items of a page, and their commands. An item that was `shown` for another key appears only by its id.
-    fn page(&self, page: &PageInbox, shown: &mut HashSet<Id>) -> String {
+    fn render_page(&self, page: &PageInbox, shown: &mut HashSet<Id>) -> String {
         let repeated: Vec<String> =
             page.ids().filter(|id| shown.contains(id)).map(|id| id.short()).collect();
         let mut new = page.clone();
@@ -292,67 +292,67 @@ impl View<'_> {
         new.proposals.retain(|proposal| shown.insert(proposal.id));
         new.petitions.retain(|petition| shown.insert(petition.id));
 
-        let mut out = self.title(page) + "\n";
-        out += &self.items(&page.page, &new.batches, &new.proposals, &new.petitions);
+        let mut out = self.render_title(page) + "\n";
+        out += &self.render_items(&page.page, &new.batches, &new.proposals, &new.petitions);
         if !repeated.is_empty() {
             out += &format!("shown above: {}\n", joined(&repeated, ", "));
         }
-        out + &unlisted(page) + &self.steps(next_steps(page)) + &self.steps(bulk_steps(page))
+        out + &describe_unlisted(page) + &self.render_next_steps(suggest_commands(page)) + &self.render_next_steps(suggest_bulk_commands(page))
     }
 
     /// What the questions about the items of a page do not tell. Usually empty.
-    fn overview(&self, page: &PageInbox) -> String {
-        let rest = unlisted(page) + &self.steps(bulk_steps(page));
-        if rest.is_empty() { rest } else { format!("{}\n{rest}", self.title(page)) }
+    fn render_overview(&self, page: &PageInbox) -> String {
+        let rest = describe_unlisted(page) + &self.render_next_steps(suggest_bulk_commands(page));
+        if rest.is_empty() { rest } else { format!("{}\n{rest}", self.render_title(page)) }
     }
 
-    fn title(&self, page: &PageInbox) -> String {
+    fn render_title(&self, page: &PageInbox) -> String {
         let full_name = page.name.to_string();
-        let name = if self.details { full_name.clone() } else { bare(&full_name) };
+        let name = if self.details { full_name.clone() } else { display_domain(&full_name) };
         let title = if page.page == full_name { name } else { format!("{name} ({})", page.page) };
-        self.style.paint(Paint::Bold, &output::clean(&title))
+        self.style.paint(TextColor::Bold, &output::sanitize(&title))
     }
 
     /// Cards, or tables with `--details`.
-    fn items(
+    fn render_items(
         &self,
         page: &str,
         batches: &[Batch],
         operations: &[Proposal],
         petitions: &[Petition],
     ) -> String {
-        let View { style, details, known, reviews } = *self;
-        let cards = Cards { known, reviews, style };
-        if !details && let Some(text) = cards.all(page, batches, operations, petitions) {
+        let InboxRenderer { style, details, known, reviews } = *self;
+        let cards = TerminalCardRenderer { known, reviews, style };
+        if !details && let Some(text) = cards.render_all(page, batches, operations, petitions) {
             return text;
         }
 
         let mut out = proposals::render_batches(page, batches, known, style, reviews);
-        out += &proposals::render(operations, known, style, reviews);
+        out += &proposals::render_operations(operations, known, style, reviews);
         if !petitions.is_empty() {
-            out += &requests::render_reviewed(petitions, known, style, true, reviews);
+            out += &requests::render_with_reviews(petitions, known, style, true, reviews);
         }
         out
     }
 
-    fn steps(&self, steps: Vec<String>) -> String {
-        steps.into_iter().map(|step| self.style.paint(Paint::Dim, &step) + "\n").collect()
+    fn render_next_steps(&self, steps: Vec<String>) -> String {
+        steps.into_iter().map(|step| self.style.paint(TextColor::Dim, &step) + "\n").collect()
     }
 }
 
 /// The line about the proposals of a page that are not listed, if there are any.
-fn unlisted(page: &PageInbox) -> String {
+fn describe_unlisted(page: &PageInbox) -> String {
     match page.more {
         0 => String::new(),
         more => {
-            format!("and {more} more proposals: see `djdns proposals {}`\n", typed_page(&page.page))
+            format!("and {more} more proposals: see `djdns proposals {}`\n", quote_page_name(&page.page))
         }
     }
 }
 
 /// The commands that decide what waits on a page, for the first of each kind.
-fn next_steps(page: &PageInbox) -> Vec<String> {
-    let name = typed_page(&page.page);
+fn suggest_commands(page: &PageInbox) -> Vec<String> {
+    let name = quote_page_name(&page.page);
     let mut steps = Vec::new();
     if let Some(id) = vote_target_ids(&page.batches, &page.proposals).next() {
         steps.push(format!("approve: djdns vote {name} {0}; reject: add --reject", id.short()));
@@ -374,8 +374,8 @@ fn next_steps(page: &PageInbox) -> Vec<String> {
 }
 
 /// The commands that decide many requests of a page at once.
-fn bulk_steps(page: &PageInbox) -> Vec<String> {
-    let name = typed_page(&page.page);
+fn suggest_bulk_commands(page: &PageInbox) -> Vec<String> {
+    let name = quote_page_name(&page.page);
     let mut steps = Vec::new();
     if page.petitions.iter().filter(|petition| petition.standing.is_some()).count() > 1 {
         steps.push(format!("decide many requests at once: djdns requests {name} --approve"));
@@ -387,9 +387,9 @@ fn bulk_steps(page: &PageInbox) -> Vec<String> {
 }
 
 /// A sentence about a page that a key was removed from. `has_left`: that key proposed its own removal.
-pub(crate) fn removed(one: &Removed, has_left: bool, known: &KeyNames) -> String {
+pub(crate) fn describe_key_removal(one: &Removed, has_left: bool, known: &KeyNames) -> String {
     let reason = if one.reason.is_empty() { "" } else { ": " };
-    let page = bare(&one.page);
+    let page = display_domain(&one.page);
     let time = date(one.time);
     let by = known.name_or_abbreviation(&one.by);
     let how = match &one.replaced_by {
@@ -404,7 +404,7 @@ pub(crate) fn removed(one: &Removed, has_left: bool, known: &KeyNames) -> String
         None => "",
         Some(_) => "If that key is not yours, ask the other members. ",
     };
-    output::clean(&format!(
+    output::sanitize(&format!(
         "{how}{reason}{}. {after}Your copy of the page stays, and its names still work",
         one.reason
     ))
@@ -412,11 +412,11 @@ pub(crate) fn removed(one: &Removed, has_left: bool, known: &KeyNames) -> String
 }
 
 /// The advice to follow before a page of peers is trusted.
-const COMPARE: &str = "compare the id with the other participants before you join: anyone can found a page with \
+const COMPARE_ID_ADVICE: &str = "compare the id with the other participants before you join: anyone can found a page with \
                        any name and any keys";
 
 /// A sentence about a page that only peers have, with the command that fetches it.
-fn offered(page: &OfferedPage) -> String {
+fn describe_offered_page(page: &OfferedPage) -> String {
     let OfferedPage { page: name, page_id, peers, replaces, .. } = page;
     let who = match peers {
         0 | 1 => "a peer has".to_owned(),
@@ -428,8 +428,8 @@ fn offered(page: &OfferedPage) -> String {
     // The final dot stays for the root, and after an escaped one.
     let plain = name.strip_suffix('.').filter(|plain| !plain.is_empty() && !plain.ends_with('.'));
     let name = plain.unwrap_or(name);
-    let command = format!("djdns page join {} {page_id}", typed(name));
-    output::clean(&format!("you are a participant of {name}, which {who}: {command}{instead}"))
+    let command = format!("djdns page join {} {page_id}", shell_quote(name));
+    output::sanitize(&format!("you are a participant of {name}, which {who}: {command}{instead}"))
 }
 
 #[cfg(test)]
@@ -443,7 +443,7 @@ mod tests {
             let page = name.to_owned();
             let page_id = "ab".repeat(32);
             let key = String::new();
-            offered(&OfferedPage { page, page_id, key, peers, replaces })
+            describe_offered_page(&OfferedPage { page, page_id, key, peers, replaces })
         };
         let id = "ab".repeat(32);
         assert_eq!(

@@ -36,7 +36,7 @@ pub(crate) fn read(path: &Path, limit: InputLimit<'_>) -> Result<Vec<u8>> {
 ///
 /// # Errors
 /// As [`read`]; or when it is not valid UTF-8.
-pub(crate) fn stdin_text(limit: InputLimit<'_>) -> Result<String> {
+pub(crate) fn read_stdin_text(limit: InputLimit<'_>) -> Result<String> {
     String::from_utf8(read(Path::new("-"), limit)?)
         .map(|text| text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
         .map_err(|_| ClientError::refused("standard input cannot be read: it is not valid UTF-8"))

@@ -5,21 +5,21 @@ use serde::Serialize;
 
 use super::{
     anchor,
-    beginning::{self, Beginning},
+    beginning::{self, OnboardingArgs},
 };
 use crate::{
     beacon::{Invitation, InvitationRefusal},
     cli::{
-        args::Author,
-        context::Context,
-        output::{self, clean},
+        args::SignerArgs,
+        context::CommandContext,
+        output::{self, sanitize},
         terminal,
     },
     client::{
         ClientError, JoinOptions, JoinRequest, JoinedPage, QuestionKind, Result, TrustedPage,
         pages::join, presence::parse_person_name, seats::planned::LoanChoice,
     },
-    text::{bare, shell_word::typed_page},
+    text::{display_domain, shell_word::quote_page_name},
 };
 
 mod returning;
@@ -46,7 +46,7 @@ mod returning;
 #[command(
     after_help = "EXAMPLE\n  djdns join DJDNS:OURCLUB/AAAA… --name ben\n  djdns join DJDNS:OURCLUB/AAAA… --recover\n  djdns join DJDNS:OURCLUB/AAAA… --only-follow"
 )]
-pub(crate) struct Join {
+pub(crate) struct JoinCommand {
     /// The invitation. Without it, the command asks for it, and takes a line that a mail program has wrapped
     #[arg(value_name = "LINE")]
     line: Vec<String>,
@@ -66,16 +66,16 @@ pub(crate) struct Join {
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
-    returning: returning::Returning,
+    returning: returning::RejoinArgs,
     #[command(flatten)]
-    beginning: Beginning,
+    beginning: OnboardingArgs,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Joined {
+struct JoinJson {
     page: String,
     page_id: String,
     /// `held`, or as `page join` reports it.
@@ -87,17 +87,17 @@ struct Joined {
     replaced: Option<String>,
 }
 
-impl Join {
-    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
-        returning::refuse_code_in(&self.line)?;
-        complete_invitation(context, &mut self.line, self.returning.recover)?;
+impl JoinCommand {
+    pub(crate) fn run(mut self, context: &mut CommandContext) -> Result<()> {
+        returning::reject_code_in_arguments(&self.line)?;
+        prompt_for_invitation(context, &mut self.line, self.returning.recover)?;
         join::parse_invitation(&self.line)?;
         let loan = self.lend_to.as_deref().map(|to| LoanChoice::new(to, self.allow_concentration));
         let loan = loan.transpose()?;
-        let code = self.returning.recover.then(|| returning::read_code(context)).transpose()?;
+        let code = self.returning.recover.then(|| returning::read_recovery_code(context)).transpose()?;
         let needs_name = !self.only_follow && code.is_none();
-        let name = if needs_name { beginning::own_name(context, self.name)? } else { None };
-        self.beginning.offer_daemon(context)?;
+        let name = if needs_name { beginning::ask_user_name(context, self.name)? } else { None };
+        self.beginning.offer_to_start_daemon(context)?;
         let options = JoinOptions {
             name,
             key: self.author.key,
@@ -111,7 +111,7 @@ impl Join {
         let name = &trusted.name;
         let page = trusted.page;
         if !context.json {
-            anchor::report(context, &trusted)?;
+            anchor::print_trusted_page(context, &trusted)?;
         }
         if let Some(loan) = loan.as_ref().filter(|_| trusted.is_here())
             && let Err(error) = context.find_member_by_name(&page.to_string(), &loan.delegate)
@@ -119,7 +119,7 @@ impl Join {
             context.warn(format!("{error}\nYour vote is lent only if that person is a member when you are admitted. To choose another person, run this command again"));
         }
         let mut request = self.returning.join(context, &trusted, &options, code.as_ref())?;
-        super::seats::plan(context, &trusted, request.as_ref(), loan.as_ref());
+        super::seats::save_loan_choice(context, &trusted, request.as_ref(), loan.as_ref());
         if !context.json {
             explain_missing_page(context, &trusted, is_inviter_reachable);
         }
@@ -144,7 +144,7 @@ impl Join {
                 } else {
                     context.show_note(format!(
                         "you are admitted\nthis machine now makes changes of {} final for you",
-                        bare(name)
+                        display_domain(name)
                     ));
                 }
             }
@@ -152,7 +152,7 @@ impl Join {
         if !context.json {
             return Ok(());
         }
-        output::print_json(&Joined {
+        output::print_json(&JoinJson {
             page: name.to_string(),
             page_id: page.to_string(),
             state: trusted.joining.as_ref().map_or("held", |joining| &joining.state).to_owned(),
@@ -164,7 +164,7 @@ impl Join {
 }
 
 /// Asks a user at a terminal for an invitation that is missing, or for the rest of one that the shell has cut off.
-fn complete_invitation(context: &Context, lines: &mut Vec<String>, recovers: bool) -> Result<()> {
+fn prompt_for_invitation(context: &CommandContext, lines: &mut Vec<String>, recovers: bool) -> Result<()> {
     let is_cut_off = lines.join(" ").parse::<Invitation>() == Err(InvitationRefusal::Damaged);
 
     if (lines.is_empty() || is_cut_off) && context.may_ask(QuestionKind::Consent) {
@@ -191,25 +191,25 @@ fn complete_invitation(context: &Context, lines: &mut Vec<String>, recovers: boo
     Ok(())
 }
 
-fn explain_missing_page(context: &mut Context, trusted: &TrustedPage, is_inviter_reachable: bool) {
+fn explain_missing_page(context: &mut CommandContext, trusted: &TrustedPage, is_inviter_reachable: bool) {
     let Some(joining) = trusted.joining.as_ref().filter(|_| !trusted.is_here()) else { return };
-    context.show_note(format!("{}\n`djdns status` shows when the page is here", clean(&joining.words)));
+    context.show_note(format!("{}\n`djdns status` shows when the page is here", sanitize(&joining.words)));
     if !is_inviter_reachable && context.find_send_denied_problem().is_none() {
         context.show_note(format!(
             "this invitation does not lead to a machine that is online\n\
              If the page does not arrive, ask your friend for a new line from `djdns invite {}`",
-            typed_page(&trusted.name)
+            quote_page_name(&trusted.name)
         ));
     }
 }
 
 fn explain_request(
-    context: &mut Context,
+    context: &mut CommandContext,
     trusted: &TrustedPage,
     request: &JoinRequest,
     waits: bool,
 ) -> Result<()> {
-    let name = bare(&trusted.name);
+    let name = display_domain(&trusted.name);
     if trusted.is_here() {
         context.show_founding_notice(&trusted.page.to_string())?;
     }

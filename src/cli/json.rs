@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use serde::Serialize;
 
-use super::{output::print_json, retry::WithSetbacks};
+use super::{output::print_json, retry::ReportWithSetbacks};
 use crate::{
     api::{
         light::LightCopyReport,
@@ -19,7 +19,7 @@ use crate::{
 };
 
 #[derive(Serialize)]
-struct WithConnections<T> {
+struct PeersJson<T> {
     #[serde(flatten)]
     report: T,
     #[serde(flatten)]
@@ -27,9 +27,9 @@ struct WithConnections<T> {
 }
 
 #[derive(Serialize)]
-struct WholeStatus {
+struct FullStatusJson {
     #[serde(flatten)]
-    status: WithConnections<Status>,
+    status: PeersJson<Status>,
     #[serde(skip_serializing_if = "Option::is_none")]
     web: Option<SocketAddr>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -41,24 +41,24 @@ struct WholeStatus {
     replaced_names: Vec<String>,
 }
 
-pub(super) fn status(status: UserStatus, light_copies: Vec<LightCopyReport>) -> Result<()> {
+pub(super) fn print_status(status: UserStatus, light_copies: Vec<LightCopyReport>) -> Result<()> {
     let UserStatus { node, superseded, removed, setbacks, connections, web, https, .. } = status;
     let report = Status { superseded, removed, ..compat::status::report(node) };
     let anchors = report.anchors.iter().map(|anchor| anchor.name.clone());
     let replaced_names = anchors.filter(|name| OutsideUse::of_text(name).is_some()).collect();
-    let status = WithConnections { report, connections };
-    let whole = WholeStatus { status, web, https, light_copies, replaced_names };
-    print_json(&WithSetbacks::new(whole, &setbacks))
+    let status = PeersJson { report, connections };
+    let whole = FullStatusJson { status, web, https, light_copies, replaced_names };
+    print_json(&ReportWithSetbacks::new(whole, &setbacks))
 }
 
-pub(super) fn peers(list: PeerList, connections: Option<ConnectionsReport>) -> Result<()> {
-    print_json(&WithConnections { report: compat::peers::list(list), connections })
+pub(super) fn print_peers(list: PeerList, connections: Option<ConnectionsReport>) -> Result<()> {
+    print_json(&PeersJson { report: compat::peers::list(list), connections })
 }
 
-pub(super) fn lookup(lookup: &LookupResult) -> Result<()> {
+pub(super) fn print_lookup(lookup: &LookupResult) -> Result<()> {
     print_json(&compat::lookup::resolution(lookup.clone()))
 }
 
-pub(super) fn explained(explained: &NameExplanation) -> Result<()> {
+pub(super) fn print_explanation(explained: &NameExplanation) -> Result<()> {
     print_json(&compat::lookup::explanation(explained.clone()))
 }

@@ -10,9 +10,9 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    context::Context,
-    output::{self, Paint},
-    table::{Table, label, text},
+    context::CommandContext,
+    output::{self, TextColor},
+    table::{TextTable, label_cell, text_cell},
 };
 use crate::client::{
     ClientError, Identity, Passphrase, QuestionKind, Result,
@@ -32,13 +32,13 @@ pub(crate) mod recovery;
     crate::config::directories::DEFAULTS.keys
 ))]
 #[command(after_help = "EXAMPLE\n  djdns key new alice --passphrase\n  djdns key list")]
-pub(crate) struct Key {
+pub(crate) struct KeyCommand {
     #[command(subcommand)]
-    what: Action,
+    what: KeySubcommand,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum KeySubcommand {
     /// Create an identity key.
     ///
     /// The key file is secret. Keep a copy in another safe place: a lost key can be replaced only by a
@@ -149,31 +149,31 @@ struct KeyJson {
     file: String,
 }
 
-impl Key {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl KeyCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.what {
-            Action::New { name, passphrase } => {
-                let key = context.new_key_with_passphrase(&name, &mut || chosen(&name, passphrase))?;
-                show(context, &key)?;
+            KeySubcommand::New { name, passphrase } => {
+                let key = context.new_key_with_passphrase(&name, &mut || prompt_optional_passphrase(&name, passphrase))?;
+                show_key(context, &key)?;
                 context.show_note(format!(
                     "share the public key. Keep the key file secret\n\
                          You cannot vote without the file, so keep a copy: `djdns key export {name} -o FILE`"
                 ));
                 Ok(())
             }
-            Action::List => list(context),
-            Action::Code { name, key } => recovery::code(context, name.or(key).as_deref()),
-            Action::Replace { name, stolen, keep, resume, yes } => {
+            KeySubcommand::List => list_keys(context),
+            KeySubcommand::Code { name, key } => recovery::print_recovery_code(context, name.or(key).as_deref()),
+            KeySubcommand::Replace { name, stolen, keep, resume, yes } => {
                 let asks = !yes && context.may_ask(QuestionKind::Dialogue);
                 let answers = TheftAnswers { stolen, kept: keep, asks };
                 if resume {
-                    return recovery::resume(context, &answers);
+                    return recovery::resume_replacement(context, &answers);
                 }
-                recovery::replace(context, name.as_deref(), !yes, &answers)
+                recovery::replace_key(context, name.as_deref(), !yes, &answers)
             }
-            Action::Show { name } => show(context, &context.key(name.as_deref())?),
-            Action::Name { name: None, .. } => people(context),
-            Action::Name { name: Some(name), key, forget } => {
+            KeySubcommand::Show { name } => show_key(context, &context.key(name.as_deref())?),
+            KeySubcommand::Name { name: None, .. } => list_named_people(context),
+            KeySubcommand::Name { name: Some(name), key, forget } => {
                 let key = match (key, forget) {
                     (Some(key), _) => context.name_key(&name, &key)?,
                     (None, true) => context.forget_key_name(&name)?,
@@ -189,15 +189,15 @@ impl Key {
                 let is = if forget { "is no longer" } else { "is" };
                 output::print(&format!("{key} {is} {name}\n"))
             }
-            Action::Import { name, file, passphrase } => {
-                let passphrase = &mut || chosen(&name, passphrase);
-                show(
+            KeySubcommand::Import { name, file, passphrase } => {
+                let passphrase = &mut || prompt_optional_passphrase(&name, passphrase);
+                show_key(
                     context,
-                    &context.import_key_with_passphrase(&name, &file, &mut open(&file)?, passphrase)?,
+                    &context.import_key_with_passphrase(&name, &file, &mut open_file_or_stdin(&file)?, passphrase)?,
                 )
             }
-            Action::Export { name, output: None } => output::print(&context.export_key(&name)?),
-            Action::Export { name, output: Some(path) } => {
+            KeySubcommand::Export { name, output: None } => output::print(&context.export_key(&name)?),
+            KeySubcommand::Export { name, output: Some(path) } => {
                 context.export_key_to(&name, &path)?;
                 // A USB stick usually has no permissions that would protect the file.
                 context.show_note(format!(
@@ -210,35 +210,35 @@ impl Key {
     }
 }
 
-fn chosen(name: &str, is_wanted: bool) -> Result<Option<Passphrase>> {
-    is_wanted.then(|| passphrase::chosen(name)).transpose()
+fn prompt_optional_passphrase(name: &str, is_wanted: bool) -> Result<Option<Passphrase>> {
+    is_wanted.then(|| passphrase::prompt_new_passphrase(name)).transpose()
 }
 
-fn open(file: &Path) -> Result<Box<dyn io::Read>> {
+fn open_file_or_stdin(file: &Path) -> Result<Box<dyn io::Read>> {
     if file.as_os_str() == "-" {
         return Ok(Box::new(io::stdin().lock()));
     }
     Ok(Box::new(File::open(file).map_err(|error| ClientError::from_file_error("read", file, &error))?))
 }
 
-fn list(context: &Context) -> Result<()> {
+fn list_keys(context: &CommandContext) -> Result<()> {
     let keys = context.keys()?;
     if context.json {
-        return output::print_json(&keys.iter().map(KeyJson::of).collect::<Vec<_>>());
+        return output::print_json(&keys.iter().map(KeyJson::from_identity).collect::<Vec<_>>());
     }
     if keys.is_empty() {
         context.show_note(Keyring::open(context)?.missing_key_error(None));
     }
-    let mut table = Table::new(["NAME", "KEY", "ENCRYPTED"]);
+    let mut table = TextTable::new(["NAME", "KEY", "ENCRYPTED"]);
     for key in &keys {
         let encrypted = if key.is_encrypted { "yes" } else { "no" };
-        table.row([text(&key.name).painted(Paint::Bold), text(key.key), text(encrypted)]);
+        table.add_row([text_cell(&key.name).with_color(TextColor::Bold), text_cell(key.key), text_cell(encrypted)]);
     }
     output::print(&table.render(context.style))
 }
 
 /// Lists the names that this user has given to other people's keys.
-fn people(context: &Context) -> Result<()> {
+fn list_named_people(context: &CommandContext) -> Result<()> {
     let names = context.key_names()?;
     if context.json {
         let rows: Vec<_> = names.iter().map(|(key, name)| (key.to_string(), name)).collect();
@@ -247,19 +247,19 @@ fn people(context: &Context) -> Result<()> {
     if names.is_empty() {
         context.show_note("you have not named any other person's key");
     }
-    let mut table = Table::new(["NAME", "KEY"]);
+    let mut table = TextTable::new(["NAME", "KEY"]);
     for (key, name) in &names {
-        table.row([text(name).painted(Paint::Bold), text(key)]);
+        table.add_row([text_cell(name).with_color(TextColor::Bold), text_cell(key)]);
     }
     output::print(&table.render(context.style))
 }
 
-fn show(context: &Context, key: &Identity) -> Result<()> {
-    let shown = KeyJson::of(key);
+fn show_key(context: &CommandContext, key: &Identity) -> Result<()> {
+    let shown = KeyJson::from_identity(key);
     if context.json {
         return output::print_json(&shown);
     }
-    let mut table = Table::new(["", ""]);
+    let mut table = TextTable::new(["", ""]);
     let encrypted = if shown.encrypted { "yes" } else { "no" };
     for (what, value) in [
         ("name", &*shown.name),
@@ -267,13 +267,13 @@ fn show(context: &Context, key: &Identity) -> Result<()> {
         ("encrypted", encrypted),
         ("file", &*shown.file),
     ] {
-        table.row([label(what), text(value)]);
+        table.add_row([label_cell(what), text_cell(value)]);
     }
     output::print(&table.render(context.style))
 }
 
 impl KeyJson {
-    fn of(key: &Identity) -> KeyJson {
+    fn from_identity(key: &Identity) -> KeyJson {
         KeyJson {
             name: key.name.clone(),
             key: key.key.to_string(),

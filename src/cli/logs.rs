@@ -3,10 +3,10 @@
 use clap::Args;
 
 use super::{
-    context::Context,
-    output::{self, Paint, Style, clean},
+    context::CommandContext,
+    output::{self, TextColor, TerminalStyle, sanitize},
     status::client_despite_config_error,
-    terminal::Terminal,
+    terminal::TerminalUi,
 };
 use crate::{
     api::report::running::LogLine,
@@ -21,7 +21,7 @@ use crate::{
 /// the configuration has `query-log = true`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns logs --lines 20\n  djdns logs --follow")]
-pub(crate) struct Logs {
+pub(crate) struct LogsCommand {
     /// Wait for new lines and print them, until Ctrl-C
     #[arg(short, long)]
     follow: bool,
@@ -30,13 +30,13 @@ pub(crate) struct Logs {
     lines: Option<usize>,
 }
 
-impl Logs {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl LogsCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Err(error) = context.data_dir()
             && let Some(client) = client_despite_config_error(context)
         {
             context.warn(error);
-            **context = client.with_ui(Terminal::new(context.quiet));
+            **context = client.with_ui(TerminalUi::new(context.quiet));
         }
 
         let mut part = context.fetch_log_lines(None)?;
@@ -46,14 +46,14 @@ impl Logs {
             if context.json {
                 return output::print_json(&part);
             }
-            let text: String = part.lines.iter().map(|line| shown(line, context.style)).collect();
+            let text: String = part.lines.iter().map(|line| format_log_line(line, context.style)).collect();
             return context.print_paged(&text);
         }
         loop {
             for line in &part.lines {
                 match context.json {
                     true => output::print_json(line)?,
-                    false => output::print(&shown(line, context.style))?,
+                    false => output::print(&format_log_line(line, context.style))?,
                 }
             }
             part = context.fetch_log_lines(Some(part.next))?;
@@ -62,14 +62,14 @@ impl Logs {
 }
 
 /// One log line, without line feeds and control characters.
-fn shown(line: &LogLine, style: Style) -> String {
+fn format_log_line(line: &LogLine, style: TerminalStyle) -> String {
     let paint = match LogLevel::from_log_line(line) {
-        LogLevel::Error => Paint::Bad,
-        LogLevel::Warning => Paint::Notice,
-        LogLevel::Info => Paint::Dim,
+        LogLevel::Error => TextColor::Bad,
+        LogLevel::Warning => TextColor::Notice,
+        LogLevel::Info => TextColor::Dim,
     };
     let LogLine { time, level, message, .. } = line;
-    let message = crate::text::plain_text::one_line(&clean(message));
+    let message = crate::text::plain_text::join_lines(&sanitize(message));
     format!("{} {} {message}\n", date(*time), style.paint(paint, &format!("{level:5}")))
 }
 
@@ -85,6 +85,6 @@ mod tests {
             target: "djdns".into(),
             message: "a\x1b[2J\nb".into(),
         };
-        assert_eq!(shown(&line, Style::plain()), "2027-01-15T08:00:00Z warn  a\u{fffd}[2J. b\n");
+        assert_eq!(format_log_line(&line, TerminalStyle::plain()), "2027-01-15T08:00:00Z warn  a\u{fffd}[2J. b\n");
     }
 }

@@ -6,13 +6,13 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use super::{
-    args::{self, Author},
-    context::Context,
+    args::{self, SignerArgs},
+    context::CommandContext,
     key::recovery,
     output,
 };
 use crate::{
-    cli::table::Table,
+    cli::table::TextTable,
     client::{
         AddMachineOptions, ClientError, MemberMachine, MemberMachines, QuestionKind,
         RemoveMachineOptions, Result,
@@ -23,7 +23,7 @@ use crate::{
     },
     clock,
     governance::machines::is_same_name,
-    text::{copied_home, machines as text, plain_text::clean, shell_word::typed_page},
+    text::{copied_home, machines as text, plain_text::sanitize, shell_word::quote_page_name},
     time::Timestamp,
 };
 
@@ -35,21 +35,21 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns machines\n  djdns machines add --name kitchen\n  djdns machines remove mac --lost"
 )]
-pub(crate) struct Machines {
+pub(crate) struct MachinesCommand {
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<MachinesSubcommand>,
     /// Only this club: its name, or the first digits of its id [default: all your clubs]
     #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
     club: Option<String>,
     /// After you have copied the data from another machine: say whether that machine stays in use
     #[arg(long, value_name = "ANSWER")]
-    old_machine: Option<OldMachine>,
+    old_machine: Option<OldMachineAnswer>,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-enum OldMachine {
+enum OldMachineAnswer {
     /// It never runs djdns again, and this machine takes its place
     Gone,
     /// You use both. This machine gets a new node key, restarts the daemon, and becomes a further machine in your clubs
@@ -57,7 +57,7 @@ enum OldMachine {
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum MachinesSubcommand {
     /// Add this machine, or rename it.
     ///
     /// Your key has to be on this machine. No vote is needed.
@@ -107,36 +107,36 @@ struct MachineJson<'a> {
     added: Option<u64>,
 }
 
-impl OldMachine {
-    fn give(self, context: &mut Context) -> Result<()> {
+impl OldMachineAnswer {
+    fn apply_answer(self, context: &mut CommandContext) -> Result<()> {
         match self {
-            OldMachine::Gone => {
+            OldMachineAnswer::Gone => {
                 context.confirm_old_machine_gone()?;
-                context.show_note(copied_home::HAS_REPLACED);
+                context.show_note(copied_home::REPLACED_OLD_MACHINE_NOTE);
             }
-            OldMachine::Stays => {
+            OldMachineAnswer::Stays => {
                 let program = env::current_exe().map_err(ClientError::refused)?;
                 for list in context.become_additional_machine(&program)? {
-                    context.show_note(text::added(&list));
+                    context.show_note(text::describe_added_machine(&list));
                 }
-                context.show_note(copied_home::IS_FURTHER);
+                context.show_note(copied_home::ADDITIONAL_MACHINE_NOTE);
             }
         }
         Ok(())
     }
 }
 
-impl Machines {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl MachinesCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(answer) = self.old_machine {
-            answer.give(context)?;
+            answer.apply_answer(context)?;
             if !context.json {
                 return Ok(());
             }
         }
 
         let club = match &self.action {
-            Some(Action::Add { club, .. } | Action::Remove { club, .. }) => club.clone(),
+            Some(MachinesSubcommand::Add { club, .. } | MachinesSubcommand::Remove { club, .. }) => club.clone(),
             None => None,
         };
         // `list` is no subcommand, because a club may have that name.
@@ -158,14 +158,14 @@ impl Machines {
         }
         let lists = match self.action {
             None if context.json => lists,
-            None => return output::print(&listing(context, &lists, clock::timestamp())?),
-            Some(Action::Add { name, .. }) => add(context, &lists, name.as_deref())?,
-            Some(Action::Remove { name, lost, .. }) => remove(context, &lists, &name, lost)?,
+            None => return output::print(&render_machine_lists(context, &lists, clock::timestamp())?),
+            Some(MachinesSubcommand::Add { name, .. }) => add(context, &lists, name.as_deref())?,
+            Some(MachinesSubcommand::Remove { name, lost, .. }) => remove(context, &lists, &name, lost)?,
         };
         if context.json {
             let mut clubs = Vec::new();
             for list in &lists {
-                clubs.push(ClubJson::of(list, &club_machines(context, list)?.0));
+                clubs.push(ClubJson::new(list, &list_club_machines(context, list)?.0));
             }
             output::print_json(&clubs)?;
         }
@@ -174,7 +174,7 @@ impl Machines {
 }
 
 impl<'a> ClubJson<'a> {
-    fn of(list: &'a MemberMachines, all: &[(String, MemberMachineStatus)]) -> ClubJson<'a> {
+    fn new(list: &'a MemberMachines, all: &[(String, MemberMachineStatus)]) -> ClubJson<'a> {
         let report = |(_, status): &(String, MemberMachineStatus)| {
             serde_json::json!({
                 "participant": status.member.to_string(),
@@ -202,8 +202,8 @@ impl<'a> ClubJson<'a> {
 }
 
 /// The machines of a club with their members' names, the user's machines first, and the number of members that are left out.
-fn club_machines(
-    context: &mut Context,
+fn list_club_machines(
+    context: &mut CommandContext,
     list: &MemberMachines,
 ) -> Result<(Vec<(String, MemberMachineStatus)>, usize)> {
     let page = list.page_id.to_string();
@@ -213,7 +213,7 @@ fn club_machines(
         .iter()
         .map(|member| member.key)
         .collect();
-    let known = context.people();
+    let known = context.load_key_names();
     let machines = context
         .machine_states(&page, &members)
         .into_iter()
@@ -221,12 +221,12 @@ fn club_machines(
     Ok((machines.collect(), members.len().saturating_sub(MEMBERS_LISTED_MAX)))
 }
 
-fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> Result<String> {
+fn render_machine_lists(context: &mut CommandContext, lists: &[MemberMachines], now: Timestamp) -> Result<String> {
     let details = context.details;
     let mut lines = Vec::new();
     for list in lists {
-        let (all, more) = club_machines(context, list)?;
-        let club = typed_page(&list.page);
+        let (all, more) = list_club_machines(context, list)?;
+        let club = quote_page_name(&list.page);
         let has_several_keys =
             lists.iter().filter(|other| other.page_id == list.page_id).count() > 1;
         let member = if details || has_several_keys {
@@ -241,7 +241,7 @@ fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> R
         let width = list
             .machines
             .iter()
-            .map(|machine| super::wrap::seen(&label(machine)))
+            .map(|machine| super::wrap::display_width(&label(machine)))
             .max()
             .unwrap_or(0);
         for machine in &list.machines {
@@ -251,8 +251,8 @@ fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> R
                 .and_then(|(_, status)| status.describe_state());
             let state = state.map(|state| format!("; {state}")).unwrap_or_default();
             let label = label(machine);
-            let padding = " ".repeat(width - super::wrap::seen(&label));
-            lines.push(format!("  {label}{padding}  {}{state}", text::about(machine, now)));
+            let padding = " ".repeat(width - super::wrap::display_width(&label));
+            lines.push(format!("  {label}{padding}  {}{state}", text::describe_machine(machine, now)));
             lines.extend(details.then(|| format!("    {}", machine.node)));
         }
         if list.this_machine().is_none() {
@@ -263,13 +263,13 @@ fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> R
             lines.push(format!("to name this machine: `djdns machines add {club} --name NAME`"));
         }
 
-        let mut table = Table::new(["", "", "", ""]);
+        let mut table = TextTable::new(["", "", "", ""]);
         for (member, status) in
             all.iter().filter(|(_, status)| lists.iter().all(|own| own.member != status.member))
         {
-            table.row(
+            table.add_row(
                 ["", member, &status.machine.name, &status.describe_state().unwrap_or_default()]
-                    .map(super::table::text),
+                    .map(super::table::text_cell),
             );
         }
         let (_, rows) = table.lines(context.style);
@@ -284,7 +284,7 @@ fn listing(context: &mut Context, lists: &[MemberMachines], now: Timestamp) -> R
 }
 
 fn add(
-    context: &mut Context,
+    context: &mut CommandContext,
     lists: &[MemberMachines],
     name: Option<&str>,
 ) -> Result<Vec<MemberMachines>> {
@@ -293,14 +293,14 @@ fn add(
         let options =
             AddMachineOptions { key: Some(list.member.to_string()), name: name.map(str::to_owned) };
         let list = context.add_this_machine(&list.page_id.to_string(), &options)?;
-        say(context, &text::added(&list))?;
+        print_result(context, &text::describe_added_machine(&list))?;
         changed.push(list);
     }
     Ok(changed)
 }
 
 fn remove(
-    context: &mut Context,
+    context: &mut CommandContext,
     lists: &[MemberMachines],
     name: &str,
     is_lost: bool,
@@ -310,7 +310,7 @@ fn remove(
     let Some(node) = named.next().map(|machine| machine.node) else {
         return Err(ClientError::not_found(format!(
             "you have no machine called `{}`\n`djdns machines` lists your machines",
-            clean(name)
+            sanitize(name)
         )));
     };
     if named.any(|machine| machine.node != node) {
@@ -323,13 +323,13 @@ fn remove(
     {
         let options = RemoveMachineOptions { key: Some(list.member.to_string()), is_lost };
         let removal = context.remove_machine(&list.page_id.to_string(), node, &options)?;
-        say(context, &text::removed(&removal, is_lost))?;
+        print_result(context, &text::describe_removed_machine(&removal, is_lost))?;
         changed.push(removal.remaining);
     }
-    say(context, text::KEY_STAYS)?;
+    print_result(context, text::KEY_STAYS_WARNING)?;
     let command = "`djdns key replace`";
     if !is_lost {
-        say(context, &format!("If it is lost or stolen, replace your key: {command}"))?;
+        print_result(context, &format!("If it is lost or stolen, replace your key: {command}"))?;
     } else if context.may_ask(QuestionKind::Dialogue)
         && context.confirm("Replace your key now? The other members have to vote for that")?
     {
@@ -338,15 +338,15 @@ fn remove(
             .into_iter()
             .find(|own| changed.iter().any(|list| list.member == own.key));
         let answers = TheftAnswers { asks: true, ..TheftAnswers::default() };
-        recovery::replace(context, own.as_ref().map(|own| own.name.as_str()), false, &answers)?;
+        recovery::replace_key(context, own.as_ref().map(|own| own.name.as_str()), false, &answers)?;
     } else {
-        say(context, &format!("To prevent that, replace your key: {command}"))?;
+        print_result(context, &format!("To prevent that, replace your key: {command}"))?;
     }
     Ok(changed)
 }
 
 /// Prints a result. Beside JSON it is a note.
-fn say(context: &Context, sentence: &str) -> Result<()> {
+fn print_result(context: &CommandContext, sentence: &str) -> Result<()> {
     if context.json {
         context.show_note(sentence);
         return Ok(());
@@ -355,18 +355,18 @@ fn say(context: &Context, sentence: &str) -> Result<()> {
 }
 
 /// Replaces lost machines before a report, which would otherwise name them as a problem.
-pub(super) fn replace_gone(context: &mut Context) {
+pub(super) fn replace_lost_machines(context: &mut CommandContext) {
     if let Err(error) = crate::client::gone_machines::replace_gone_machines(context, false) {
         tracing::debug!(%error, "the lost machines cannot be replaced yet");
     }
 }
 
 /// Merges the settings of the user's machines after a command, or says that this needs the passphrase.
-pub(super) fn merge(context: &mut Context) {
+pub(super) fn merge_machine_settings(context: &mut CommandContext) {
     for page in context.merge_machines_silently() {
         context.show_hint(format!(
             "{}\nRun `djdns machines` to keep the changes of both",
-            text::unmerged(&page)
+            text::describe_unmerged_settings(&page)
         ));
     }
 }

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 
 use clap::Args;
 
-use super::context::Context;
+use super::context::CommandContext;
 use crate::{
     client::{ClientError, Result, signing},
     mcp::{self, Toolbox},
@@ -18,7 +18,7 @@ use crate::{
 /// It signs nothing with your keys unless you give --propose-as, and it never votes.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns mcp")]
-pub(crate) struct Mcp {
+pub(crate) struct McpCommand {
     /// Let the assistant propose changes of names with this key, without a vote
     #[arg(long, value_name = "KEY")]
     propose_as: Option<String>,
@@ -27,8 +27,8 @@ pub(crate) struct Mcp {
     from: Option<String>,
 }
 
-impl Mcp {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl McpCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let proposer =
             self.propose_as.map(|key| signing::unlock_signer(context, Some(&key))).transpose()?;
         if io::stdin().is_terminal() {

@@ -5,9 +5,9 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::{
-    context::Context,
+    context::CommandContext,
     input,
-    output::{self, Style, clean},
+    output::{self, TerminalStyle, sanitize},
     page::accept,
     sentences,
 };
@@ -20,7 +20,7 @@ use crate::{
     },
     governance::operation::NewParticipant,
     key::Signature,
-    text::{bare, shell_word::typed_page, shortened},
+    text::{display_domain, shell_word::quote_page_name, truncate_with_length},
     util::{
         plural::{joined, texts},
         text_file,
@@ -28,14 +28,14 @@ use crate::{
 };
 
 /// The most bytes of a list of people (choice: thousands of lines).
-const LIST_BYTES_MAX: u64 = 1 << 20;
+const LIST_FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// The most characters of a line that an error shows (choice: more than a key with its code).
 const LINE_CHARS_MAX: usize = 400;
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Report {
+struct MemberProposalsJson {
     page: String,
     batch: Option<String>,
     /// One operation for each person.
@@ -43,7 +43,7 @@ struct Report {
 }
 
 /// The names of the command line, followed by the lines of a file.
-pub(crate) fn with_file(mut names: Vec<String>, file: Option<&Path>) -> Result<Vec<String>> {
+pub(crate) fn append_names_from_file(mut names: Vec<String>, file: Option<&Path>) -> Result<Vec<String>> {
     if let Some(file) = file {
         let lines = read_lines(file)?;
         let is_header = |text: &str| {
@@ -58,7 +58,7 @@ pub(crate) fn with_file(mut names: Vec<String>, file: Option<&Path>) -> Result<V
 /// The lines of a file with their numbers, without empty lines and comments.
 fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
     let limit = InputLimit {
-        bytes: LIST_BYTES_MAX,
+        bytes: LIST_FILE_BYTES_MAX,
         of: "a list of people",
         remedy: "Write one person on each line",
     };
@@ -70,7 +70,7 @@ fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
     let mut lines = Vec::new();
     for (index, line) in text.lines().map(str::trim).enumerate() {
         if !line.is_empty() && !line.starts_with('#') {
-            lines.push((index + 1, shortened(clean(line), LINE_CHARS_MAX)));
+            lines.push((index + 1, truncate_with_length(sanitize(line), LINE_CHARS_MAX)));
         }
     }
 
@@ -83,7 +83,7 @@ fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
 }
 
 /// The people of a file that has `KEY[=POWER] CODE` on each line.
-pub(crate) fn read_newcomers(context: &mut Context, file: &Path) -> Result<Vec<NewParticipant>> {
+pub(crate) fn read_newcomers(context: &mut CommandContext, file: &Path) -> Result<Vec<NewParticipant>> {
     let mut people = Vec::new();
 
     for (number, line) in read_lines(file)? {
@@ -106,11 +106,11 @@ fn parse_newcomer(line: &str) -> Result<(String, u32, Signature), String> {
     };
 
     let (key, power) = parse::parse_key_and_power(person)?;
-    Ok((key, power, accept::read(code)?))
+    Ok((key, power, accept::parse_acceptance_code(code)?))
 }
 
 /// The line below a list of members that is cut. Empty for a whole list.
-pub(crate) fn unlisted(listed: usize, members: usize) -> String {
+pub(crate) fn describe_unlisted(listed: usize, members: usize) -> String {
     if listed >= members {
         return String::new();
     }
@@ -120,9 +120,9 @@ pub(crate) fn unlisted(listed: usize, members: usize) -> String {
 }
 
 /// Prints the ids to vote on to standard output, and the proposal to standard error.
-pub(crate) fn show(context: &mut Context, page: &str, proposed: &ProposedMembers) -> Result<()> {
+pub(crate) fn print_proposed_members(context: &mut CommandContext, page: &str, proposed: &ProposedMembers) -> Result<()> {
     if context.json {
-        return output::print_json(&Report {
+        return output::print_json(&MemberProposalsJson {
             page: proposed.page.to_string(),
             batch: proposed.batch.map(|batch| batch.to_string()),
             operations: texts(&proposed.proposals),
@@ -130,23 +130,23 @@ pub(crate) fn show(context: &mut Context, page: &str, proposed: &ProposedMembers
     }
 
     output::print(&(texts(&proposed.vote_on).join("\n") + "\n"))?;
-    describe(context, page, &proposed.vote_on)
+    print_proposal_details(context, page, &proposed.vote_on)
 }
 
 /// Says what these proposals and batches do, and how the other members vote on them.
-pub(crate) fn describe(context: &mut Context, page: &str, ids: &[Id]) -> Result<()> {
+pub(crate) fn print_proposal_details(context: &mut CommandContext, page: &str, ids: &[Id]) -> Result<()> {
     if context.quiet {
         return Ok(());
     }
 
-    let known = context.people();
+    let known = context.load_key_names();
     let reviews = context.fetch_reviews(page, ids.iter().copied())?;
     let mut needs_votes = false;
     for review in ids.iter().filter_map(|id| reviews.get(*id)) {
-        context.show_note(sentences::paragraph(review, &known, Style::plain()).trim_end());
+        context.show_note(sentences::render_review(review, &known, TerminalStyle::plain()).trim_end());
 
         if let Some(votes) = &review.votes {
-            context.show_note(format!("  {}", clean(&votes.line(known.reader()))));
+            context.show_note(format!("  {}", sanitize(&votes.line(known.reader()))));
             needs_votes |= !votes.is_accepted;
         }
     }
@@ -154,7 +154,7 @@ pub(crate) fn describe(context: &mut Context, page: &str, ids: &[Id]) -> Result<
     if needs_votes {
         context.show_note(format!(
             "the other members approve all of this with `djdns vote {} {}`",
-            typed_page(page),
+            quote_page_name(page),
             joined(ids.iter().map(Id::short), " ")
         ));
     }
@@ -162,7 +162,7 @@ pub(crate) fn describe(context: &mut Context, page: &str, ids: &[Id]) -> Result<
 }
 
 /// Finishes the user's admissions. With `reminds`, also names the admissions that need her.
-pub(crate) fn finish_admissions(context: &mut Context, reminds: bool) {
+pub(crate) fn finish_admissions(context: &mut CommandContext, reminds: bool) {
     // A script may want to choose another node, so it has to ask for this step.
     let left = if context.json || context.quiet {
         context.pages_to_host().unwrap_or_default()
@@ -171,11 +171,11 @@ pub(crate) fn finish_admissions(context: &mut Context, reminds: bool) {
         for page in &admissions.finished {
             context.show_note(format!(
                 "you were admitted to {0}\nthis machine now makes changes of {0} final for you",
-                bare(page)
+                display_domain(page)
             ));
         }
         for page in &admissions.lent {
-            context.show_note(format!("you were admitted to {}", bare(page)));
+            context.show_note(format!("you were admitted to {}", display_domain(page)));
         }
         admissions.left
     };
@@ -184,7 +184,7 @@ pub(crate) fn finish_admissions(context: &mut Context, reminds: bool) {
         context.show_note(format!(
             "note: you were admitted to {0}\n\
              Run `djdns host {0}`, so that this machine makes its changes final for you",
-            typed_page(page)
+            quote_page_name(page)
         ));
     }
 }

@@ -5,7 +5,7 @@ use std::env;
 use clap::Args;
 use serde_json::json;
 
-use super::{context::Context, open::Open, output};
+use super::{context::CommandContext, open::OpenCommand, output};
 use crate::{
     client::{ClientError, Result},
     console::assets::ICON,
@@ -17,7 +17,7 @@ use crate::{
 /// The entry opens the console. The install scripts add it, and `djdns uninstall` removes it. Only on Linux and Windows.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns menu\n  djdns menu --off")]
-pub(crate) struct Menu {
+pub(crate) struct MenuCommand {
     /// Remove the entry
     #[arg(long)]
     off: bool,
@@ -26,10 +26,10 @@ pub(crate) struct Menu {
     open: bool,
 }
 
-impl Menu {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl MenuCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.open {
-            return Open::from_menu().run(context).inspect_err(show_on_desktop);
+            return OpenCommand::from_menu().run(context).inspect_err(show_error_on_desktop);
         }
         let program = env::current_exe().map_err(ClientError::refused)?;
         if !self.off {
@@ -52,9 +52,9 @@ impl Menu {
     }
 }
 
-fn show_on_desktop(error: &ClientError) {
+fn show_error_on_desktop(error: &ClientError) {
     let title = "djdns cannot open the console";
-    let text = output::clean(&error.to_string());
+    let text = output::sanitize(&error.to_string());
     // The first program that is installed shows it.
     let commands = desktop::notice_commands(Platform::CURRENT, title, &text);
     let _ = commands.into_iter().find_map(|mut command| command.status().ok());

@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::{
-    context::{Context, commands},
+    context::{CommandContext, commands},
     hooks::FeatureNameCommand,
 };
 use crate::client::Result;
@@ -22,17 +22,17 @@ pub(crate) struct NameCommand {
 
 commands! {
     enum Action {
-        Claim(claims::Claim),
-        List(claims::List),
-        Follow(claims::Follow),
-        Release(claims::Release),
+        Claim(claims::ClaimCommand),
+        List(claims::ListClaimsCommand),
+        Follow(claims::FollowAddressCommand),
+        Release(claims::ReleaseCommand),
         #[command(flatten)]
         Feature(FeatureNameCommand),
     }
 }
 
 impl NameCommand {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         self.action.run(context)
     }
 }

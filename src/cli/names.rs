@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 
 use super::{
     args,
-    context::Context,
+    context::CommandContext,
     output,
-    propose::{self, Casting, batch},
+    propose::{self, ProposerArgs, batch},
     sentences,
-    table::{Table, text},
+    table::{TextTable, text_cell},
     zone,
 };
 use crate::{
@@ -20,18 +20,18 @@ use crate::{
         propose::{apply::FileImport, hosts::SuffixPolicy, rename::rename},
     },
     page::name::Name,
-    text::bare,
+    text::display_domain,
 };
 
 /// The names of one page in a list (choice: a search finds the other names).
-const NAMES_SHOWN: usize = 2000;
+const NAMES_PER_PAGE_MAX: usize = 2000;
 
 /// List your names and what they lead to; rename or import names.
 ///
 /// The list also shows what waits for votes, and which names lead nowhere. `djdns page export` prints a zone file.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns names ff.ct --find brick")]
-pub(crate) struct Names {
+pub(crate) struct NamesCommand {
     /// Only this page: its name, or the first digits of its id [default: all your pages]
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: Option<String>,
@@ -39,11 +39,11 @@ pub(crate) struct Names {
     #[arg(long, value_name = "TEXT")]
     find: Option<String>,
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<NamesSubcommand>,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum NamesSubcommand {
     /// List the names. This is the default.
     #[command(hide = true, alias = "ls", after_help = "EXAMPLE\n  djdns names list")]
     List,
@@ -61,7 +61,7 @@ enum Action {
         /// The new name, in the same page
         new: String,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
     /// Add the names of a hosts file, or make a page match a zone file, with one vote.
     ///
@@ -86,16 +86,16 @@ enum Action {
         #[arg(long, value_name = "DOMAIN", value_parser = args::parse_name)]
         ending: Option<Name>,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
 }
 
-impl Names {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl NamesCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let list_changes = !context.json;
         match self.action {
-            None | Some(Action::List) => list(context, self.page, &self.find.unwrap_or_default()),
-            Some(Action::Rename { old, new, casting }) => {
+            None | Some(NamesSubcommand::List) => list(context, self.page, &self.find.unwrap_or_default()),
+            Some(NamesSubcommand::Rename { old, new, casting }) => {
                 let options = ProposeOptions { list_changes, ..casting.options() };
                 let proposed = rename(context, &old, &new, &options).map_err(|error| {
                     advise_request(error, "set NEW TYPE DATA --and 'delete OLD'")
@@ -107,14 +107,14 @@ impl Names {
                 }
                 batch::show(context, &proposed, false)
             }
-            Some(Action::Import { file, dry_run, yes, prune, ending, casting }) => {
+            Some(NamesSubcommand::Import { file, dry_run, yes, prune, ending, casting }) => {
                 let page = context.resolve_club(self.page)?;
                 let options = ApplyOptions {
                     propose: ProposeOptions { list_changes, ..casting.options() },
                     dry_run,
                     yes,
                 };
-                propose::apply(
+                propose::apply_zone_file(
                     context,
                     &page,
                     &FileImport {
@@ -138,11 +138,11 @@ fn advise_request(error: ClientError, request: &str) -> ClientError {
     ClientError::refused(format!(
         "{key} is not a member of {}, and so can only request changes\n\
          To ask the members: `djdns request {command_page} {request}`",
-        bare(page)
+        display_domain(page)
     ))
 }
 
-fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {
+fn list(context: &mut CommandContext, page: Option<String>, find: &str) -> Result<()> {
     let pages = page.map_or_else(|| context.own_page_ids(), |page| Ok(vec![page]))?;
     if pages.is_empty() {
         context.show_note("you have no names of your own yet. To begin: `djdns found mylab --alone`. For the demonstration: `djdns names ff.ct`");
@@ -151,21 +151,21 @@ fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {
     let mut out = String::new();
     let mut reports = Vec::new();
     for page in pages {
-        let options = NamesOptions::default().find(find).limit(NAMES_SHOWN);
+        let options = NamesOptions::default().find(find).limit(NAMES_PER_PAGE_MAX);
         let NameList { page: origin, names, more, page_id } = context.names(&page, &options)?;
 
         if context.json {
-            let names: Vec<Value> = names.iter().map(report).collect();
+            let names: Vec<Value> = names.iter().map(name_to_json).collect();
             reports.push(json!({ "page": origin.to_string(), "page_id": page_id, "names": names, "more": more }));
         } else if names.is_empty() && find.is_empty() {
             context.show_note(format!(
                 "{0} has no names yet. To add a name: `djdns set NAME.{0} ADDRESS`",
-                bare(&origin)
+                display_domain(&origin)
             ));
         } else if names.is_empty() {
-            context.show_note(format!("no name of {} has `{find}`", bare(&origin)));
+            context.show_note(format!("no name of {} has `{find}`", display_domain(&origin)));
         } else {
-            out += &table(context, &page, &names)?;
+            out += &render_table(context, &page, &names)?;
             if more > 0 {
                 out += &format!("and {more} more, which --find searches too\n");
             }
@@ -174,7 +174,7 @@ fn list(context: &mut Context, page: Option<String>, find: &str) -> Result<()> {
     if context.json { output::print_json(&reports) } else { context.print_paged(&out) }
 }
 
-fn report(name: &ListedName) -> Value {
+fn name_to_json(name: &ListedName) -> Value {
     let records: Vec<Value> = name
         .records
         .iter()
@@ -190,20 +190,20 @@ fn report(name: &ListedName) -> Value {
     })
 }
 
-fn table(context: &mut Context, page: &str, names: &[ListedName]) -> Result<String> {
+fn render_table(context: &mut CommandContext, page: &str, names: &[ListedName]) -> Result<String> {
     let mut ids: Vec<_> = names.iter().flat_map(|name| name.proposals.clone()).collect();
     ids.sort_unstable();
     ids.dedup();
     let reviews = context.fetch_reviews(page, ids)?;
-    let known = context.people();
+    let known = context.load_key_names();
 
-    let mut table = Table::new(["NAME", "KIND", "LEADS TO"]);
+    let mut table = TextTable::new(["NAME", "KIND", "LEADS TO"]);
     for name in names {
         let state = if name.is_final { "" } else { " (not final yet)" };
         let mut lines: Vec<(String, String)> = name
             .descriptions()
             .iter()
-            .map(|record| (record.label.to_lowercase(), format!("{}{state}", record.in_full())))
+            .map(|record| (record.label.to_lowercase(), format!("{}{state}", record.value_with_detail())))
             .collect();
         if name.more > 0 {
             lines.push((String::new(), format!("and {} more", name.more)));
@@ -211,7 +211,7 @@ fn table(context: &mut Context, page: &str, names: &[ListedName]) -> Result<Stri
         lines.extend(name.fault.clone().map(|fault| ("dead".to_owned(), fault)));
         for id in &name.proposals {
             let aim =
-                reviews.get(*id).map(|review| sentences::line(&review.description.aim(), &known));
+                reviews.get(*id).map(|review| sentences::render_text(&review.description.aim(), &known));
             lines.push((
                 "proposed".to_owned(),
                 format!("{} waits for votes {}", id.short(), aim.unwrap_or_default()),
@@ -219,7 +219,7 @@ fn table(context: &mut Context, page: &str, names: &[ListedName]) -> Result<Stri
         }
 
         for (kind, value) in lines {
-            table.row([text(bare(&name.name)), text(kind), text(output::clean(&value))]);
+            table.add_row([text_cell(display_domain(&name.name)), text_cell(kind), text_cell(output::sanitize(&value))]);
         }
     }
     Ok(table.render(context.style))

@@ -4,7 +4,7 @@ use std::{net::Ipv4Addr, sync::Arc};
 
 use clap::Args;
 
-use super::{context::Context, hooks::CliHooks, output};
+use super::{context::CommandContext, hooks::CliHooks, output};
 use crate::{
     api::problem::BindFailure,
     client::{ClientError, Result, parse},
@@ -31,7 +31,7 @@ use crate::{
 /// command ends with Ctrl-C, or half an hour after the browser's last request.
 #[derive(Args, Default)]
 #[command(after_help = "EXAMPLE\n  djdns open --print")]
-pub(crate) struct Open {
+pub(crate) struct OpenCommand {
     /// The name of a site or a service, such as www.ourclub
     #[arg(value_parser = parse::parse_name_or_url)]
     name: Option<Name>,
@@ -46,13 +46,13 @@ pub(crate) struct Open {
     needs_browser: bool,
 }
 
-impl Open {
+impl OpenCommand {
     /// Opens the console for a user without a terminal.
-    pub(super) fn from_menu() -> Open {
-        Open { needs_browser: true, ..Open::default() }
+    pub(super) fn from_menu() -> OpenCommand {
+        OpenCommand { needs_browser: true, ..OpenCommand::default() }
     }
 
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(name) = &self.name {
             let url = Features::web_url(context, name)?;
             if let Some(web) = context.find_web_target(name)?.filter(|web| web.trouble().is_some()) {
@@ -63,13 +63,13 @@ impl Open {
                     &serde_json::json!({ "name": name.to_string(), "url": url }),
                 );
             }
-            return self.show_site(context, name, &url);
+            return self.open_site(context, name, &url);
         }
         context.allow_creating_default_dir()?;
         // Fails early if there is neither a daemon nor a data directory.
         context.node_status()?;
         context.disconnect();
-        let http = self.listen()?;
+        let http = self.bind_console_socket()?;
         let site = Arc::new(ConsoleSite::new(context.options()));
         let serving = Serving::standalone(|runtime| {
             let admits: Admits = Arc::new(|client| client.is_loopback());
@@ -78,7 +78,7 @@ impl Open {
         let serving = serving
             .map_err(|error| ClientError::refused(format!("the console cannot start: {error}")))?;
         let address = format!("http://{}/{}", serving.address(), site.entrance());
-        self.show(context, &address)?;
+        self.open_or_print_url(context, &address)?;
         context.show_note("the console is open until you press Ctrl-C");
         while site.idle_for() < CONSOLE_IDLE {
             clock::pause(CONSOLE_IDLE.saturating_sub(site.idle_for()));
@@ -89,7 +89,7 @@ impl Open {
     }
 
     /// Binds the console's socket. A chosen port that is taken is an error: a tunnel to it would lead to another program.
-    fn listen(&self) -> Result<Http> {
+    fn bind_console_socket(&self) -> Result<Http> {
         let address = (Ipv4Addr::LOCALHOST, self.port.unwrap_or(0)).into();
 
         Http::bind(address).map_err(|error| {
@@ -104,21 +104,21 @@ impl Open {
     }
 
     /// Opens a site in a browser that finds it, or says what to do. `url` has a name below `localhost`.
-    fn show_site(&self, context: &mut Context, name: &Name, url: &str) -> Result<()> {
+    fn open_site(&self, context: &mut CommandContext, name: &Name, url: &str) -> Result<()> {
         let finds =
             if self.print { FindsLocalhost::Yes } else { browser::default_finds_localhost() };
         let https =
             if finds == FindsLocalhost::Yes { None } else { Features::https_url(context, name)? };
         context.disconnect();
         if let Some(https) = https {
-            return self.show(context, &https).map(drop);
+            return self.open_or_print_url(context, &https).map(drop);
         }
         if finds == FindsLocalhost::No {
             let other = browser::start_other(url);
-            context.show_note(without_safari(name, other));
+            context.show_note(describe_safari_workaround(name, other));
             return if other.is_some() { Ok(()) } else { output::print(&format!("{url}\n")) };
         }
-        if self.show(context, url)? && finds == FindsLocalhost::Unknown {
+        if self.open_or_print_url(context, url)? && finds == FindsLocalhost::Unknown {
             context.show_note(format!(
                 "note: if the browser does not find the name, open {url} in Firefox or Chrome"
             ));
@@ -127,7 +127,7 @@ impl Open {
     }
 
     /// Opens an address in the browser, or else prints it. Returns whether a browser was started.
-    fn show(&self, context: &Context, address: &str) -> Result<bool> {
+    fn open_or_print_url(&self, context: &CommandContext, address: &str) -> Result<bool> {
         if !self.print {
             if start_browser(address) {
                 return Ok(true);
@@ -146,7 +146,7 @@ impl Open {
 }
 
 /// What to do if Safari cannot open a name. `other` is the browser that has opened it instead.
-fn without_safari(name: &Name, other: Option<&str>) -> String {
+fn describe_safari_workaround(name: &Name, other: Option<&str>) -> String {
     let mut text = "Safari does not find names below localhost before macOS 26\n".to_owned();
     let host = name.to_host();
     // The introduction has no other name.
@@ -165,7 +165,7 @@ mod tests {
 
     #[test]
     fn a_user_of_safari_learns_what_to_do() {
-        let text = |name, other| without_safari(&Name::parse(name).unwrap(), other);
+        let text = |name, other| describe_safari_workaround(&Name::parse(name).unwrap(), other);
         assert!(
             text("www.ourclub", None)
                 .ends_with("https ourclub`\nOpen this address in Firefox or Chrome:")

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The destination of an output.
-pub(crate) enum Out {
+pub(crate) enum OutputDestination {
     Stdout,
     /// A pipe or device, which is written directly.
     Through {
@@ -30,46 +30,46 @@ pub(crate) enum Out {
 }
 
 /// Whether the user means standard output by this path: `-`, or a name such as `/dev/stdout`.
-pub(crate) fn means_stdout(path: &Path) -> bool {
+pub(crate) fn is_stdout_path(path: &Path) -> bool {
     path.as_os_str() == "-" || leads_to_stdout(path)
 }
 
-impl Out {
-    /// Opens standard output for none or a path that [`means_stdout`], or else this path, which the user has named. An earlier file is replaced.
+impl OutputDestination {
+    /// Opens standard output for none or a path that [`is_stdout_path`], or else this path, which the user has named. An earlier file is replaced.
     ///
     /// # Errors
     /// When it cannot be written.
-    pub(crate) fn open(path: Option<&Path>) -> Result<Out> {
-        let Some(path) = path.filter(|path| !means_stdout(path)) else {
-            return Ok(Out::Stdout);
+    pub(crate) fn open(path: Option<&Path>) -> Result<OutputDestination> {
+        let Some(path) = path.filter(|path| !is_stdout_path(path)) else {
+            return Ok(OutputDestination::Stdout);
         };
         let failed = |error: io::Error| ClientError::from_file_error("written", path, &error);
         match fs::metadata(path) {
             Ok(present) if !present.is_file() => {
                 let file = OpenOptions::new().write(true).open(path).map_err(failed)?;
-                return Ok(Out::Through { path: path.to_owned(), file });
+                return Ok(OutputDestination::Through { path: path.to_owned(), file });
             }
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
             _ => {}
         }
 
         let file = PendingFile::begin_version(path, create_ordinary).map_err(failed)?;
-        Ok(Out::File { path: path.to_owned(), file: BufWriter::new(file), replaces: true })
+        Ok(OutputDestination::File { path: path.to_owned(), file: BufWriter::new(file), replaces: true })
     }
 
-    /// Begins a file whose name djdns has chosen. [`Out::finish`] fails if anything has that name.
+    /// Begins a file whose name djdns has chosen. [`OutputDestination::finish`] fails if anything has that name.
     ///
     /// # Errors
     /// When it cannot be written.
-    pub(crate) fn create_new(path: &Path) -> Result<Out> {
+    pub(crate) fn create_new(path: &Path) -> Result<OutputDestination> {
         let file = PendingFile::begin(path, create_ordinary)
             .map_err(|error| ClientError::from_file_error("written", path, &error))?;
-        Ok(Out::File { path: path.to_owned(), file: BufWriter::new(file), replaces: false })
+        Ok(OutputDestination::File { path: path.to_owned(), file: BufWriter::new(file), replaces: false })
     }
 
     /// Whether it is a terminal.
     pub(crate) fn is_terminal(&self) -> bool {
-        matches!(self, Out::Stdout) && io::stdout().is_terminal()
+        matches!(self, OutputDestination::Stdout) && io::stdout().is_terminal()
     }
 
     /// Writes the next bytes.
@@ -78,11 +78,11 @@ impl Out {
     /// The system's.
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
         match self {
-            Out::Stdout => output::print_bytes(bytes),
-            Out::Through { path, file } => {
+            OutputDestination::Stdout => output::print_bytes(bytes),
+            OutputDestination::Through { path, file } => {
                 file.write_all(bytes).map_err(|error| ClientError::from_file_error("written", path, &error))
             }
-            Out::File { file, path, .. } => {
+            OutputDestination::File { file, path, .. } => {
                 file.write_all(bytes).map_err(|error| ClientError::from_file_error("written", path, &error))
             }
         }
@@ -93,7 +93,7 @@ impl Out {
     /// # Errors
     /// The system's.
     pub(crate) fn finish(self) -> Result<()> {
-        let Out::File { path, mut file, replaces } = self else { return Ok(()) };
+        let OutputDestination::File { path, mut file, replaces } = self else { return Ok(()) };
         let moved = file.flush().and_then(|()| match replaces {
             true => file.get_ref().finish_replacing(),
             false => file.get_ref().finish_new(),
@@ -103,12 +103,12 @@ impl Out {
 }
 
 /// For the client's actions, which unwrap the [`ClientError`] again.
-impl Write for Out {
+impl Write for OutputDestination {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        Out::write(self, bytes).map(|()| bytes.len()).map_err(io::Error::other)
+        OutputDestination::write(self, bytes).map(|()| bytes.len()).map_err(io::Error::other)
     }
 
-    /// [`Out::finish`] flushes the only buffer.
+    /// [`OutputDestination::finish`] flushes the only buffer.
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
@@ -128,12 +128,12 @@ mod tests {
         let mode = |mode| fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
         fs::write(&path, "secret").unwrap();
         mode(0o600);
-        let mut out = Out::open(Some(&path)).unwrap();
+        let mut out = OutputDestination::open(Some(&path)).unwrap();
         out.write(b"new").unwrap();
         out.finish().unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         mode(0o400);
-        assert!(Out::open(Some(&path)).is_err());
+        assert!(OutputDestination::open(Some(&path)).is_err());
         assert_eq!(fs::read(&path).unwrap(), b"new");
     }
 
@@ -143,7 +143,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let at = |name: &str| dir.path().join(name);
         let export = |to: &Path, text: &[u8]| {
-            let mut out = Out::open(Some(to)).unwrap();
+            let mut out = OutputDestination::open(Some(to)).unwrap();
             out.write(text).unwrap();
             out.finish().unwrap();
         };
@@ -154,10 +154,10 @@ mod tests {
             assert!(fs::symlink_metadata(at("link")).unwrap().is_symlink());
         }
         std::os::unix::fs::symlink("circle", at("circle")).unwrap();
-        assert!(Out::open(Some(&at("circle"))).is_err());
-        assert!(Out::open(Some(dir.path())).is_err());
+        assert!(OutputDestination::open(Some(&at("circle"))).is_err());
+        assert!(OutputDestination::open(Some(dir.path())).is_err());
         let null = Path::new("/dev/null");
-        assert!(matches!(Out::open(Some(null)), Ok(Out::Through { .. })));
+        assert!(matches!(OutputDestination::open(Some(null)), Ok(OutputDestination::Through { .. })));
         let pipe = at("pipe");
         assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
         let reader = std::thread::spawn({
@@ -172,11 +172,11 @@ mod tests {
     fn an_exported_file_is_complete_or_absent() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("page.zone");
-        let mut out = Out::open(Some(&path)).unwrap();
+        let mut out = OutputDestination::open(Some(&path)).unwrap();
         out.write(b"half").unwrap();
         drop(out);
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
-        let mut out = Out::open(Some(&path)).unwrap();
+        let mut out = OutputDestination::open(Some(&path)).unwrap();
         out.write(b"whole").unwrap();
         out.finish().unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"whole");

@@ -1,6 +1,6 @@
 //! Terminal output: results on standard output, notes and progress on standard error.
 //!
-//! Colour, paging and progress are for terminals; a pipe gets plain text. [`clean`] removes control
+//! Colour, paging and progress are for terminals; a pipe gets plain text. [`sanitize`] removes control
 //! characters from text that pages and other people wrote.
 
 use std::{
@@ -15,18 +15,18 @@ use serde::Serialize;
 use tracing_subscriber::{filter::Targets, prelude::*};
 
 use super::wrap::wrap;
-pub(crate) use crate::text::plain_text::clean;
+pub(crate) use crate::text::plain_text::sanitize;
 use crate::{
     client::{self, ClientError, Result, json},
     daemon::{log_buffer::LogBuffer, log_output::LogOutput},
     node::flow,
     os::{platform::Platform, process, stdio, terminal::Screen},
-    text::{shell_word::typed, shortened},
+    text::{shell_word::shell_quote, truncate_with_length},
 };
 
 /// Colour and line width of an output stream.
 #[derive(Clone, Copy)]
-pub(crate) struct Style {
+pub(crate) struct TerminalStyle {
     colour: bool,
     /// Columns of the terminal; `None` for a pipe or file.
     pub width: Option<usize>,
@@ -34,7 +34,7 @@ pub(crate) struct Style {
 
 /// The meaning of a colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Paint {
+pub(crate) enum TextColor {
     Plain,
     Bold,
     Dim,
@@ -43,15 +43,15 @@ pub(crate) enum Paint {
     Notice,
 }
 
-impl Style {
+impl TerminalStyle {
     /// The style of standard output: coloured on a terminal, unless `NO_COLOR` is set or it is dumb.
-    pub(crate) fn of_stdout() -> Style {
-        Style::of(&io::stdout())
+    pub(crate) fn for_stdout() -> TerminalStyle {
+        TerminalStyle::for_stream(&io::stdout())
     }
 
     /// The style of standard error.
-    pub(super) fn of_stderr() -> Style {
-        Style::of(&io::stderr())
+    pub(super) fn of_stderr() -> TerminalStyle {
+        TerminalStyle::for_stream(&io::stderr())
     }
 
     /// Help or a usage error for a terminal. `None` for a pipe or file.
@@ -61,51 +61,51 @@ impl Style {
     }
 
     /// The style of a stream.
-    fn of(stream: &impl Screen) -> Style {
+    fn for_stream(stream: &impl Screen) -> TerminalStyle {
         let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
         let dumb = set("TERM").is_some_and(|term| term == "dumb");
-        Style {
+        TerminalStyle {
             colour: set("NO_COLOR").is_none() && !dumb && stream.shows_colours(),
-            width: columns(stream),
+            width: terminal_width(stream),
         }
     }
 
     /// No colour at all.
-    pub(crate) fn plain() -> Style {
-        Style { colour: false, width: None }
+    pub(crate) fn plain() -> TerminalStyle {
+        TerminalStyle { colour: false, width: None }
     }
 
     /// No colour, on a terminal of this width.
     #[cfg(test)]
-    pub(crate) fn narrow(width: usize) -> Style {
-        Style { colour: false, width: Some(width) }
+    pub(crate) fn narrow(width: usize) -> TerminalStyle {
+        TerminalStyle { colour: false, width: Some(width) }
     }
 
     /// The text in its colour.
-    pub(crate) fn paint(self, paint: Paint, text: &str) -> String {
+    pub(crate) fn paint(self, paint: TextColor, text: &str) -> String {
         let code = match paint {
-            Paint::Plain => return text.to_owned(),
-            Paint::Bold => "1",
-            Paint::Dim => "2",
-            Paint::Good => "32",
-            Paint::Bad => "31",
-            Paint::Notice => "33",
+            TextColor::Plain => return text.to_owned(),
+            TextColor::Bold => "1",
+            TextColor::Dim => "2",
+            TextColor::Good => "32",
+            TextColor::Bad => "31",
+            TextColor::Notice => "33",
         };
         if self.colour { format!("\x1b[{code}m{text}\x1b[0m") } else { text.to_owned() }
     }
 }
 
 /// The columns of the terminal, if the stream is one.
-fn columns(stream: &impl Screen) -> Option<usize> {
+fn terminal_width(stream: &impl Screen) -> Option<usize> {
     Some(stream.size()?.columns).filter(|columns| *columns > 0)
 }
 
 /// On a terminal, the text is wrapped between words, and its commands name the program as this user's shell finds it.
-fn fitted(text: &str, stream: &impl Screen) -> String {
-    let Some(width) = columns(stream) else { return text.to_owned() };
+fn fit_to_terminal(text: &str, stream: &impl Screen) -> String {
+    let Some(width) = terminal_width(stream) else { return text.to_owned() };
 
     match &*PROGRAM_OUTSIDE_PATH {
-        Some(program) => wrap(&with_program(text, program), width),
+        Some(program) => wrap(&replace_program_name(text, program), width),
         None => wrap(text, width),
     }
 }
@@ -116,11 +116,11 @@ static PROGRAM_OUTSIDE_PATH: LazyLock<Option<String>> = LazyLock::new(|| {
         return None;
     }
     let program = std::env::current_exe().ok()?;
-    Some(typed(clean(program.to_str()?)))
+    Some(shell_quote(sanitize(program.to_str()?)))
 });
 
 /// Replaces the program's name in the commands that a message quotes.
-fn with_program(text: &str, program: &str) -> String {
+fn replace_program_name(text: &str, program: &str) -> String {
     text.replace("`djdns ", &format!("`{program} "))
 }
 
@@ -134,7 +134,7 @@ pub(crate) fn print(text: &str) -> Result<()> {
 
 /// Prints sentences, which a terminal gets wrapped between words; as [`print`].
 pub(super) fn print_wrapped(text: &str) -> Result<()> {
-    print(&fitted(text, &io::stdout()))
+    print(&fit_to_terminal(text, &io::stdout()))
 }
 
 /// Prints bytes as they are; as [`print`].
@@ -157,14 +157,14 @@ pub(crate) fn print_json<T: Serialize>(value: &T) -> Result<()> {
 }
 
 /// The released reports of these values, for JSON.
-pub(crate) fn reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
+pub(crate) fn to_json_reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
     values.iter().map(R::from).collect()
 }
 
 /// Prints text, through `$PAGER` when it is longer than the terminal is high.
 pub(crate) fn print_paged(text: &str) -> Result<()> {
     let stdout = io::stdout();
-    let wrapped = &fitted(text, &stdout);
+    let wrapped = &fit_to_terminal(text, &stdout);
     let fits = stdout.size().is_some_and(|size| wrapped.lines().count() < size.rows);
     if !stdout.is_terminal() || fits {
         return print(wrapped);
@@ -178,11 +178,11 @@ pub(crate) fn print_paged(text: &str) -> Result<()> {
 /// The first failure among the parts, or as [`print`].
 pub(crate) fn print_paged_parts(parts: impl Iterator<Item = Result<String>>) -> Result<()> {
     let stdout = io::stdout();
-    let mut parts = parts.map(|part| part.map(|text| fitted(&text, &stdout)));
+    let mut parts = parts.map(|part| part.map(|text| fit_to_terminal(&text, &stdout)));
     if stdout.is_terminal() {
         let mut taken = String::new();
         let mut failure = None;
-        let paged = page_through(&mut |pager| {
+        let paged = write_through_pager(&mut |pager| {
             let parts = parts.by_ref().map_while(|part| part.map_err(|error| failure = Some(error)).ok());
             parts
                 .inspect(|text| taken.push_str(text))
@@ -201,7 +201,7 @@ pub(crate) fn print_paged_parts(parts: impl Iterator<Item = Result<String>>) -> 
     parts.try_for_each(|part| print(&part?))
 }
 
-fn page_through(write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+fn write_through_pager(write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
     let mut command = match std::env::var("PAGER") {
         Ok(pager) if pager.trim().is_empty() || pager == "cat" => {
             return Err(ErrorKind::NotFound.into());
@@ -227,9 +227,9 @@ fn page_through(write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::
 }
 
 /// Writes a command's error to standard error, and returns the exit code.
-pub(crate) fn report(error: &ClientError) -> ExitCode {
+pub(crate) fn report_error(error: &ClientError) -> ExitCode {
     if error.kind() != client::ErrorKind::Cancelled {
-        complain(&error.to_string());
+        print_error(&error.to_string());
     }
     ExitCode::from(exit_code(error))
 }
@@ -246,45 +246,45 @@ pub(crate) fn exit_code(error: &ClientError) -> u8 {
 }
 
 /// Writes an error message with the program's name.
-fn complain(message: &str) {
+fn print_error(message: &str) {
     // A message may repeat a huge argument. Paths and invitations are shorter than WORD_BYTES_MAX.
     let cut = |word: &str| match word.len() > WORD_BYTES_MAX {
-        true => shortened(word.trim_end().to_owned(), 40) + &word[word.trim_end().len()..],
+        true => truncate_with_length(word.trim_end().to_owned(), 40) + &word[word.trim_end().len()..],
         false => word.to_owned(),
     };
     let message: String = message.split_inclusive([' ', '\n']).map(cut).collect();
     // A closed standard error cannot be reported anywhere.
-    let _ = writeln!(io::stderr(), "{}", said(&format!("djdns: {message}")));
+    let _ = writeln!(io::stderr(), "{}", format_for_stderr(&format!("djdns: {message}")));
 }
 
 /// The longest word that an error message shows in full (choice: PATH_MAX).
 const WORD_BYTES_MAX: usize = 4096;
 
 /// Writes a remark to standard error.
-pub(crate) fn note(message: &str) {
-    let _ = writeln!(io::stderr(), "{}", said(message));
+pub(crate) fn print_note(message: &str) {
+    let _ = writeln!(io::stderr(), "{}", format_for_stderr(message));
 }
 
 /// Writes a command to standard error in one line, however narrow the terminal is.
-pub(crate) fn command(line: &str) {
+pub(crate) fn print_command(line: &str) {
     let line = match (line.strip_prefix("djdns "), &*PROGRAM_OUTSIDE_PATH) {
         (Some(rest), Some(program)) if io::stderr().is_terminal() => &format!("{program} {rest}"),
         _ => line,
     };
-    let _ = writeln!(io::stderr(), "{}", clean(line));
+    let _ = writeln!(io::stderr(), "{}", sanitize(line));
 }
 
-fn said(message: &str) -> String {
-    fitted(&clean(message), &io::stderr())
+fn format_for_stderr(message: &str) -> String {
+    fit_to_terminal(&sanitize(message), &io::stderr())
 }
 
 /// The log filter for `-v` and `djdns logs`. Of h2 and hickory only errors: a client that resets its requests or sends
 /// malformed ones could fill the log with warnings, and the validator's warnings have queried names. Of mainline nothing: djdns
 /// says itself whether it has joined the DHT.
-const STANDARD_FILTER: &str =
+const DEFAULT_LOG_FILTER: &str =
     "djdns=info,warn,h2=error,hickory_proto=error,hickory_net=error,mainline=off";
 
-/// Sends the log to standard error, and lines of [`STANDARD_FILTER`] to `kept`, whatever the verbosity.
+/// Sends the log to standard error, and lines of [`DEFAULT_LOG_FILTER`] to `kept`, whatever the verbosity.
 pub(crate) fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
     let level = match (quiet, verbose) {
         (true, _) => "error,mainline=off",
@@ -292,38 +292,38 @@ pub(crate) fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
         (_, 0) => {
             "warn,h2=error,hickory_proto=error,hickory_net=error,mainline=off,djdns::query=info"
         }
-        (_, 1) => &format!("{STANDARD_FILTER},{}=debug", flow::LOG_TARGET),
+        (_, 1) => &format!("{DEFAULT_LOG_FILTER},{}=debug", flow::LOG_TARGET),
         _ => "djdns=trace,info",
     };
     let chosen = std::env::var("DJDNS_LOG").ok().and_then(|filter| {
-        let unused = |error: &_| note(&format!("warning: $DJDNS_LOG is not used: {error}"));
+        let unused = |error: &_| print_note(&format!("warning: $DJDNS_LOG is not used: {error}"));
         filter.parse::<Targets>().inspect_err(unused).ok()
     });
-    let filter: Targets = chosen.unwrap_or_else(|| targets(level));
+    let filter: Targets = chosen.unwrap_or_else(|| parse_log_filter(level));
     // A process has one subscriber, and tests may have set theirs.
     let shown = tracing_subscriber::fmt::layer()
-        .with_ansi(Style::of(&io::stderr()).colour)
+        .with_ansi(TerminalStyle::for_stream(&io::stderr()).colour)
         .with_writer(|| LogOutput)
         .with_filter(filter);
-    let kept = kept.map(|kept| kept.with_filter(targets(STANDARD_FILTER)));
+    let kept = kept.map(|kept| kept.with_filter(parse_log_filter(DEFAULT_LOG_FILTER)));
     let _ = tracing_subscriber::registry().with(shown).with(kept).try_init();
 }
 
 /// Reads a filter of this file.
-fn targets(filter: &str) -> Targets {
+fn parse_log_filter(filter: &str) -> Targets {
     filter.parse().expect("the filters here are valid")
 }
 
 /// A progress bar on standard error, removed when dropped.
-pub(crate) struct Progress {
+pub(crate) struct TerminalProgress {
     wanted: bool,
     bar: Option<(String, ProgressBar)>,
 }
 
-impl Progress {
+impl TerminalProgress {
     /// A bar that is shown only if `wanted` and on a terminal.
-    pub(crate) fn new(wanted: bool) -> Progress {
-        Progress { wanted: wanted && io::stderr().is_terminal(), bar: None }
+    pub(crate) fn new(wanted: bool) -> TerminalProgress {
+        TerminalProgress { wanted: wanted && io::stderr().is_terminal(), bar: None }
     }
 
     /// Updates the bar of this task: `done` of `total` steps, which is 0 if unknown.
@@ -333,7 +333,7 @@ impl Progress {
         }
         if self.bar.as_ref().is_none_or(|(shown, _)| shown != label) {
             self.clear();
-            self.bar = Some((label.to_owned(), bar(label, total)));
+            self.bar = Some((label.to_owned(), new_progress_bar(label, total)));
         }
         if let Some((_, bar)) = &self.bar {
             bar.set_position(done);
@@ -347,13 +347,13 @@ impl Progress {
     }
 }
 
-impl Drop for Progress {
+impl Drop for TerminalProgress {
     fn drop(&mut self) {
         self.clear();
     }
 }
 
-fn bar(label: &str, total: u64) -> ProgressBar {
+fn new_progress_bar(label: &str, total: u64) -> ProgressBar {
     let template = match total {
         0 => "{msg} {spinner} {human_pos}",
         _ => "{msg} {wide_bar} {percent}% {eta}",
@@ -363,7 +363,7 @@ fn bar(label: &str, total: u64) -> ProgressBar {
     if let Ok(style) = ProgressStyle::with_template(template) {
         bar.set_style(style);
     }
-    bar.set_message(clean(label));
+    bar.set_message(sanitize(label));
     bar
 }
 
@@ -384,14 +384,14 @@ mod tests {
 
     #[test]
     fn control_characters_are_replaced() {
-        assert_eq!(clean("a\x1b[31m\u{9b}b\r\n"), "a\u{fffd}[31m\u{fffd}b\u{fffd}\n");
-        assert_eq!(clean("yes \u{202e}on\u{2066}"), "yes \u{fffd}on\u{fffd}");
-        assert_eq!(clean("שלום ‌é"), "שלום ‌é");
+        assert_eq!(sanitize("a\x1b[31m\u{9b}b\r\n"), "a\u{fffd}[31m\u{fffd}b\u{fffd}\n");
+        assert_eq!(sanitize("yes \u{202e}on\u{2066}"), "yes \u{fffd}on\u{fffd}");
+        assert_eq!(sanitize("שלום ‌é"), "שלום ‌é");
     }
 
     #[test]
     fn plain_style_adds_nothing() {
-        assert_eq!(Style::plain().paint(Paint::Bad, "no"), "no");
-        assert_eq!(Style { colour: true, width: None }.paint(Paint::Bold, "x"), "\x1b[1mx\x1b[0m");
+        assert_eq!(TerminalStyle::plain().paint(TextColor::Bad, "no"), "no");
+        assert_eq!(TerminalStyle { colour: true, width: None }.paint(TextColor::Bold, "x"), "\x1b[1mx\x1b[0m");
     }
 }

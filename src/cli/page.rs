@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 
-use super::context::Context;
+use super::context::CommandContext;
 use crate::client::Result;
 
 pub(crate) mod accept;
@@ -33,7 +33,7 @@ mod visit;
 /// its id.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page list\n  djdns page show ff.ct")]
-pub(crate) struct Page {
+pub(crate) struct PageArgs {
     #[command(subcommand)]
     command: PageCommand,
 }
@@ -41,35 +41,35 @@ pub(crate) struct Page {
 // The hidden commands are twins of `names import`, `page carry`, `invite` and `people leave`.
 #[derive(Subcommand)]
 enum PageCommand {
-    Create(create::Create),
-    List(inspect::List),
-    Show(inspect::Show),
-    Participants(inspect::Participants),
-    History(history::History),
-    Verify(inspect::Verify),
+    Create(create::CreatePageCommand),
+    List(inspect::ListPagesCommand),
+    Show(inspect::ShowPageCommand),
+    Participants(inspect::ParticipantsCommand),
+    History(history::HistoryCommand),
+    Verify(inspect::VerifyPageCommand),
     #[command(hide = true)]
-    Import(import::Import),
-    Export(export::Export),
-    Join(inspect::Join),
+    Import(import::ImportPageCommand),
+    Export(export::ExportPageCommand),
+    Join(inspect::TrustPageCommand),
     #[command(hide = true)]
-    Invite(invite::Invite),
-    Choose(choose::Choose),
-    Confirm(confirm::Confirm),
-    Forget(forget::Forget),
-    Follow(follow::Follow),
-    Carry(carry::Carry),
-    CarryOver(carry_over::CarryOver),
-    Accept(accept::Accept),
+    Invite(invite::PageInviteCommand),
+    Choose(choose::ChooseHistoryCommand),
+    Confirm(confirm::ConfirmCurrentCommand),
+    Forget(forget::ForgetPageCommand),
+    Follow(follow::FollowPageCommand),
+    Carry(carry::ImportBundleCommand),
+    CarryOver(carry_over::CarryOverCommand),
+    Accept(accept::AcceptCommand),
     #[command(hide = true)]
-    Leave(leave::Leave),
-    Renew(renew::Renew),
-    AskParent(ask_parent::AskParent),
-    Successors(successors::Successors),
-    Switch(successors::Switch),
+    Leave(leave::LeavePageCommand),
+    Renew(renew::RenewPageCommand),
+    AskParent(ask_parent::AskParentCommand),
+    Successors(successors::SuccessorsCommand),
+    Switch(successors::SwitchCommand),
 }
 
-impl Page {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl PageArgs {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.command {
             PageCommand::Create(command) => command.run(context),
             PageCommand::List(command) => command.run(context),

@@ -5,10 +5,10 @@ use std::cmp::Reverse;
 use clap::Args;
 
 use super::{
-    context::Context,
+    context::CommandContext,
     json,
-    output::{Paint, Style, clean},
-    table::{Table, key, number, text},
+    output::{TextColor, TerminalStyle, sanitize},
+    table::{TextTable, key_cell, number_cell, text_cell},
 };
 use crate::{
     api::{
@@ -19,7 +19,7 @@ use crate::{
         },
     },
     client::{Result, signing::KeyNames},
-    text::{peers::no_peers, people::Describe, plain_text::list_item},
+    text::{peers::describe_no_peers, people::DisplayWithNames, plain_text::format_list_item},
     time::{lasted, since},
     util::plural::{agree, joined},
 };
@@ -41,55 +41,55 @@ use crate::{
 /// Peers that sent provably false data are listed last. This node does not connect to them again.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns peers --json")]
-pub(crate) struct Peers {}
+pub(crate) struct PeersCommand {}
 
-impl Peers {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl PeersCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let peers = context.peer_list()?;
         let known = KeyNames::load_with_key_suffixes(context);
         let connections = context.connections(known.people())?;
         if context.json {
-            return json::peers(peers, connections);
+            return json::print_peers(peers, connections);
         }
         let known = KeyNames::load(context);
         let mut text =
             render(&peers, &connections.unwrap_or_default(), crate::clock::now(), context.style);
         for problem in &peers.problems {
-            text += &context.style.paint(Paint::Notice, &list_item(&problem.named(known.people())));
+            text += &context.style.paint(TextColor::Notice, &format_list_item(&problem.to_string_with_names(known.people())));
         }
         context.print_paged(&text)
     }
 }
 
-fn render(peers: &PeerList, connections: &ConnectionsReport, now: u64, style: Style) -> String {
+fn render(peers: &PeerList, connections: &ConnectionsReport, now: u64, style: TerminalStyle) -> String {
     let beacon =
         peers.beacon.as_deref().unwrap_or("no beacon, because other nodes cannot reach this node");
     let mut out = format!("this node is {}\n  {beacon}\n", peers.node);
     let network = &peers.network;
     out +=
         &format!("  listens on {}\n  {}\n", joined(&network.listening, ", "), network.reachability);
-    network.router.iter().for_each(|router| out += &format!("  {}\n", clean(&router.to_string())));
+    network.router.iter().for_each(|router| out += &format!("  {}\n", sanitize(&router.to_string())));
     out += &format!(
         "  DHT: {}\n",
         network.dht.as_ref().map_or_else(|| "off".to_owned(), ToString::to_string)
     );
     if peers.peers.is_empty() {
-        out += &(no_peers(network) + "\n");
+        out += &(describe_no_peers(network) + "\n");
     } else {
-        out += &table(&peers.peers, connections).render(style);
+        out += &build_peer_table(&peers.peers, connections).render(style);
     }
     for peer in &peers.peers {
         for (what, count) in &peer.faults {
             let times = if *count == 1 { String::new() } else { format!(" ({count} times)") };
-            let line = clean(&format!("- {}: {what}{times}\n", peer.key));
-            out += &style.paint(Paint::Notice, &line);
+            let line = sanitize(&format!("- {}: {what}{times}\n", peer.key));
+            out += &style.paint(TextColor::Notice, &line);
         }
     }
     if peers.known > 0 {
         let peers_are = agree(peers.known, "peer is", "peers are");
         out += &format!("{} more {peers_are} known\n", peers.known);
     }
-    let newest = newest(&peers.liars);
+    let newest = newest_faulty_peers(&peers.liars);
     let more = peers.liars.len() - newest.len();
     for liar in newest {
         let when = since(liar.when, now);
@@ -97,7 +97,7 @@ fn render(peers: &PeerList, connections: &ConnectionsReport, now: u64, style: St
             "- {} sent false data ({when}) and is not contacted again: {}\n",
             liar.key, liar.what
         );
-        out += &style.paint(Paint::Bad, &clean(&line));
+        out += &style.paint(TextColor::Bad, &sanitize(&line));
     }
     if more > 0 {
         out += &format!("- {more} more sent false data earlier; `--json` lists all\n");
@@ -106,15 +106,15 @@ fn render(peers: &PeerList, connections: &ConnectionsReport, now: u64, style: St
 }
 
 /// The faulty peers that are shown, the newest first.
-fn newest(liars: &[Liar]) -> Vec<&Liar> {
+fn newest_faulty_peers(liars: &[Liar]) -> Vec<&Liar> {
     let mut newest: Vec<&Liar> = liars.iter().collect();
     newest.sort_by_key(|liar| Reverse(liar.when));
-    newest.truncate(LIARS_SHOWN);
+    newest.truncate(FAULTY_PEERS_SHOWN);
     newest
 }
 
 /// The names of the first pages, and the number of remaining pages.
-fn pages(pages: &[SharedPage]) -> String {
+fn format_shared_pages(pages: &[SharedPage]) -> String {
     let mut names: Vec<String> =
         pages.iter().take(PAGES_SHOWN).map(|page| page.page.clone()).collect();
     if pages.len() > PAGES_SHOWN {
@@ -124,11 +124,11 @@ fn pages(pages: &[SharedPage]) -> String {
 }
 
 /// Faulty peers, and pages of each peer, that are listed one by one (choice: fits on a screen).
-const LIARS_SHOWN: usize = 5;
+const FAULTY_PEERS_SHOWN: usize = 5;
 const PAGES_SHOWN: usize = 3;
 
-fn table(peers: &[Peer], connections: &ConnectionsReport) -> Table {
-    let mut table = Table::new([
+fn build_peer_table(peers: &[Peer], connections: &ConnectionsReport) -> TextTable {
+    let mut table = TextTable::new([
         "PEER",
         "NAME",
         "WAY",
@@ -142,19 +142,19 @@ fn table(peers: &[Peer], connections: &ConnectionsReport) -> Table {
     for peer in peers {
         let route = connections.route(&peer.key);
         let direction = if peer.outbound { "to" } else { "from" };
-        table.row([
-            key(&peer.key, &KeyNames::abbreviate_key(&peer.key)),
-            text(route.and_then(|route| route.name.as_deref()).unwrap_or_default()),
-            text(route.map(|route| connections.way(route)).unwrap_or_default()),
-            text(format!("{direction} {}", peer.display_address())),
-            text(&peer.found),
-            number(match peer.silent_seconds {
+        table.add_row([
+            key_cell(&peer.key, &KeyNames::abbreviate_key(&peer.key)),
+            text_cell(route.and_then(|route| route.name.as_deref()).unwrap_or_default()),
+            text_cell(route.map(|route| connections.way(route)).unwrap_or_default()),
+            text_cell(format!("{direction} {}", peer.display_address())),
+            text_cell(&peer.found),
+            number_cell(match peer.silent_seconds {
                 Some(seconds) => format!("silent {seconds} s"),
                 None => format!("{:.1} ms", peer.round_trip_seconds * 1000.0),
             }),
-            text(lasted(peer.connected_seconds)),
-            text(pages(&peer.pages)),
-            text(&peer.program),
+            text_cell(lasted(peer.connected_seconds)),
+            text_cell(format_shared_pages(&peer.pages)),
+            text_cell(&peer.program),
         ]);
     }
     table
@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     fn a_node_without_peers_says_how_to_connect() {
-        let shown = |state| render(&report(state), &ConnectionsReport::default(), 0, Style::plain());
+        let shown = |state| render(&report(state), &ConnectionsReport::default(), 0, TerminalStyle::plain());
         let said = shown(DhtState::Joining);
         assert!(said.contains("DMCT:0.5428:31415:a3f2c8b9\n"), "{said}");
         assert!(said.contains("`djdns connect`"), "{said}");
@@ -200,7 +200,7 @@ mod tests {
     #[test]
     fn many_pages_are_counted() {
         let named = |n: usize| SharedPage { page: format!("p{n}."), page_id: String::new() };
-        let of = |count| pages(&(1..=count).map(named).collect::<Vec<_>>());
+        let of = |count| format_shared_pages(&(1..=count).map(named).collect::<Vec<_>>());
         assert_eq!((of(3), of(50)), ("p1., p2., p3.".into(), "p1., p2., p3., 47 more".into()));
     }
 
@@ -235,7 +235,7 @@ mod tests {
         let name = Some("ben".to_owned());
         let routes = vec![PeerRoute { key, name, ..PeerRoute::default() }];
         let connections = ConnectionsReport { routes, ..ConnectionsReport::default() };
-        let said = render(&report, &connections, 1_800_000_060, Style::plain());
+        let said = render(&report, &connections, 1_800_000_060, TerminalStyle::plain());
         for words in [
             "did:key:zAnotherNode  ben   direct  to 192.0.2.7:31415  lan        1.2 ms  2 minutes  ff.ct.",
             "  silent 9 s  2 minutes  ff.ct.",

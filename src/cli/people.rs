@@ -9,14 +9,14 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    args::{self, Author},
-    context::Context,
+    args::{self, SignerArgs},
+    context::CommandContext,
     members,
-    output::{self, Paint},
-    page::{invite, leave::Leave},
-    proposals::cards::Cards,
+    output::{self, TextColor},
+    page::{invite, leave::LeavePageCommand},
+    proposals::cards::TerminalCardRenderer,
     status,
-    table::{Table, text},
+    table::{TextTable, text_cell},
 };
 use crate::{
     api::{
@@ -26,7 +26,7 @@ use crate::{
     },
     client::{ProposalState, ProposeOptions, Result, participant, signing::KeyNames},
     clock,
-    text::{bare, plain_text::list_item, shell_word::typed_page},
+    text::{display_domain, plain_text::format_list_item, shell_word::quote_page_name},
     util::plural::counted,
 };
 
@@ -36,7 +36,7 @@ use crate::{
 /// decide on each request to join.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns invite\n  djdns invite ourclub")]
-pub(crate) struct Invite {
+pub(crate) struct InviteCommand {
     /// The club [default: your only club]
     #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
     club: Option<PageSelector>,
@@ -45,9 +45,9 @@ pub(crate) struct Invite {
     qr: bool,
 }
 
-impl Invite {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        invite::Invite { page: context.resolve_club(self.club)?, qr: self.qr }.run(context)
+impl InviteCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        invite::PageInviteCommand { page: context.resolve_club(self.club)?, qr: self.qr }.run(context)
     }
 }
 
@@ -58,16 +58,16 @@ impl Invite {
 #[command(
     after_help = "EXAMPLE\n  djdns people\n  djdns people remove dan\n  djdns people ourclub leave"
 )]
-pub(crate) struct People {
+pub(crate) struct PeopleCommand {
     /// The club [default: your only club]
     #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
     club: Option<PageSelector>,
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<PeopleSubcommand>,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum PeopleSubcommand {
     /// List the members, and who is about to come or go. This is the default.
     #[command(after_help = "EXAMPLE\n  djdns people list")]
     List,
@@ -78,7 +78,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns people lending")]
     Lending {
         #[command(flatten)]
-        author: Author,
+        author: SignerArgs,
     },
     /// Show what a person holds: votes, machines, names, services and agents.
     ///
@@ -108,7 +108,7 @@ enum Action {
         #[arg(long)]
         end_grants: bool,
         #[command(flatten)]
-        signing: Signing,
+        signing: SigningArgs,
     },
     /// Propose to remove the members who have vanished.
     ///
@@ -118,7 +118,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns people prune")]
     Prune {
         #[command(flatten)]
-        author: Author,
+        author: SignerArgs,
     },
     /// End what a former member still holds.
     ///
@@ -132,7 +132,7 @@ enum Action {
         #[arg(value_name = "GRANT")]
         only: Vec<String>,
         #[command(flatten)]
-        signing: Signing,
+        signing: SigningArgs,
     },
     /// Propose to leave the club.
     ///
@@ -140,48 +140,48 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns people leave")]
     Leave {
         #[command(flatten)]
-        signing: Signing,
+        signing: SigningArgs,
     },
 }
 
 #[derive(Args)]
-struct Signing {
+struct SigningArgs {
     /// A reason, for the other members
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
-impl Signing {
+impl SigningArgs {
     fn options(self) -> ProposeOptions {
         ProposeOptions { key: self.author.key, reason: self.reason, ..ProposeOptions::default() }
     }
 }
 
-impl People {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl PeopleCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let club = context.resolve_club(self.club)?;
-        match self.action.unwrap_or(Action::List) {
-            Action::List => list(context, &club),
-            Action::Lending { author } => lending::show(context, &club, author.key.as_deref()),
-            Action::Show { name } => grants::show(context, &club, &name),
-            Action::Remove { names, file, end_grants, signing } => {
+        match self.action.unwrap_or(PeopleSubcommand::List) {
+            PeopleSubcommand::List => list(context, &club),
+            PeopleSubcommand::Lending { author } => lending::show(context, &club, author.key.as_deref()),
+            PeopleSubcommand::Show { name } => grants::show(context, &club, &name),
+            PeopleSubcommand::Remove { names, file, end_grants, signing } => {
                 let options = signing.options();
                 match (&names[..], file) {
-                    ([name], None) => grants::remove(context, &club, name, end_grants, &options),
+                    ([name], None) => grants::remove_member(context, &club, name, end_grants, &options),
                     (_, file) => {
-                        let names = members::with_file(names, file.as_deref())?;
-                        grants::remove_many(context, &club, &names, end_grants, &options)
+                        let names = members::append_names_from_file(names, file.as_deref())?;
+                        grants::remove_members(context, &club, &names, end_grants, &options)
                     }
                 }
             }
-            Action::Prune { author } => super::seats::prune(context, &club, author.key.as_deref()),
-            Action::End { name, only, signing } => {
-                grants::end(context, &club, &name, &only, &signing.options())
+            PeopleSubcommand::Prune { author } => super::seats::prune_vanished_members(context, &club, author.key.as_deref()),
+            PeopleSubcommand::End { name, only, signing } => {
+                grants::revoke_grants(context, &club, &name, &only, &signing.options())
             }
-            Action::Leave { signing: Signing { reason, author } } => {
-                Leave { page: club, reason, author }.run(context)
+            PeopleSubcommand::Leave { signing: SigningArgs { reason, author } } => {
+                LeavePageCommand { page: club, reason, author }.run(context)
             }
         }
     }
@@ -189,27 +189,27 @@ impl People {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Report<'a> {
+struct PeopleJson<'a> {
     page: String,
     page_id: String,
-    members: Vec<Person<'a>>,
+    members: Vec<PersonJson<'a>>,
     /// The proposals that change members or rules.
     proposals: Vec<OperationReport>,
     /// The batches that admit or remove many people.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     batches: Vec<BatchReport>,
-    requests: Vec<Person<'a>>,
+    requests: Vec<PersonJson<'a>>,
 }
 
 #[derive(Serialize)]
-struct Person<'a> {
+struct PersonJson<'a> {
     name: &'a str,
     key: String,
     is_own: bool,
 }
 
-fn list(context: &mut Context, club: &str) -> Result<()> {
-    let listing = context.listing();
+fn list(context: &mut CommandContext, club: &str) -> Result<()> {
+    let listing = context.list_length();
     let page = context.page_attendance(club, listing)?;
     let list = context.proposals(club, false)?;
     let mut batches = list.batches;
@@ -222,22 +222,22 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     requests.retain(|request| request.joins_as.is_some());
     if context.json {
         let members = page.participants.iter();
-        let members = members.map(|participant| Person {
+        let members = members.map(|participant| PersonJson {
             name: &participant.name,
             key: participant.key.to_string(),
             is_own: participant.is_own,
         });
-        let requests = requests.iter().map(|request| Person {
+        let requests = requests.iter().map(|request| PersonJson {
             name: request.joins_as.as_deref().unwrap_or_default(),
             key: request.author.to_string(),
             is_own: false,
         });
-        return output::print_json(&Report {
+        return output::print_json(&PeopleJson {
             page: page.name.to_string(),
             page_id: page.id.to_string(),
             members: members.collect(),
-            proposals: output::reports(&proposals),
-            batches: output::reports(&batches),
+            proposals: output::to_json_reports(&proposals),
+            batches: output::to_json_reports(&batches),
             requests: requests.collect(),
         });
     }
@@ -245,32 +245,32 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
     let known = KeyNames::load(context);
     let mut out = format!(
         "{}  {}\n",
-        style.paint(Paint::Bold, &bare(&page.name)),
+        style.paint(TextColor::Bold, &display_domain(&page.name)),
         counted(page.members, "member")
     );
-    let mut table = Table::new(["", "", "", ""]);
+    let mut table = TextTable::new(["", "", "", ""]);
     for one in &page.participants {
         let name = if one.is_own { format!("{} (you)", one.name) } else { one.name.clone() };
         let key = if context.details { one.key.to_string() } else { String::new() };
-        table.row([
-            text(""),
-            text(name),
-            status::contact(one.contact, clock::timestamp()),
-            text(key),
+        table.add_row([
+            text_cell(""),
+            text_cell(name),
+            status::node_contact_cell(one.contact, clock::timestamp()),
+            text_cell(key),
         ]);
     }
     out += &table.render(style);
-    out += &members::unlisted(page.participants.len(), page.members);
+    out += &members::describe_unlisted(page.participants.len(), page.members);
 
     let ids = batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id));
     let ids: Vec<_> = ids.collect();
     let reviews = context.fetch_reviews(club, ids.iter().copied())?;
-    let cards = Cards::new(&known, style);
+    let cards = TerminalCardRenderer::new(&known, style);
     for review in ids.iter().filter_map(|id| reviews.get(*id)) {
-        out += &cards.waiting(review);
+        out += &cards.render_waiting_proposal(review);
     }
     let step = if !participant::own_participant_keys(context, club)?.is_empty() {
-        format!("To decide: `djdns admit {}`", typed_page(club))
+        format!("To decide: `djdns admit {}`", quote_page_name(club))
     } else {
         "The members decide.".to_owned()
     };
@@ -278,7 +278,7 @@ fn list(context: &mut Context, club: &str) -> Result<()> {
         let name = known.display_name(&request.author);
         let action =
             if request.replaces_key() { "asks to replace a lost key" } else { "asks to join" };
-        out += &list_item(&format!("{name} {action}\n{step}"));
+        out += &format_list_item(&format!("{name} {action}\n{step}"));
     }
     context.print_paged(&out)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use serde::Serialize;
 
-use super::{context::Context, output};
+use super::{context::CommandContext, output};
 use crate::{
     api::public_names::{PortalMode, PortalRequest, PublicNamesProblem},
     client::Result,
@@ -25,7 +25,7 @@ use crate::{
 /// restarts. Its answers have no AD flag and are not cached. `djdns status` shows whether it is on.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns portal\n  djdns portal 15m\n  djdns portal --off")]
-pub(crate) struct Portal {
+pub(crate) struct PortalCommand {
     /// How long portal mode lasts, such as 90s or 10m. At most 30m [default: 5m]
     #[arg(value_name = "DURATION", value_parser = parse_duration)]
     duration: Option<Duration>,
@@ -36,14 +36,14 @@ pub(crate) struct Portal {
 
 /// The JSON output.
 #[derive(Default, Serialize)]
-struct Report {
+struct PortalJson {
     on: bool,
     resolvers: Vec<String>,
     until: Option<u64>,
 }
 
-impl Portal {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl PortalCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let request = if self.off {
             PortalRequest::End
         } else {
@@ -52,7 +52,7 @@ impl Portal {
         let mode = context.set_portal_mode(request)?;
 
         if context.json {
-            return output::print_json(&mode.map(report).unwrap_or_default());
+            return output::print_json(&mode.map(portal_mode_to_json).unwrap_or_default());
         }
         match mode {
             Some(mode) => {
@@ -63,9 +63,9 @@ impl Portal {
     }
 }
 
-fn report(mode: PortalMode) -> Report {
+fn portal_mode_to_json(mode: PortalMode) -> PortalJson {
     let until = clock::now() + mode.time_left.as_secs();
-    Report { on: true, resolvers: mode.resolvers, until: Some(until) }
+    PortalJson { on: true, resolvers: mode.resolvers, until: Some(until) }
 }
 
 fn parse_duration(text: &str) -> std::result::Result<Duration, &'static str> {

@@ -4,8 +4,8 @@ use clap::{ArgGroup, Args};
 use serde::Serialize;
 
 use super::{
-    args::{self, Author},
-    context::Context,
+    args::{self, SignerArgs},
+    context::CommandContext,
     output, seats,
 };
 use crate::{
@@ -16,7 +16,7 @@ use crate::{
     },
     clock,
     limits::BASIS_POINTS,
-    text::{absence, bare},
+    text::{absence, display_domain},
     time,
     util::plural::percent,
 };
@@ -37,7 +37,7 @@ use crate::{
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns host ff.ct --as alice\n  \
                         djdns host ff.ct --node did:key:z6Mk… --as alice")]
-pub(crate) struct Host {
+pub(crate) struct HostCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -45,14 +45,14 @@ pub(crate) struct Host {
     #[arg(long, value_name = "KEY")]
     node: Option<String>,
     /// The name that the other participants see; `-` for none [default: your previous name, or your key's name]
-    #[arg(long, value_name = "NAME", value_parser = person)]
+    #[arg(long, value_name = "NAME", value_parser = parse_name_argument)]
     name: Option<String>,
     /// Your previous node is permanently lost, so the new node signs without it. If the previous node still runs,
     /// both may vote, and the page can fork
     #[arg(long)]
     old_node_lost: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// Undo `djdns host`, so that no node signs for you.
@@ -61,12 +61,12 @@ pub(crate) struct Host {
 /// nodes of enough other participants sign.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns unhost ff.ct --as alice")]
-pub(crate) struct Unhost {
+pub(crate) struct UnhostCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// Lend your vote while you are away, or take it back.
@@ -92,12 +92,12 @@ pub(crate) struct Unhost {
     after_help = "EXAMPLE\n  djdns delegate ff.ct --to bob=60 --to carol=40 --until 2027-01-15 --as \
                   alice\n  djdns delegate ourclub --to bob --seat\n  djdns delegate ff.ct --back --as alice"
 )]
-pub(crate) struct Delegate {
+pub(crate) struct DelegateCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     /// A member, by name or key, and the share of your power in percent, with up to two decimals [default: 100]; may be repeated
-    #[arg(long, value_name = "KEY[=PERCENT]", value_parser = share)]
+    #[arg(long, value_name = "KEY[=PERCENT]", value_parser = parse_delegate_share)]
     to: Vec<(String, u16)>,
     /// End of the delegation: a day, a time in UTC, or a duration such as 14d [default: until --back]
     #[arg(long, value_name = "WHEN", requires = "to")]
@@ -118,12 +118,12 @@ pub(crate) struct Delegate {
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output of all three commands.
 #[derive(Serialize)]
-struct Present {
+struct PresenceJson {
     page: String,
     id: String,
     participant: String,
@@ -136,8 +136,8 @@ struct Present {
     seat_lent_to: Option<String>,
 }
 
-impl Host {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl HostCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let options = HostOptions {
             key: self.author.key,
             node: self.node.map(KeyRef::from),
@@ -146,12 +146,12 @@ impl Host {
         };
         let is_here = options.node.is_none();
         let details = context.details;
-        Present::of(&context.host(&self.page, &options)?).print(context, |said| {
+        PresenceJson::from_update(&context.host(&self.page, &options)?).print(context, |said| {
             if said.seat_lent_to.is_some() {
-                return said.lending();
+                return said.describe_lending();
             }
             let node = said.node.as_deref().unwrap_or_default();
-            let page = bare(&said.page);
+            let page = display_domain(&said.page);
             let machine = if is_here && !details {
                 "this machine".to_owned()
             } else {
@@ -162,17 +162,17 @@ impl Host {
     }
 }
 
-impl Unhost {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let said = Present::of(&context.unhost(&self.page, self.author.key.as_deref())?);
+impl UnhostCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let said = PresenceJson::from_update(&context.unhost(&self.page, self.author.key.as_deref())?);
         said.print(context, |said| {
-            format!("you withdrew your choice of a machine for {}", bare(&said.page))
+            format!("you withdrew your choice of a machine for {}", display_domain(&said.page))
         })
     }
 }
 
-impl Delegate {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl DelegateCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.yes {
             context.stop_asking();
         }
@@ -195,33 +195,33 @@ impl Delegate {
         if !self.back {
             let departure = context.forecast_departure(&self.page, key.public(), Some(&to))?;
             let signer = options.key.as_deref();
-            if !seats::before_departure(context, &self.page, departure.as_deref(), signer)? {
+            if !seats::confirm_departure(context, &self.page, departure.as_deref(), signer)? {
                 return Ok(());
             }
         }
         if !self.seat && !self.no_seat {
-            seats::offer(context, &self.page, key.public(), &to, &mut options)?;
+            seats::offer_seat_loan(context, &self.page, key.public(), &to, &mut options)?;
         }
 
         let update = context.delegate_with_key(&self.page, &to, &options, &key, SeatControl::Flag)?;
         if !self.back {
             warn_if_all_must_vote(context, &self.page);
         }
-        Present::of(&update).print(context, Present::lending)
+        PresenceJson::from_update(&update).print(context, PresenceJson::describe_lending)
     }
 }
 
-fn warn_if_all_must_vote(context: &mut Context, page: &str) {
+fn warn_if_all_must_vote(context: &mut CommandContext, page: &str) {
     let Ok(report) = context.page_report(page) else { return };
 
-    if let Some(warning) = absence::all_must_vote(&report) {
+    if let Some(warning) = absence::warn_if_all_must_vote(&report) {
         context.warn(warning);
     }
 }
 
-impl Present {
-    fn of(update: &PresenceUpdate) -> Present {
-        Present {
+impl PresenceJson {
+    fn from_update(update: &PresenceUpdate) -> PresenceJson {
+        PresenceJson {
             page: update.page.to_string(),
             id: update.id.to_string(),
             participant: update.participant.to_string(),
@@ -232,16 +232,16 @@ impl Present {
         }
     }
 
-    fn print(self, context: &Context, sentence: impl FnOnce(&Present) -> String) -> Result<()> {
+    fn print(self, context: &CommandContext, sentence: impl FnOnce(&PresenceJson) -> String) -> Result<()> {
         if context.json {
             return output::print_json(&self);
         }
         output::print_wrapped(&(sentence(&self) + "\n"))
     }
 
-    fn lending(&self) -> String {
+    fn describe_lending(&self) -> String {
         if self.away.is_empty() {
-            return format!("your vote on {} is yours again", bare(&self.page));
+            return format!("your vote on {} is yours again", display_domain(&self.page));
         }
         let end = match self.until {
             Some(until) => format!("until the first final change after {}", time::date(until)),
@@ -252,12 +252,12 @@ impl Present {
             0 => String::new(),
             rest => format!("; {} of it abstains", percent(rest)),
         };
-        format!("your vote on {} is lent {end}{rest}", bare(&self.page))
+        format!("your vote on {} is lent {end}{rest}", display_domain(&self.page))
     }
 }
 
 /// Reads a person's name.
-fn person(text: &str) -> Result<String, String> {
+fn parse_name_argument(text: &str) -> Result<String, String> {
     match text == "-" {
         true => Ok(text.to_owned()),
         false => parse_person_name(text),
@@ -265,7 +265,7 @@ fn person(text: &str) -> Result<String, String> {
 }
 
 /// Splits `KEY[=PERCENT]` into the key and basis points; all of them without a share.
-fn share(text: &str) -> Result<(String, u16), String> {
+fn parse_delegate_share(text: &str) -> Result<(String, u16), String> {
     match text.rsplit_once('=') {
         Some((key, share)) => Ok((key.to_owned(), crate::client::parse::parse_percentage(share)?)),
         None => Ok((text.to_owned(), BASIS_POINTS)),
@@ -280,7 +280,7 @@ mod tests {
     fn a_share_is_a_percentage_with_two_decimals() {
         let check = |text: &str, expect: Option<u16>| {
             assert_eq!(
-                share(&format!("bob={text}")).ok().map(|(_, share)| share),
+                parse_delegate_share(&format!("bob={text}")).ok().map(|(_, share)| share),
                 expect,
                 "{text}"
             );
@@ -295,6 +295,6 @@ mod tests {
         {
             check(wrong, None);
         }
-        assert_eq!(share("bob"), Ok(("bob".to_owned(), BASIS_POINTS)));
+        assert_eq!(parse_delegate_share("bob"), Ok(("bob".to_owned(), BASIS_POINTS)));
     }
 }

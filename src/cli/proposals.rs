@@ -7,10 +7,10 @@ use serde::Serialize;
 
 use super::{
     args,
-    context::Context,
-    output::{self, Paint, Style, clean},
+    context::CommandContext,
+    output::{self, TextColor, TerminalStyle, sanitize},
     sentences,
-    table::{Table, number, text},
+    table::{TextTable, number_cell, text_cell},
 };
 use crate::{
     api::report::machines::PageMachines,
@@ -30,11 +30,11 @@ use crate::{
     governance::petition::citation::RequestCitation,
     page::{change::ChangeKind, name::Owner},
     text::{
-        bare,
-        people::{Describe, People},
+        display_domain,
+        people::{DisplayWithNames, DisplayNames},
         proposal as words,
-        review::standing::INCOMPLETE,
-        shell_word::typed,
+        review::standing::INCOMPLETE_BATCH_LABEL,
+        shell_word::shell_quote,
     },
     time::left,
     util::plural::{counted, percent},
@@ -43,7 +43,7 @@ use crate::{
 pub(crate) mod cards;
 pub(crate) mod single;
 
-use cards::Cards;
+use cards::TerminalCardRenderer;
 
 /// Show the proposed changes of a page, and their votes.
 ///
@@ -57,8 +57,8 @@ use cards::Cards;
 /// --details prints a table with the changed records, and with the tracks and states below. Its YES and NO count
 /// power, the weight of each participant's vote.
 #[derive(Args)]
-#[command(after_help = STATES)]
-pub(crate) struct Proposals {
+#[command(after_help = STATES_HELP)]
+pub(crate) struct ProposalsCommand {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -73,7 +73,7 @@ pub(crate) struct Proposals {
     batch: Option<String>,
 }
 
-const STATES: &str = "\
+const STATES_HELP: &str = "\
 EXAMPLE
   djdns proposals ff.ct --all
   djdns proposals 1f2e3d4c
@@ -100,7 +100,7 @@ STATES
 
 /// The JSON output of `proposals`.
 #[derive(Serialize)]
-struct Listing {
+struct ProposalsJson {
     page: String,
     batches: Vec<BatchReport>,
     /// Operations outside batches; with `--batch`, those of the batch.
@@ -109,13 +109,13 @@ struct Listing {
     more: usize,
 }
 
-impl Proposals {
+impl ProposalsCommand {
     /// The open proposals of a page.
-    pub(crate) fn open(page: PageSelector) -> Proposals {
-        Proposals { page, id: None, all: false, batch: None }
+    pub(crate) fn for_open_proposals(page: PageSelector) -> ProposalsCommand {
+        ProposalsCommand { page, id: None, all: false, batch: None }
     }
 
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.batch.is_none()
             && let Some(place) = context.named_proposal(&self.page, self.id.as_deref())?
         {
@@ -129,22 +129,22 @@ impl Proposals {
             None => context.list_proposals_from_offset(&self.page, self.all, 0)?,
         };
         if context.json {
-            let batches = output::reports(&batches);
-            let operations = output::reports(&proposals);
-            return output::print_json(&Listing { page, batches, operations, more });
+            let batches = output::to_json_reports(&batches);
+            let operations = output::to_json_reports(&proposals);
+            return output::print_json(&ProposalsJson { page, batches, operations, more });
         }
         context.show_founding_notice(&self.page)?;
         if proposals.is_empty() && batches.is_empty() {
-            context.show_note(format!("{} has no proposals", bare(&page)));
+            context.show_note(format!("{} has no proposals", display_domain(&page)));
             return Ok(());
         }
 
-        let descriptions = Descriptions {
-            known: context.people(),
+        let descriptions = ProposalDisplayData {
+            known: context.load_key_names(),
             reviews: context.fetch_reviews(&self.page, vote_target_ids(&batches, &proposals))?,
-            next_seal: cards::next_seal(context, &self.page, &batches, &proposals)?,
+            next_seal: cards::fetch_next_seal_status(context, &self.page, &batches, &proposals)?,
         };
-        let mut text = list(context, &self.page, &batches, &proposals, &descriptions);
+        let mut text = render_proposal_list(context, &self.page, &batches, &proposals, &descriptions);
         if more > 0 {
             text += &format!("and {more} more: --json lists all\n");
         }
@@ -153,7 +153,7 @@ impl Proposals {
 }
 
 /// The data that describes some proposals and batches to a person.
-pub(crate) struct Descriptions {
+pub(crate) struct ProposalDisplayData {
     pub known: KeyNames,
     pub reviews: ReviewsById,
     /// The progress of the next seal, if an accepted change waits for it.
@@ -161,23 +161,23 @@ pub(crate) struct Descriptions {
 }
 
 /// Cards, and what keeps the accepted changes from becoming final. With `--details`, tables.
-pub(crate) fn list(
-    context: &Context,
+pub(crate) fn render_proposal_list(
+    context: &CommandContext,
     page: &str,
     batches: &[Batch],
     operations: &[Proposal],
-    Descriptions { known, reviews, next_seal }: &Descriptions,
+    ProposalDisplayData { known, reviews, next_seal }: &ProposalDisplayData,
 ) -> String {
     let style = context.style;
     if !context.details
-        && let Some(cards) = (Cards { known, reviews, style }).all(page, batches, operations, &[])
+        && let Some(cards) = (TerminalCardRenderer { known, reviews, style }).render_all(page, batches, operations, &[])
     {
-        let delay = next_seal.as_ref().and_then(|machines| cards::delay(machines, known));
-        return cards + &delay.map_or(String::new(), |why| style.paint(Paint::Notice, &why) + "\n");
+        let delay = next_seal.as_ref().and_then(|machines| cards::describe_finality_delay(machines, known));
+        return cards + &delay.map_or(String::new(), |why| style.paint(TextColor::Notice, &why) + "\n");
     }
 
     render_batches(page, batches, known, style, reviews)
-        + &render(operations, known, style, reviews)
+        + &render_operations(operations, known, style, reviews)
 }
 
 /// A table of batches, each with its first changes and the command to vote on it.
@@ -185,46 +185,46 @@ pub(crate) fn render_batches(
     page: &str,
     batches: &[Batch],
     known: &KeyNames,
-    style: Style,
+    style: TerminalStyle,
     reviews: &ReviewsById,
 ) -> String {
-    let mut table = Table::new(["BATCH", "YES", "NO", "MISSING", "EXPIRES", "BY", "OPERATIONS"]);
+    let mut table = TextTable::new(["BATCH", "YES", "NO", "MISSING", "EXPIRES", "BY", "OPERATIONS"]);
     for batch in batches {
-        table.row([
-            text(batch.id.short()).painted(Paint::Bold),
-            number(between(batch.approving)),
-            number(between(batch.rejecting)),
-            text(missing(batch.votes_needed)),
-            text(time_left(batch.expires_in)),
-            text(known.display_name(&batch.author)),
-            text(words::states(batch)),
+        table.add_row([
+            text_cell(batch.id.short()).with_color(TextColor::Bold),
+            number_cell(format_power_range(batch.approving)),
+            number_cell(format_power_range(batch.rejecting)),
+            text_cell(format_missing_votes(batch.votes_needed)),
+            text_cell(format_time_left(batch.expires_in)),
+            text_cell(known.display_name(&batch.author)),
+            text_cell(words::format_state_counts(batch)),
         ]);
     }
     let below = |batch: &Batch| {
         let review = reviews.get(batch.id);
-        let mut out = sentences::block(review, known, style);
+        let mut out = sentences::render_indented_review(review, known, style);
         if let Some(votes) = review.and_then(|review| review.votes.as_ref()) {
             let summary = votes.cast().into_iter().chain(votes.outlook());
-            let summary: Vec<String> = summary.map(|text| sentences::line(&text, known)).collect();
-            out += &format!("    {}\n", style.paint(Paint::Dim, &summary.join(" ")));
+            let summary: Vec<String> = summary.map(|text| sentences::render_text(&text, known)).collect();
+            out += &format!("    {}\n", style.paint(TextColor::Dim, &summary.join(" ")));
         }
-        out + &conflicts(&batch.rivals, known, style) + &first_changes(page, batch, style, review)
+        out + &render_conflicts(&batch.rivals, known, style) + &render_first_changes(page, batch, style, review)
     };
-    table.render_above(batches.iter().map(below), style)
+    table.render_with_row_details(batches.iter().map(below), style)
 }
 
 /// The first changes of a batch, and the command that shows the others.
-fn first_changes(page: &str, batch: &Batch, style: Style, review: Option<&ChangeReview>) -> String {
+fn render_first_changes(page: &str, batch: &Batch, style: TerminalStyle, review: Option<&ChangeReview>) -> String {
     let mut out = String::new();
-    let page = typed(page);
+    let page = shell_quote(page);
     let id = batch.id.short();
     for change in &batch.first {
-        let records = sentences::records(change.id, &change.lines, review);
+        let records = sentences::filter_diff_lines(change.id, &change.lines, review);
         if review.is_none() || !records.is_empty() {
-            out += &format!("    {}\n", clean(&change.subject.to_string()));
+            out += &format!("    {}\n", sanitize(&change.subject.to_string()));
         }
         for line in records {
-            out += &format!("      {}\n", diff_line(&line, style));
+            out += &format!("      {}\n", render_diff_line(&line, style));
         }
     }
     let more = batch.size() - batch.first.len();
@@ -232,44 +232,44 @@ fn first_changes(page: &str, batch: &Batch, style: Style, review: Option<&Change
         out += &format!("    and {more} more: `djdns proposals {page} --batch {id}`\n");
     }
     if batch.is_stranded {
-        let state = format!("{id} {INCOMPLETE}");
-        out += &format!("    {}\n", style.paint(Paint::Notice, &state));
+        let state = format!("{id} {INCOMPLETE_BATCH_LABEL}");
+        out += &format!("    {}\n", style.paint(TextColor::Notice, &state));
     } else if batch.expires_in.is_some() {
         let vote = format!("to vote on all of them: `djdns vote {page} {id}`");
-        out += &format!("    {}\n", style.paint(Paint::Dim, &vote));
+        out += &format!("    {}\n", style.paint(TextColor::Dim, &vote));
     }
     out
 }
 
 /// A range of power, or one number if both ends are equal.
-fn between([least, most]: [Power; 2]) -> String {
+fn format_power_range([least, most]: [Power; 2]) -> String {
     if least == most { least.to_string() } else { format!("{least}–{most}") }
 }
 
 /// A table of operations. Each has its sentence, its changed records and its votes below.
-pub(crate) fn render(
+pub(crate) fn render_operations(
     operations: &[Proposal],
     known: &KeyNames,
-    style: Style,
+    style: TerminalStyle,
     reviews: &ReviewsById,
 ) -> String {
     let mut table =
-        Table::new(["ID", "TRACK", "STATE", "YES", "NO", "MISSING", "EXPIRES", "BY", "CHANGE"]);
+        TextTable::new(["ID", "TRACK", "STATE", "YES", "NO", "MISSING", "EXPIRES", "BY", "CHANGE"]);
     for operation in operations {
-        table.row([
-            text(operation.id.short()).painted(Paint::Bold),
-            number(operation.track),
-            text(words::state(operation.state)).painted(state_paint(operation.state)),
-            number(operation.approving),
-            number(operation.rejecting),
-            text(missing(operation.votes_needed)),
-            text(time_left(operation.expires_in)),
-            text(known.display_name(&operation.author)),
-            text(operation.subject.named(known.people())),
+        table.add_row([
+            text_cell(operation.id.short()).with_color(TextColor::Bold),
+            number_cell(operation.track),
+            text_cell(words::state_label(operation.state)).with_color(state_color(operation.state)),
+            number_cell(operation.approving),
+            number_cell(operation.rejecting),
+            text_cell(format_missing_votes(operation.votes_needed)),
+            text_cell(format_time_left(operation.expires_in)),
+            text_cell(known.display_name(&operation.author)),
+            text_cell(operation.subject.named(known.people())),
         ]);
     }
-    let below = operations.iter().map(|operation| details(operation, reviews.get(operation.id), known, style));
-    let mut out = table.render_above(below, style);
+    let below = operations.iter().map(|operation| render_operation_details(operation, reviews.get(operation.id), known, style));
+    let mut out = table.render_with_row_details(below, style);
     // The obstacle to a page's seal is the same for all of its operations.
     let mut missing: Vec<String> = Vec::new();
     for operation in operations.iter().filter(|operation| operation.seal_due.is_none()) {
@@ -277,26 +277,26 @@ pub(crate) fn render(
             operation
                 .delay
                 .as_ref()
-                .map(|why| why.named(known.people()))
+                .map(|why| why.to_string_with_names(known.people()))
                 .filter(|why| !missing.contains(why)),
         );
     }
     for why in missing {
-        out += &(style.paint(Paint::Notice, &clean(&why)) + "\n");
+        out += &(style.paint(TextColor::Notice, &sanitize(&why)) + "\n");
     }
     out
 }
 
 /// The changed records, the votes, and what an operation still needs.
-fn details(
+fn render_operation_details(
     operation: &Proposal,
     review: Option<&ChangeReview>,
     known: &KeyNames,
-    style: Style,
+    style: TerminalStyle,
 ) -> String {
-    let mut out = sentences::block(review, known, style);
-    for line in sentences::records(operation.id, &operation.lines, review) {
-        out += &format!("    {}\n", diff_line(&line, style));
+    let mut out = sentences::render_indented_review(review, known, style);
+    for line in sentences::filter_diff_lines(operation.id, &operation.lines, review) {
+        out += &format!("    {}\n", render_diff_line(&line, style));
     }
     for ballot in &operation.votes {
         let reason = match review.map_or(&*ballot.reason, |_| RequestCitation::strip_from_reason(&ballot.reason))
@@ -309,56 +309,56 @@ fn details(
             0 => String::new(),
             _ => format!(" + {} lent", ballot.lent),
         };
-        let choice = words::choice(ballot.choice);
+        let choice = words::choice_label(ballot.choice);
         let power = ballot.power;
         let line = format!("    {voter}: {choice} (power {power}{lent}){reason}");
-        out += &(clean(&line).replace('\n', " ") + "\n");
+        out += &(sanitize(&line).replace('\n', " ") + "\n");
     }
-    out += &conflicts(&operation.rivals, known, style);
+    out += &render_conflicts(&operation.rivals, known, style);
     // The report has no number of missing votes if votes are lent or the page is large.
     let outlook = review.and_then(|review| review.votes.as_ref()).map(VoteSummary::outlook);
     let is_open = operation.state == ProposalState::Open;
     let standing = match outlook.filter(|_| is_open && operation.votes_needed.is_none()) {
         Some(texts) => {
-            texts.iter().map(|text| sentences::line(text, known)).collect::<Vec<_>>().join(" ")
+            texts.iter().map(|text| sentences::render_text(text, known)).collect::<Vec<_>>().join(" ")
         }
-        None => standing(operation, known.people()),
+        None => explain_proposal_state(operation, known.people()),
     };
-    for line in [&standing, &awaited(operation, known)] {
+    for line in [&standing, &describe_missing_voters(operation, known)] {
         if !line.is_empty() {
-            out += &format!("    {}\n", style.paint(Paint::Dim, &clean(line)));
+            out += &format!("    {}\n", style.paint(TextColor::Dim, &sanitize(line)));
         }
     }
     out
 }
 
 /// A line for each competing proposal.
-fn conflicts(rivals: &[RivalProposal], known: &KeyNames, style: Style) -> String {
+fn render_conflicts(rivals: &[RivalProposal], known: &KeyNames, style: TerminalStyle) -> String {
     let mut out = String::new();
     for rival in rivals {
         let line = format!(
             "    conflicts with {}: only one of them becomes final",
-            rivalling(rival, known)
+            describe_rival(rival, known)
         );
-        out += &(style.paint(Paint::Notice, &clean(&line)) + "\n");
+        out += &(style.paint(TextColor::Notice, &sanitize(&line)) + "\n");
     }
     out
 }
 
 /// The reason for an operation's state, and when it can become final.
-pub(crate) fn standing(operation: &Proposal, people: &People) -> String {
+pub(crate) fn explain_proposal_state(operation: &Proposal, people: &DisplayNames) -> String {
     let Proposal { cause, delay, seal_due, .. } = operation;
-    let cause = cause.named(people);
+    let cause = cause.to_string_with_names(people);
     match (*seal_due, delay) {
         (None, _) => cause,
-        (Some(_), Some(delay)) => format!("{cause}; {}", delay.named(people)),
+        (Some(_), Some(delay)) => format!("{cause}; {}", delay.to_string_with_names(people)),
         (Some(at), None) if at > clock::timestamp() => format!("{cause}; final from {at} on"),
         (Some(_), None) => format!("{cause}; final as soon as `djdns serve` runs"),
     }
 }
 
 /// A competing operation: its id, change and author.
-fn rivalling(rival: &RivalProposal, known: &KeyNames) -> String {
+fn describe_rival(rival: &RivalProposal, known: &KeyNames) -> String {
     format!(
         "{} ({}, by {})",
         rival.listed_id().short(),
@@ -368,13 +368,13 @@ fn rivalling(rival: &RivalProposal, known: &KeyNames) -> String {
 }
 
 /// Warns that a new operation competes with open ones, and says how to have both changes.
-pub(crate) fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal, known: &KeyNames) {
+pub(crate) fn warn_of_rivals(context: &CommandContext, page: &str, operation: &Proposal, known: &KeyNames) {
     // An equal operation on track 2 has a warning of its own.
     let others = operation
         .rivals
         .iter()
         .filter(|o| operation.changes_records() || o.subject != operation.subject);
-    let rivals: Vec<String> = others.map(|rival| rivalling(rival, known)).collect();
+    let rivals: Vec<String> = others.map(|rival| describe_rival(rival, known)).collect();
     if rivals.is_empty() {
         return;
     }
@@ -382,20 +382,20 @@ pub(crate) fn warn_of_rivals(context: &Context, page: &str, operation: &Proposal
         OperationSubject::Entry { .. } => format!(
             "propose your change again when the other change is served, or propose a zone file with all changes: \
              `djdns names {} import FILE`",
-            typed(page)
+            shell_quote(page)
         ),
         _ => "propose your change again when the other change is final".to_owned(),
     };
     let line = format!(
         "warning: {} an open change already: {}\nOnly one of the changes can become final\nTo have both, {both}",
-        has(operation.subject.owner(), page),
+        format_rival_subject(operation.subject.owner(), page),
         rivals.join(", "),
     );
-    context.show_note(clean(&line));
+    context.show_note(sanitize(&line));
 }
 
 /// The subject of [`warn_of_rivals`], with its verb.
-fn has(owner: Option<&Owner>, page: &str) -> String {
+fn format_rival_subject(owner: Option<&Owner>, page: &str) -> String {
     match owner {
         None => format!("the participants and parameters of {page} have"),
         Some(name) => format!("`{name}` has"),
@@ -403,24 +403,24 @@ fn has(owner: Option<&Owner>, page: &str) -> String {
 }
 
 /// Prints the node's warning about what a change would cause.
-pub(crate) fn warn(context: &Context, operation: &Proposal, known: &KeyNames) {
+pub(crate) fn print_proposal_warning(context: &CommandContext, operation: &Proposal, known: &KeyNames) {
     if let Some(warning) = operation.warning_text(known.people()) {
-        context.show_note(format!("warning: {}", clean(&warning)));
+        context.show_note(format!("warning: {}", sanitize(&warning)));
     }
 }
 
 /// The participants who have not voted yet.
-fn awaited(operation: &Proposal, known: &KeyNames) -> String {
+fn describe_missing_voters(operation: &Proposal, known: &KeyNames) -> String {
     let Proposal { awaited, awaited_more: more, awaited_away: away, .. } = operation;
     match (awaited.is_empty(), more) {
         (true, 0) => String::new(),
         (true, more) => format!("{more} participants have not voted"),
-        _ => format!("not voted yet: {}", silent(awaited, *more, away, known)),
+        _ => format!("not voted yet: {}", format_missing_voters(awaited, *more, away, known)),
     }
 }
 
 /// Names of participants who have not voted; with each who is away, the delegates.
-pub(crate) fn silent<K: ToString>(
+pub(crate) fn format_missing_voters<K: ToString>(
     awaited: &[K],
     more: usize,
     away: &[Away],
@@ -429,7 +429,7 @@ pub(crate) fn silent<K: ToString>(
     let name = |key: &K| {
         let key = &key.to_string();
         let lends = away.iter().find(|away| away.participant == *key);
-        known.name_or_abbreviation(key) + &lends.map_or(String::new(), |away| lent(away, known))
+        known.name_or_abbreviation(key) + &lends.map_or(String::new(), |away| format_delegates(away, known))
     };
     let mut names: Vec<String> = awaited.iter().map(name).collect();
     if more > 0 {
@@ -439,41 +439,41 @@ pub(crate) fn silent<K: ToString>(
 }
 
 /// The delegates of a participant who is away.
-fn lent(away: &Away, known: &KeyNames) -> String {
+fn format_delegates(away: &Away, known: &KeyNames) -> String {
     let share = |(key, bp): &(String, u16)| format!("{} to {}", percent(*bp), known.name_or_abbreviation(key));
     format!(" (away, lends {})", away.to.iter().map(share).collect::<Vec<_>>().join(" and "))
 }
 
 /// The least number of further votes, for a table; empty if none is needed or it is unknown.
-fn missing(votes: Option<usize>) -> String {
+fn format_missing_votes(votes: Option<usize>) -> String {
     votes.map_or_else(String::new, |votes| counted(votes, "vote"))
 }
 
-fn time_left(expires_in: Option<Duration>) -> String {
+fn format_time_left(expires_in: Option<Duration>) -> String {
     expires_in.map_or_else(String::new, |time| left(time.as_secs()))
 }
 
 /// A line of a diff, in its colour.
-pub(crate) fn diff_line(line: &DiffLine, style: Style) -> String {
-    style.paint(diff_paint(line), &clean(&line.to_string()))
+pub(crate) fn render_diff_line(line: &DiffLine, style: TerminalStyle) -> String {
+    style.paint(diff_line_color(line), &sanitize(&line.to_string()))
 }
 
-fn diff_paint(line: &DiffLine) -> Paint {
+fn diff_line_color(line: &DiffLine) -> TextColor {
     match line.kind {
-        Some(ChangeKind::Removed) => Paint::Bad,
-        Some(ChangeKind::Added) => Paint::Good,
-        Some(ChangeKind::Changed) => Paint::Notice,
-        None => Paint::Plain,
+        Some(ChangeKind::Removed) => TextColor::Bad,
+        Some(ChangeKind::Added) => TextColor::Good,
+        Some(ChangeKind::Changed) => TextColor::Notice,
+        None => TextColor::Plain,
     }
 }
 
-fn state_paint(state: ProposalState) -> Paint {
+fn state_color(state: ProposalState) -> TextColor {
     use ProposalState::{Defeated, Faulty, Open, Passed, Ratified, Sealed};
     match state {
-        Ratified | Passed | Sealed => Paint::Good,
-        Open => Paint::Plain,
-        Defeated | Faulty => Paint::Bad,
-        _ => Paint::Notice,
+        Ratified | Passed | Sealed => TextColor::Good,
+        Open => TextColor::Plain,
+        Defeated | Faulty => TextColor::Bad,
+        _ => TextColor::Notice,
     }
 }
 
@@ -494,8 +494,8 @@ pub(crate) mod tests {
 
     #[test]
     fn a_warning_names_what_competing_operations_change() {
-        assert_eq!(has(Some(&owner("www")), "club."), "`www` has");
-        assert_eq!(has(None, "club."), "the participants and parameters of club. have");
+        assert_eq!(format_rival_subject(Some(&owner("www")), "club."), "`www` has");
+        assert_eq!(format_rival_subject(None, "club."), "the participants and parameters of club. have");
     }
 
     /// An operation of alice's that another participant has yet to vote on.
@@ -569,7 +569,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
     not voted yet: KEY (away, lends 60 % to demo:alice), 2 more
 ";
         let expect = expect.replace("KEY", &operation().awaited[0].stub());
-        assert_eq!(render(&[operation()], &known, Style::plain(), &ReviewsById::default()), expect);
+        assert_eq!(render_operations(&[operation()], &known, TerminalStyle::plain(), &ReviewsById::default()), expect);
     }
 
     fn batch() -> Batch {
@@ -603,22 +603,22 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
     to vote on all of them: `djdns vote ct. 24242424`
 ";
         assert_eq!(
-            render_batches("ct.", &[batch()], &known, Style::plain(), &ReviewsById::default()),
+            render_batches("ct.", &[batch()], &known, TerminalStyle::plain(), &ReviewsById::default()),
             expect
         );
-        assert_eq!(render_batches("ct.", &[], &known, Style::plain(), &ReviewsById::default()), "");
+        assert_eq!(render_batches("ct.", &[], &known, TerminalStyle::plain(), &ReviewsById::default()), "");
         let rejected = Batch { rejecting: [Power(0), Power(POWER_UNITS)], ..batch() };
-        let shown = render_batches("ct.", &[rejected], &known, Style::plain(), &ReviewsById::default());
+        let shown = render_batches("ct.", &[rejected], &known, TerminalStyle::plain(), &ReviewsById::default());
         assert!(shown.contains("1–2  0–1"), "{shown}");
     }
 
     #[test]
     fn states_are_words_for_people() {
         assert_eq!(
-            [ProposalState::Sealed, ProposalState::Ratified].map(words::state),
+            [ProposalState::Sealed, ProposalState::Ratified].map(words::state_label),
             ["final", "ratified"]
         );
-        assert_eq!([Some(2), Some(1), None].map(missing), ["2 votes", "1 vote", ""]);
+        assert_eq!([Some(2), Some(1), None].map(format_missing_votes), ["2 votes", "1 vote", ""]);
     }
 
     #[test]
@@ -631,7 +631,7 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
             page::name::Name,
         };
         let check = |seal_due: Option<Timestamp>, expect: &str| {
-            let found = standing(&Proposal { seal_due, ..operation() }, &People::default());
+            let found = explain_proposal_state(&Proposal { seal_due, ..operation() }, &DisplayNames::default());
             assert_eq!(found, format!("1 more vote is needed{expect}"));
         };
         check(None, "");
@@ -643,7 +643,7 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
         let delay = FinalityDelay::Sealing(Box::new(Problem::new(ProblemKind::SealPending(progress))));
         let held = Proposal { seal_due: Some(Timestamp(1)), delay: Some(delay), ..operation() };
         assert_eq!(
-            standing(&held, KeyNames::just(bob, "bob").people()),
+            explain_proposal_state(&held, KeyNames::just(bob, "bob").people()),
             "1 more vote is needed; the next seal of . has not begun: it is the turn of bob"
         );
     }

@@ -8,14 +8,14 @@ use std::{
 use clap::{Args, Subcommand};
 
 use super::{
-    args::{self, Author},
-    context::Context,
+    args::{self, SignerArgs},
+    context::CommandContext,
     members,
-    output::{self, Style},
+    output::{self, TerminalStyle},
     page::accept,
     proposals::{
         self,
-        cards::{self, Cards},
+        cards::{self, TerminalCardRenderer},
     },
     seats,
     subpage::SubpageArgs,
@@ -39,7 +39,7 @@ use crate::{
     text::{
         self,
         change::diff,
-        people::{Describe, People},
+        people::{DisplayWithNames, DisplayNames},
     },
 };
 
@@ -62,24 +62,24 @@ pub(super) mod removal;
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant remove bob --as alice\n  \
                   djdns propose ff.ct --from-request 4c5d6e --as alice")]
-pub(crate) struct Propose {
+pub(crate) struct ProposeCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     #[command(subcommand)]
-    what: Option<Action>,
+    what: Option<ProposeSubcommand>,
     /// Propose exactly what this request asks for: its id, or its first six or more digits
     #[arg(long, value_name = "ID", value_parser = args::parse_id_prefix)]
     from_request: Option<String>,
     #[command(flatten)]
-    casting: Casting,
+    casting: ProposerArgs,
 }
 
 /// The proposer's key, vote and reason.
 #[derive(Args, Clone, Default)]
-pub(crate) struct Casting {
+pub(crate) struct ProposerArgs {
     #[command(flatten)]
-    pub author: Author,
+    pub author: SignerArgs,
     /// Do not vote for the change yourself
     #[arg(long, global = true)]
     pub no_vote: bool,
@@ -88,9 +88,9 @@ pub(crate) struct Casting {
     pub reason: Option<String>,
 }
 
-impl Casting {
+impl ProposerArgs {
     /// Whether any of these options is on the command line.
-    pub(crate) fn is_given(&self) -> bool {
+    pub(crate) fn has_any_option(&self) -> bool {
         self.author.key.is_some() || self.no_vote || self.reason.is_some()
     }
 
@@ -103,9 +103,9 @@ impl Casting {
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum ProposeSubcommand {
     #[command(flatten)]
-    One(One),
+    One(SingleOperationSubcommand),
     /// Propose all differences between a zone file and the page, as one batch.
     ///
     /// The batch replaces your open changes. Links to subpages stay, even if they are missing from the zone file. So do
@@ -154,7 +154,7 @@ enum Action {
 
 /// Subcommands that propose one operation.
 #[derive(Subcommand)]
-enum One {
+enum SingleOperationSubcommand {
     /// Replace the records of one type at a name.
     ///
     /// Records of other types stay. Write the data as in a zone file. On a terminal, a target with a dot is a whole name.
@@ -198,7 +198,7 @@ enum One {
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant power bob=3 --as alice")]
     Participant {
         #[command(subcommand)]
-        change: Participant,
+        change: ParticipantSubcommand,
     },
     /// Change parameters of the page.
     ///
@@ -210,7 +210,7 @@ enum One {
     )]
     Params {
         /// Parameters and their new values
-        #[arg(value_name = "KEY=VALUE", required = true, value_parser = args::assignment)]
+        #[arg(value_name = "KEY=VALUE", required = true, value_parser = args::parse_assignment)]
         values: Vec<(String, String)>,
     },
     /// Replace the subpage that is linked at a label.
@@ -235,15 +235,15 @@ pub(crate) struct RecordArgs {
     #[arg(value_name = "TYPE")]
     pub rtype: RecordType,
     /// The record's data. Give a text as one argument
-    #[arg(required = true, value_parser = args::data_word)]
+    #[arg(required = true, value_parser = args::parse_record_data_word)]
     pub rdata: Vec<String>,
     /// Time to live: seconds, or 1h30m [default: the TTL of the current records, or one hour]
-    #[arg(long, value_name = "S", value_parser = ttl)]
+    #[arg(long, value_name = "S", value_parser = parse_ttl)]
     pub ttl: Option<u32>,
 }
 
 #[derive(Subcommand)]
-enum Participant {
+enum ParticipantSubcommand {
     /// Add a participant, who agreed with `djdns page accept`.
     ///
     /// With --file, the people become one batch, which takes one vote of each participant.
@@ -257,7 +257,7 @@ enum Participant {
         #[arg(value_name = "KEY[=POWER]", value_parser = args::parse_key_and_power, required_unless_present = "file")]
         key: Option<(String, u32)>,
         /// The code that `djdns page accept` printed for the new participant
-        #[arg(long, value_name = "CODE", value_parser = accept::read, required_unless_present = "file")]
+        #[arg(long, value_name = "CODE", value_parser = accept::parse_acceptance_code, required_unless_present = "file")]
         acceptance: Option<Signature>,
         /// A file with `KEY[=POWER] CODE` on each line; `-` is standard input
         #[arg(long, value_name = "FILE", conflicts_with_all = ["key", "acceptance"])]
@@ -280,7 +280,7 @@ enum Participant {
     )]
     Power {
         /// The participant and its new power
-        #[arg(value_name = "KEY=POWER", value_parser = args::key_with_power)]
+        #[arg(value_name = "KEY=POWER", value_parser = args::parse_key_with_power)]
         key: (String, u32),
     },
     /// Replace a participant's key, for example a lost key.
@@ -295,19 +295,19 @@ enum Participant {
         /// The new key
         new: String,
         /// The code that `djdns page accept` printed for the new key
-        #[arg(long, value_name = "CODE", value_parser = accept::read)]
+        #[arg(long, value_name = "CODE", value_parser = accept::parse_acceptance_code)]
         acceptance: Signature,
     },
 }
 
-impl Propose {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let Propose { page, what, from_request, casting } = self;
+impl ProposeCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let ProposeCommand { page, what, from_request, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };
         match (what, from_request) {
-            (Some(Action::Apply { file, dry_run, yes, prune }), None) => {
+            (Some(ProposeSubcommand::Apply { file, dry_run, yes, prune }), None) => {
                 let options = ApplyOptions { propose: options, dry_run, yes };
-                apply(
+                apply_zone_file(
                     context,
                     &page,
                     &FileImport {
@@ -319,27 +319,27 @@ impl Propose {
                     &options,
                 )
             }
-            (Some(Action::Revert { operation }), None) => {
+            (Some(ProposeSubcommand::Revert { operation }), None) => {
                 match context.revert(&page, &operation, &options)? {
-                    Reverted::Proposal(proposal) => show(context, &page, &proposal),
+                    Reverted::Proposal(proposal) => print_proposal(context, &page, &proposal),
                     Reverted::Batch(proposed) => batch::show(context, &proposed, false),
                 }
             }
-            (Some(Action::One(One::Delete { owner, rtype: None, below })), None) => {
+            (Some(ProposeSubcommand::One(SingleOperationSubcommand::Delete { owner, rtype: None, below })), None) => {
                 removal::run(context, &page, owner, below, &options)
             }
-            (Some(Action::One(One::Participant { change })), None) => {
+            (Some(ProposeSubcommand::One(SingleOperationSubcommand::Participant { change })), None) => {
                 change.run(context, &page, &options)
             }
-            (Some(Action::One(what)), None) => {
-                let proposal = context.propose(&page, &what.change()?, &options)?;
-                show(context, &page, &proposal)
+            (Some(ProposeSubcommand::One(what)), None) => {
+                let proposal = context.propose(&page, &what.to_change()?, &options)?;
+                print_proposal(context, &page, &proposal)
             }
             (None, Some(petition)) => {
                 let key =
                     crate::client::participant::unlock_participant_key(context, &page, options.key.as_deref())?;
                 match context.propose_petition_as_batch(&page, &petition, &options, &key)? {
-                    (proposal, None) => show(context, &page, &proposal),
+                    (proposal, None) => print_proposal(context, &page, &proposal),
                     (_, Some(proposed)) => batch::show(context, &proposed, false),
                 }
             }
@@ -355,37 +355,37 @@ impl Propose {
     }
 }
 
-impl One {
-    fn change(self) -> Result<Change> {
+impl SingleOperationSubcommand {
+    fn to_change(self) -> Result<Change> {
         Ok(match self {
-            One::Set(record) => Change::Set(record.record()?),
-            One::Add(record) => Change::Add(record.record()?),
-            One::Delete { owner, rtype, .. } => Change::Delete { name: owner, rtype },
-            One::Link(subpage) => subpage.link(),
-            One::Relink(subpage) => subpage.relink(),
-            One::Unlink { label } => Change::Unlink { label },
-            One::Params { values } => Change::Parameters(values),
-            One::Participant { change } => change.change()?,
+            SingleOperationSubcommand::Set(record) => Change::Set(record.to_record()?),
+            SingleOperationSubcommand::Add(record) => Change::Add(record.to_record()?),
+            SingleOperationSubcommand::Delete { owner, rtype, .. } => Change::Delete { name: owner, rtype },
+            SingleOperationSubcommand::Link(subpage) => subpage.to_link_change(),
+            SingleOperationSubcommand::Relink(subpage) => subpage.to_relink_change(),
+            SingleOperationSubcommand::Unlink { label } => Change::Unlink { label },
+            SingleOperationSubcommand::Params { values } => Change::Parameters(values),
+            SingleOperationSubcommand::Participant { change } => change.to_change()?,
         })
     }
 }
 
-impl Participant {
-    fn run(self, context: &mut Context, page: &str, options: &ProposeOptions) -> Result<()> {
+impl ParticipantSubcommand {
+    fn run(self, context: &mut CommandContext, page: &str, options: &ProposeOptions) -> Result<()> {
         let signer = options.key.as_deref();
-        if let Participant::Remove { keys } = &self
+        if let ParticipantSubcommand::Remove { keys } = &self
             && let [key] = &keys[..]
-            && !seats::before_removal(context, page, LeavingMember::Key(key), signer)?
+            && !seats::confirm_removal(context, page, LeavingMember::Key(key), signer)?
         {
             return Ok(());
         }
 
         let proposed = match self {
-            Participant::Add { file: Some(file), .. } => {
+            ParticipantSubcommand::Add { file: Some(file), .. } => {
                 let people = members::read_newcomers(context, &file)?;
                 context.add_members(page, people, options)?
             }
-            Participant::Remove { keys } if keys.len() > 1 => {
+            ParticipantSubcommand::Remove { keys } if keys.len() > 1 => {
                 let mut members = Vec::new();
                 for key in keys {
                     let key = KeyRef::from(key).resolve(context)?;
@@ -393,35 +393,35 @@ impl Participant {
                         members.push(key);
                     }
                 }
-                if !seats::before_removal(context, page, LeavingMember::Several(&members), signer)? {
+                if !seats::confirm_removal(context, page, LeavingMember::Several(&members), signer)? {
                     return Ok(());
                 }
                 context.remove_members(page, &members, options)?
             }
             one => {
-                let proposal = context.propose(page, &one.change()?, options)?;
-                return show(context, page, &proposal);
+                let proposal = context.propose(page, &one.to_change()?, options)?;
+                return print_proposal(context, page, &proposal);
             }
         };
 
-        members::show(context, page, &proposed)
+        members::print_proposed_members(context, page, &proposed)
     }
 
     /// The change of one person.
-    fn change(self) -> Result<Change> {
+    fn to_change(self) -> Result<Change> {
         let missing = || ClientError::invalid("the participant's key is missing");
 
         Ok(match self {
-            Participant::Add { key, acceptance, .. } => {
+            ParticipantSubcommand::Add { key, acceptance, .. } => {
                 let ((key, power), acceptance) = key.zip(acceptance).ok_or_else(missing)?;
                 let acceptance = write_acceptance(&acceptance);
                 Change::AddParticipant { key: key.into(), power, acceptance }
             }
-            Participant::Remove { mut keys } => {
+            ParticipantSubcommand::Remove { mut keys } => {
                 Change::RemoveParticipant { key: keys.pop().ok_or_else(missing)?.into() }
             }
-            Participant::Power { key: (key, power) } => Change::SetPower { key: key.into(), power },
-            Participant::Replace { old, new, acceptance } => Change::ReplaceParticipant {
+            ParticipantSubcommand::Power { key: (key, power) } => Change::SetPower { key: key.into(), power },
+            ParticipantSubcommand::Replace { old, new, acceptance } => Change::ReplaceParticipant {
                 old: old.into(),
                 new: new.into(),
                 acceptance: write_acceptance(&acceptance),
@@ -432,8 +432,8 @@ impl Participant {
 
 impl RecordArgs {
     /// The record. On a command line, data that looks like an option is probably a misplaced option, and is refused.
-    pub(crate) fn record(self) -> Result<NewRecord> {
-        if let Some(option) = self.rdata.iter().find(|word| is_option(word)) {
+    pub(crate) fn to_record(self) -> Result<NewRecord> {
+        if let Some(option) = self.rdata.iter().find(|word| is_long_option(word)) {
             return Err(ClientError::invalid(format!(
                 "`{option}` looks like an option, but here it would be record data\n\
                  Put options before `--`. To use it as text, write '\"{option}\"'"
@@ -444,7 +444,7 @@ impl RecordArgs {
 }
 
 /// Whether a word is written as a long option.
-fn is_option(word: &str) -> bool {
+fn is_long_option(word: &str) -> bool {
     let name = word.strip_prefix("--").unwrap_or_default();
     name.starts_with(|first: char| first.is_ascii_lowercase())
 }
@@ -453,14 +453,14 @@ fn is_option(word: &str) -> bool {
 ///
 /// # Errors
 /// A sentence.
-pub(super) fn ttl(text: &str) -> Result<u32, String> {
+pub(super) fn parse_ttl(text: &str) -> Result<u32, String> {
     rdata::seconds(text.as_bytes())
         .ok_or_else(|| format!("`{text}` is not a time: expected seconds, or units as in 1h30m"))
 }
 
 /// Proposes the differences to a zone file, or prints them in a dry run.
-pub(crate) fn apply(
-    context: &mut Context,
+pub(crate) fn apply_zone_file(
+    context: &mut CommandContext,
     page: &str,
     import: &FileImport<'_>,
     options: &ApplyOptions,
@@ -473,7 +473,7 @@ pub(crate) fn apply(
 }
 
 /// Prints only the id to standard output, for scripts, and the proposal to standard error.
-pub(crate) fn show(context: &mut Context, page: &str, operation: &Proposal) -> Result<()> {
+pub(crate) fn print_proposal(context: &mut CommandContext, page: &str, operation: &Proposal) -> Result<()> {
     if context.json {
         return output::print_json(&OperationReport::from(operation));
     }
@@ -489,51 +489,51 @@ pub(crate) fn show(context: &mut Context, page: &str, operation: &Proposal) -> R
         return Ok(());
     }
     let operations = std::slice::from_ref(operation);
-    let known = context.people_of(page, operations);
+    let known = context.key_names_for_proposals(page, operations);
     if !context.details {
         let reviews = &context.fetch_reviews(page, [operation.id])?;
-        let cards = Cards { known: &known, reviews, style: Style::plain() };
-        if let Some(card) = cards.operation(operation) {
+        let cards = TerminalCardRenderer { known: &known, reviews, style: TerminalStyle::plain() };
+        if let Some(card) = cards.render_operation(operation) {
             context.show_note(card.trim_end());
-            let machines = cards::next_seal(context, page, &[], operations)?;
-            if let Some(why) = machines.and_then(|machines| cards::delay(&machines, &known)) {
+            let machines = cards::fetch_next_seal_status(context, page, &[], operations)?;
+            if let Some(why) = machines.and_then(|machines| cards::describe_finality_delay(&machines, &known)) {
                 context.show_note(why);
             }
             return Ok(());
         }
     }
-    for line in site_lines(context, page, operation)? {
-        context.show_note(output::clean(&line.to_string()));
+    for line in describe_proposed_site(context, page, operation)? {
+        context.show_note(output::sanitize(&line.to_string()));
     }
-    context.show_note(tally(operation, known.people()));
+    context.show_note(describe_proposal_state(operation, known.people()));
     // If too few nodes can sign, the operation's reason already says what is missing.
     let progress = operation.delay.as_ref().filter(|_| operation.seal_due.is_none());
     if let Some(progress) = progress
         && context.can_be_sealed(page)?
     {
-        context.show_note(progress.named(known.people()));
+        context.show_note(progress.to_string_with_names(known.people()));
     }
-    proposals::warn(context, operation, &known);
+    proposals::print_proposal_warning(context, operation, &known);
     proposals::warn_of_rivals(context, page, operation, &known);
     Ok(())
 }
 
 /// The size, the changed files and the preview of a proposed site.
-fn site_lines(context: &mut Context, page: &str, operation: &Proposal) -> Result<Vec<DiffLine>> {
+fn describe_proposed_site(context: &mut CommandContext, page: &str, operation: &Proposal) -> Result<Vec<DiffLine>> {
     // An ended operation has no changed files, and its review would read the log.
     if operation.end_height().is_some() || !operation.changes_records() {
         return Ok(Vec::new());
     }
     let reviews = context.fetch_reviews(page, [operation.id])?;
     let site = reviews.get(operation.id).and_then(|review| review.diffs.first()?.site.as_ref());
-    Ok(site.filter(|site| !matches!(site, SiteChange::Removed)).map(diff::site).unwrap_or_default())
+    Ok(site.filter(|site| !matches!(site, SiteChange::Removed)).map(diff::describe_site_change).unwrap_or_default())
 }
 
 /// The change, its state and what is missing, in a sentence.
-pub(crate) fn tally(operation: &Proposal, people: &People) -> String {
+pub(crate) fn describe_proposal_state(operation: &Proposal, people: &DisplayNames) -> String {
     let change = operation.subject.named(people);
-    let state = text::proposal::state(operation.state);
-    format!("{change} ({state}): {}", proposals::standing(operation, people))
+    let state = text::proposal::state_label(operation.state);
+    format!("{change} ({state}): {}", proposals::explain_proposal_state(operation, people))
 }
 
 #[cfg(test)]
@@ -544,7 +544,7 @@ mod tests {
     #[test]
     fn the_state_of_an_operation_is_one_sentence() {
         assert_eq!(
-            tally(&operation(), &People::default()),
+            describe_proposal_state(&operation(), &DisplayNames::default()),
             "set a A (open): 1 more vote is needed"
         );
     }

@@ -5,14 +5,14 @@
 
 use qrcode::{EcLevel, QrCode, render::unicode::Dense1x2};
 
-use super::output::Style;
+use super::output::TerminalStyle;
 use crate::client::{ClientError, Result};
 
 /// Black on white from the 256 colours; themes change only the first sixteen.
 const DARK_ON_LIGHT: &str = "\x1b[38;5;16;48;5;231m";
-const RESET: &str = "\x1b[0m";
+const COLOR_RESET: &str = "\x1b[0m";
 /// Squares of the quiet zone, on each side.
-const QUIET: usize = 4;
+const QUIET_ZONE_WIDTH: usize = 4;
 
 /// Draws a text as a QR code.
 ///
@@ -21,16 +21,16 @@ const QUIET: usize = 4;
 ///
 /// # Errors
 /// When the terminal is too narrow, or the text too long.
-pub(crate) fn draw(text: &str, style: Style) -> Result<String> {
+pub(crate) fn draw(text: &str, style: TerminalStyle) -> Result<String> {
     let text = text.to_ascii_uppercase();
     let mut columns = 0;
     for level in [EcLevel::M, EcLevel::L] {
         let code = QrCode::with_error_correction_level(&text, level).map_err(|error| {
             ClientError::refused(format!("the QR code cannot be made: {error}"))
         })?;
-        columns = code.width() + 2 * QUIET;
+        columns = code.width() + 2 * QUIET_ZONE_WIDTH;
         if style.width.is_none_or(|width| width >= columns) {
-            return Ok(lines(&code, style));
+            return Ok(render_lines(&code, style));
         }
     }
     Err(ClientError::refused(format!(
@@ -40,10 +40,10 @@ pub(crate) fn draw(text: &str, style: Style) -> Result<String> {
     )))
 }
 
-fn lines(code: &QrCode, style: Style) -> String {
+fn render_lines(code: &QrCode, style: TerminalStyle) -> String {
     let image = code.render::<Dense1x2>().quiet_zone(true).module_dimensions(1, 1).build();
     let line = |line: &str| match style.width {
-        Some(_) => format!("{DARK_ON_LIGHT}{line}{RESET}\n"),
+        Some(_) => format!("{DARK_ON_LIGHT}{line}{COLOR_RESET}\n"),
         None => format!("{line}\n"),
     };
     image.lines().map(line).collect()
@@ -57,18 +57,18 @@ mod tests {
 
     #[test]
     fn a_code_is_drawn_dark_on_light_with_a_quiet_zone() {
-        let drawn = draw(SHORT, Style::narrow(80)).unwrap();
+        let drawn = draw(SHORT, TerminalStyle::narrow(80)).unwrap();
         let lines: Vec<&str> = drawn.lines().collect();
         // 25 squares for 26 letters, in 33 rows of which two share a line.
         assert_eq!(lines.len(), 17);
         for line in &lines {
-            let squares = line.strip_prefix(DARK_ON_LIGHT).and_then(|l| l.strip_suffix(RESET));
+            let squares = line.strip_prefix(DARK_ON_LIGHT).and_then(|l| l.strip_suffix(COLOR_RESET));
             let squares = squares.unwrap_or_else(|| panic!("{line:?} has its colours"));
             assert_eq!(squares.chars().count(), 33);
             assert!(squares.starts_with("    ") && squares.ends_with("    "), "{squares:?}");
         }
-        assert!(!draw(SHORT, Style::plain()).unwrap().contains('\x1b'), "a pipe has no colours");
-        let plain = |text: &str| draw(text, Style::plain()).unwrap();
+        assert!(!draw(SHORT, TerminalStyle::plain()).unwrap().contains('\x1b'), "a pipe has no colours");
+        let plain = |text: &str| draw(text, TerminalStyle::plain()).unwrap();
         assert_eq!(plain(SHORT), plain(&SHORT.to_uppercase()));
     }
 
@@ -76,12 +76,12 @@ mod tests {
     fn a_code_that_is_too_wide_is_refused() {
         let long = format!("{SHORT}/{}", "A".repeat(228));
         let columns = |width: usize| {
-            let drawn = draw(&long, Style::narrow(width)).ok()?;
+            let drawn = draw(&long, TerminalStyle::narrow(width)).ok()?;
             Some(drawn.lines().next()?.chars().filter(|c| " ▀▄█".contains(*c)).count())
         };
         assert_eq!(columns(80), Some(61));
         assert_eq!(columns(60), Some(57), "with less against scratches");
-        let refused = draw(&long, Style::narrow(56)).unwrap_err().to_string();
+        let refused = draw(&long, TerminalStyle::narrow(56)).unwrap_err().to_string();
         assert!(refused.contains("takes 57 columns, and this terminal has 56"), "{refused}");
     }
 }

@@ -9,7 +9,7 @@ use std::{
 use clap::Args;
 use serde::Serialize;
 
-use super::{context::Context, output};
+use super::{context::CommandContext, output};
 use crate::{
     client::{ClientError, Result, repair::RepairReport},
     store::files::NODE_KEY,
@@ -22,7 +22,7 @@ use crate::{
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns repair\n  djdns repair --from ~/djdns.backup")]
 #[group(multiple = false)]
-pub(crate) struct Repair {
+pub(crate) struct RepairCommand {
     /// Take the lost files from this backup; `-` is standard input. Secrets and shares that you have removed since the
     /// backup work again
     #[arg(long, value_name = "BACKUP")]
@@ -37,7 +37,7 @@ pub(crate) struct Repair {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Report {
+struct RepairJson {
     /// The files that were taken from the backup.
     taken: Vec<String>,
     /// The files that are still lost or missing.
@@ -45,9 +45,9 @@ struct Report {
     notices: Vec<String>,
 }
 
-impl Repair {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let taken = self.from.map(|backup| take_from(context, &backup)).transpose()?;
+impl RepairCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let taken = self.from.map(|backup| repair_from_backup(context, &backup)).transpose()?;
         let RepairReport { files: staged, keys } = taken.unwrap_or_default();
         let reset = self.reset.as_ref().map(|name| format!("`{name}` was reset\n"));
         let files = match self.reset {
@@ -55,7 +55,7 @@ impl Repair {
             None if self.dismiss => context.dismiss_restore_steps()?,
             None => context.find_lost_files()?,
         };
-        let report = Report {
+        let report = RepairJson {
             taken: staged.iter().map(|name| (*name).to_owned()).chain(keys).collect(),
             lost: files.wanted.into_iter().map(|(name, _)| name).collect(),
             notices: [files.troubles, files.steps].concat(),
@@ -82,7 +82,7 @@ impl Repair {
     }
 }
 
-fn take_from(context: &mut Context, backup: &Path) -> Result<RepairReport> {
+fn repair_from_backup(context: &mut CommandContext, backup: &Path) -> Result<RepairReport> {
     if backup.as_os_str() == "-" {
         return context.repair_from_backup(backup, io::stdin().lock());
     }

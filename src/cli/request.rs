@@ -7,9 +7,9 @@ use std::{collections::BTreeSet, path::PathBuf};
 use clap::{Args, Subcommand};
 
 use super::{
-    args::{self, Author},
-    context::Context,
-    output::{self, Paint},
+    args::{self, SignerArgs},
+    context::CommandContext,
+    output::{self, TextColor},
     propose::RecordArgs,
     requests,
     subpage::SubpageArgs,
@@ -24,7 +24,7 @@ use crate::{
     },
     id::Id,
     page::{change::ChangeKind, name::Name, record::RecordType},
-    text::{bare, page_title},
+    text::{display_domain, display_page_name},
     util::collect::CollectTree as _,
 };
 
@@ -60,18 +60,18 @@ pub(super) mod tips;
                   --as zoe\n  \
                   djdns request status 4c5d6e"
 )]
-pub(crate) struct Request {
+pub(crate) struct RequestCommand {
     /// The page: its name, or the first digits of its id. If the name is also a subcommand, add a dot
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: Option<PageSelector>,
     #[command(subcommand)]
-    what: Action,
+    what: RequestSubcommand,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum RequestSubcommand {
     /// Request records of one type at a name.
     ///
     /// They replace the current records of that type. Prints the request's id.
@@ -83,7 +83,7 @@ enum Action {
         #[command(flatten)]
         record: RecordArgs,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Request one more record at a name.
     #[command(
@@ -94,7 +94,7 @@ enum Action {
         #[command(flatten)]
         record: RecordArgs,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Request the records of a zone file.
     ///
@@ -113,7 +113,7 @@ enum Action {
         #[arg(long, conflicts_with_all = ["and", "page-id"])]
         whole: bool,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Request to delete all records at a name, the records of one type, or one record.
     #[command(
@@ -127,10 +127,10 @@ enum Action {
         #[arg(value_name = "TYPE")]
         rtype: Option<RecordType>,
         /// Only the record with this data
-        #[arg(value_parser = args::data_word)]
+        #[arg(value_parser = args::parse_record_data_word)]
         rdata: Vec<String>,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Request a link to your own page, which then answers for LABEL and all names below it.
     #[command(
@@ -141,7 +141,7 @@ enum Action {
         #[command(flatten)]
         subpage: SubpageArgs,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Request that your linked name leads to another page. That needs more votes than a new link.
     #[command(
@@ -152,7 +152,7 @@ enum Action {
         #[command(flatten)]
         subpage: SubpageArgs,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Give up the link to your page. The name is then free again.
     #[command(
@@ -163,7 +163,7 @@ enum Action {
         /// One label, directly below the page
         label: String,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Hand a name that you own over to another key, with the names below it.
     ///
@@ -179,7 +179,7 @@ enum Action {
         #[arg(value_name = "KEY")]
         heir: String,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Give up a name that you own. Its records and the names below it are deleted, and the name is free again.
     #[command(
@@ -190,7 +190,7 @@ enum Action {
         /// The name, relative to the page
         name: String,
         #[command(flatten)]
-        message: Message,
+        message: RequestMessageArgs,
     },
     /// Show the state of your requests.
     ///
@@ -235,12 +235,12 @@ enum Action {
 }
 
 #[derive(Args)]
-struct Message {
+struct RequestMessageArgs {
     /// A message for the participants of the page
     #[arg(long, value_name = "TEXT", default_value = "")]
     words: String,
     /// One more change in the same request, such as 'add shop AAAA 2001:db8::7': set, add, delete or link
-    #[arg(long, value_name = "CHANGE", value_parser = further_change)]
+    #[arg(long, value_name = "CHANGE", value_parser = parse_additional_change)]
     and: Vec<RequestedChange>,
     /// Fetch the page with this id as a light copy, without trusting it for your own lookups. PAGE is its name
     #[arg(long, value_name = "PAGE-ID", value_parser = parse_page_id, id = "page-id")]
@@ -248,14 +248,14 @@ struct Message {
 }
 
 /// Reads the value of `--and`. The data is written as in a zone file.
-fn further_change(text: &str) -> Result<RequestedChange, String> {
-    fn next(text: &str) -> (&str, &str) {
+fn parse_additional_change(text: &str) -> Result<RequestedChange, String> {
+    fn split_first_word(text: &str) -> (&str, &str) {
         let (word, rest) = text.trim().split_once(char::is_whitespace).unwrap_or((text.trim(), ""));
         (word, rest.trim())
     }
-    let (verb, rest) = next(text);
-    let (name, rest) = next(rest);
-    let (word, rest) = next(rest);
+    let (verb, rest) = split_first_word(text);
+    let (name, rest) = split_first_word(rest);
+    let (word, rest) = split_first_word(rest);
     let rtype = || word.parse::<RecordType>().map_err(|refusal| refusal.to_string());
     let record = || {
         let words = rest.split_whitespace().map(str::to_owned);
@@ -283,32 +283,32 @@ fn further_change(text: &str) -> Result<RequestedChange, String> {
     })
 }
 
-impl Request {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let Request { page, what, author } = self;
+impl RequestCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let RequestCommand { page, what, author } = self;
         match (page, what) {
-            (None, Action::Status { id: None }) => own(context),
-            (None, Action::Status { id: Some(id) }) => {
+            (None, RequestSubcommand::Status { id: None }) => show_own_requests(context),
+            (None, RequestSubcommand::Status { id: Some(id) }) => {
                 let petition = context.petition(&id)?;
                 show(context, &petition)
             }
-            (None, Action::Withdraw { id }) => {
+            (None, RequestSubcommand::Withdraw { id }) => {
                 let petition = context.withdraw_request(&id, author.key.as_deref())?;
                 show(context, &petition)
             }
-            (None, Action::Refuse { id, reason }) => {
+            (None, RequestSubcommand::Refuse { id, reason }) => {
                 let petition = context.refuse_petition(&id, &reason, author.key.as_deref())?;
                 show(context, &petition)
             }
-            (Some(page), Action::Set { record, message }) => {
-                let change = RequestedChange::Change(Change::Set(record.record()?));
+            (Some(page), RequestSubcommand::Set { record, message }) => {
+                let change = RequestedChange::Change(Change::Set(record.to_record()?));
                 send(context, &page, change, author, message)
             }
-            (Some(page), Action::Add { record, message }) => {
-                let change = RequestedChange::Change(Change::Add(record.record()?));
+            (Some(page), RequestSubcommand::Add { record, message }) => {
+                let change = RequestedChange::Change(Change::Add(record.to_record()?));
                 send(context, &page, change, author, message)
             }
-            (Some(page), Action::Apply { file, whole: true, message }) => {
+            (Some(page), RequestSubcommand::Apply { file, whole: true, message }) => {
                 let options = RequestOptions { key: author.key, message: message.words };
                 match request_zone(context, &page, &file, &zone::read(&file)?, &options)? {
                     Some(report) => show_sent(context, &report),
@@ -319,32 +319,32 @@ impl Request {
                     }
                 }
             }
-            (Some(page), Action::Apply { file, whole: false, message }) => {
+            (Some(page), RequestSubcommand::Apply { file, whole: false, message }) => {
                 let change = RequestedChange::Zone { text: zone::read(&file)?, file };
                 send(context, &page, change, author, message)
             }
-            (Some(page), Action::Delete { owner: name, rtype, rdata: data, message }) => {
+            (Some(page), RequestSubcommand::Delete { owner: name, rtype, rdata: data, message }) => {
                 let change = match rtype.filter(|_| !data.is_empty()) {
                     Some(rtype) => RequestedChange::Remove(NewRecord { name, rtype, data, ttl: None }),
                     None => RequestedChange::Change(Change::Delete { name, rtype }),
                 };
                 send(context, &page, change, author, message)
             }
-            (Some(page), Action::Link { subpage, message }) => {
-                let change = subpage.link();
+            (Some(page), RequestSubcommand::Link { subpage, message }) => {
+                let change = subpage.to_link_change();
                 send(context, &page, RequestedChange::Change(change), author, message)
             }
-            (Some(page), Action::Relink { subpage, message }) => {
-                send(context, &page, RequestedChange::Change(subpage.relink()), author, message)
+            (Some(page), RequestSubcommand::Relink { subpage, message }) => {
+                send(context, &page, RequestedChange::Change(subpage.to_relink_change()), author, message)
             }
-            (Some(page), Action::Unlink { label, message }) => {
+            (Some(page), RequestSubcommand::Unlink { label, message }) => {
                 send(context, &page, RequestedChange::Change(Change::Unlink { label }), author, message)
             }
-            (Some(page), Action::HandOver { name, heir, message }) => {
+            (Some(page), RequestSubcommand::HandOver { name, heir, message }) => {
                 let heir = Some(signing::resolve_key_with_demo_note(context, &heir)?);
                 send(context, &page, RequestedChange::Owner { name, heir }, author, message)
             }
-            (Some(page), Action::GiveUp { name, message }) => {
+            (Some(page), RequestSubcommand::GiveUp { name, message }) => {
                 send(context, &page, RequestedChange::Owner { name, heir: None }, author, message)
             }
             (None, _) => {
@@ -359,11 +359,11 @@ impl Request {
 
 /// Sends a request, and prints its id.
 fn send(
-    context: &mut Context,
+    context: &mut CommandContext,
     page: &str,
     change: RequestedChange,
-    author: Author,
-    message: Message,
+    author: SignerArgs,
+    message: RequestMessageArgs,
 ) -> Result<()> {
     let options = RequestOptions { key: author.key, message: message.words };
     if let Some(id) = message.page_id {
@@ -376,7 +376,7 @@ fn send(
     show_sent(context, &report)
 }
 
-pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> {
+pub(super) fn show_sent(context: &mut CommandContext, report: &Petition) -> Result<()> {
     if context.json {
         return output::print_json(&PetitionReport::from(report));
     }
@@ -386,12 +386,12 @@ pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> 
     }
     output::print(&format!("{}\n", report.id))?;
 
-    let mut change = report.aim();
+    let mut change = report.describe_goal();
     for line in report.lines.iter().filter(|line| line.kind == Some(ChangeKind::Added)) {
         change += &format!("\n{line}");
     }
 
-    let page = page_title(&report.page);
+    let page = display_page_name(&report.page);
     let id = report.id.short();
     let awaits = match report.origin {
         _ if report.proposal.is_some() => format!("The participants of {page} are voting on it"),
@@ -405,10 +405,10 @@ pub(super) fn show_sent(context: &mut Context, report: &Petition) -> Result<()> 
 }
 
 /// Shows all petitions that were made on this machine.
-fn own(context: &mut Context) -> Result<()> {
+fn show_own_requests(context: &mut CommandContext) -> Result<()> {
     let own = context.own_petitions()?;
     if context.json {
-        return output::print_json(&output::reports::<_, PetitionReport>(&own));
+        return output::print_json(&output::to_json_reports::<_, PetitionReport>(&own));
     }
     if own.is_empty() {
         context.show_note(
@@ -421,14 +421,14 @@ fn own(context: &mut Context) -> Result<()> {
     let of = |page: String| -> String {
         let asked: Vec<Petition> =
             own.iter().filter(|petition| petition.page.to_string() == page).cloned().collect();
-        let head = context.style.paint(Paint::Bold, &output::clean(&bare(page)));
+        let head = context.style.paint(TextColor::Bold, &output::sanitize(&display_domain(page)));
         head + "\n" + &requests::render(&asked, &known, context.style, true)
     };
     let text = pages.into_iter().map(of).collect::<Vec<String>>().join("\n");
     context.print_paged(&text)
 }
 
-fn show(context: &mut Context, report: &Petition) -> Result<()> {
+fn show(context: &mut CommandContext, report: &Petition) -> Result<()> {
     if context.json {
         return output::print_json(&PetitionReport::from(report));
     }

@@ -5,14 +5,14 @@ use std::{collections::BTreeMap, time::Duration};
 use clap::{ArgGroup, Args};
 use serde::Serialize;
 
-use self::decide::Decision;
+use self::decide::BulkDecision;
 use super::{
-    args::{self, Author},
-    context::Context,
-    output::{self, Paint, Style, clean},
-    proposals::diff_line,
+    args::{self, SignerArgs},
+    context::CommandContext,
+    output::{self, TextColor, TerminalStyle, sanitize},
+    proposals::render_diff_line,
     sentences,
-    table::{Table, text},
+    table::{TextTable, text_cell},
 };
 use crate::{
     api::{
@@ -29,7 +29,7 @@ use crate::{
         signing::{self, KeyNames},
     },
     clock,
-    text::request::{self, Progress},
+    text::request::{self, RequestProgress},
     time::{self, Timestamp, left as time_left},
     util::plural::{counted, texts},
 };
@@ -52,7 +52,7 @@ mod decide;
     group = ArgGroup::new("decision").conflicts_with_all(["all", "follow"]),
     after_help = "EXAMPLE\n  djdns requests ff.ct --follow\n  djdns requests ff.ct --only new --approve --yes --as alice"
 )]
-pub(crate) struct Requests {
+pub(crate) struct RequestsCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -93,19 +93,19 @@ pub(crate) struct Requests {
     #[arg(long, requires = "decision")]
     yes: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output of `requests`.
 #[derive(Serialize)]
-struct Listing {
+struct RequestsJson {
     page: String,
-    petitions: Vec<Marked>,
+    petitions: Vec<MarkedRequestJson>,
 }
 
 /// A request in JSON, with what a moderator sorts it by.
 #[derive(Serialize)]
-struct Marked {
+struct MarkedRequestJson {
     #[serde(flatten)]
     report: PetitionReport,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -115,22 +115,22 @@ struct Marked {
     related: Vec<String>,
 }
 
-impl From<&Petition> for Marked {
-    fn from(petition: &Petition) -> Marked {
+impl From<&Petition> for MarkedRequestJson {
+    fn from(petition: &Petition) -> MarkedRequestJson {
         let related = texts(petition.related.iter().map(|other| other.id));
-        Marked { report: petition.into(), mark: petition.triage_mark().map(TriageMark::as_str), related }
+        MarkedRequestJson { report: petition.into(), mark: petition.triage_mark().map(TriageMark::as_str), related }
     }
 }
 
 /// Pause between two requests of `--follow` (choice: short for a person).
-const FOLLOW_PAUSE: Duration = Duration::from_secs(2);
+const FOLLOW_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A longer list ends with the number of requests for each mark (choice: a list that fills a screen).
-const COUNTED_FROM: usize = 5;
+const MARK_SUMMARY_THRESHOLD: usize = 5;
 
-impl Requests {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let filter = self.filter(context)?;
+impl RequestsCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let filter = self.build_filter(context)?;
         if self.follow {
             return self.follow(context, &filter);
         }
@@ -141,13 +141,13 @@ impl Requests {
         petitions.retain(|petition| filter.matches(petition));
         if self.approve || self.refuse {
             let options = SignOptions { key: self.author.key, reason: self.reason };
-            let decision = Decision { is_approval: self.approve, options, limit, yes: self.yes };
+            let decision = BulkDecision { is_approval: self.approve, options, limit, yes: self.yes };
             return decision.run(context, &self.page, &filter, petitions);
         }
         petitions.truncate(limit);
         if context.json {
-            let petitions = petitions.iter().map(Marked::from).collect();
-            return output::print_json(&Listing { page, petitions });
+            let petitions = petitions.iter().map(MarkedRequestJson::from).collect();
+            return output::print_json(&RequestsJson { page, petitions });
         }
         if petitions.is_empty() {
             let which = if total == 0 { "" } else { " that match" };
@@ -156,14 +156,14 @@ impl Requests {
         }
         let known = KeyNames::load_with_key_suffixes(context);
         context.print_paged(&render(&petitions, &known, context.style, true))?;
-        let counts = request::counts(&petitions);
-        if petitions.len() > COUNTED_FROM && !counts.is_empty() {
+        let counts = request::format_mark_counts(&petitions);
+        if petitions.len() > MARK_SUMMARY_THRESHOLD && !counts.is_empty() {
             context.show_note(format!("{} ({counts})", counted(petitions.len(), "request")));
         }
         Ok(())
     }
 
-    fn filter(&self, context: &mut Context) -> Result<RequestFilter> {
+    fn build_filter(&self, context: &mut CommandContext) -> Result<RequestFilter> {
         let name = self.name.as_ref().map(|name| {
             let page = context.page_name(&self.page)?;
             entry::parse_owner_with_hint(context, &page, name)
@@ -178,27 +178,27 @@ impl Requests {
     }
 
     /// Shows present petitions, then new ones, until interrupted.
-    fn follow(self, context: &mut Context, filter: &RequestFilter) -> Result<()> {
+    fn follow(self, context: &mut CommandContext, filter: &RequestFilter) -> Result<()> {
         let known = KeyNames::load_with_key_suffixes(context);
         let mut seen = BTreeMap::new();
         loop {
             let is_first = seen.is_empty();
             let mut petitions = context.petitions(&self.page, self.all)?.petitions;
             petitions.retain(|petition| filter.matches(petition));
-            let new = news(&mut seen, petitions);
+            let new = filter_changed_petitions(&mut seen, petitions);
             if context.json {
-                new.iter().try_for_each(|petition| output::print_json(&Marked::from(petition)))?;
+                new.iter().try_for_each(|petition| output::print_json(&MarkedRequestJson::from(petition)))?;
             } else if !new.is_empty() {
                 output::print_wrapped(&render(&new, &known, context.style, is_first))?;
             }
             context.disconnect();
-            clock::pause(FOLLOW_PAUSE);
+            clock::pause(FOLLOW_POLL_INTERVAL);
         }
     }
 }
 
 /// The petitions that are new or have changed their state.
-fn news(seen: &mut BTreeMap<Id, PetitionState>, petitions: Vec<Petition>) -> Vec<Petition> {
+fn filter_changed_petitions(seen: &mut BTreeMap<Id, PetitionState>, petitions: Vec<Petition>) -> Vec<Petition> {
     let is_new =
         |petition: &Petition| seen.insert(petition.id, petition.state) != Some(petition.state);
     let mut new = petitions;
@@ -207,31 +207,31 @@ fn news(seen: &mut BTreeMap<Id, PetitionState>, petitions: Vec<Petition>) -> Vec
 }
 
 /// A table of petitions, each with its records, message and responses below.
-pub(crate) fn render(petitions: &[Petition], known: &KeyNames, style: Style, heads: bool) -> String {
-    render_reviewed(petitions, known, style, heads, &ReviewsById::default())
+pub(crate) fn render(petitions: &[Petition], known: &KeyNames, style: TerminalStyle, heads: bool) -> String {
+    render_with_reviews(petitions, known, style, heads, &ReviewsById::default())
 }
 
 /// [`render`] with the sentence of each petition.
-pub(crate) fn render_reviewed(
+pub(crate) fn render_with_reviews(
     petitions: &[Petition],
     known: &KeyNames,
-    style: Style,
+    style: TerminalStyle,
     heads: bool,
     reviews: &ReviewsById,
 ) -> String {
-    let mut table = Table::new(["REQUEST", "STATE", "EXPIRES", "BY", "ASKS TO"]);
+    let mut table = TextTable::new(["REQUEST", "STATE", "EXPIRES", "BY", "ASKS TO"]);
     for petition in petitions {
         let left = match petition.state {
             PetitionState::Waiting => time_left(petition.expires_in.as_secs()),
             _ => String::new(),
         };
         let (state, paint) = state_cell(petition);
-        table.row([
-            text(petition.id.short()).painted(Paint::Bold),
-            text(state).painted(paint),
-            text(left),
-            text(known.display_name(&petition.author)),
-            text(petition.aim()),
+        table.add_row([
+            text_cell(petition.id.short()).with_color(TextColor::Bold),
+            text_cell(state).with_color(paint),
+            text_cell(left),
+            text_cell(known.display_name(&petition.author)),
+            text_cell(petition.describe_goal()),
         ]);
     }
     let (head, rows) = table.lines(style);
@@ -239,34 +239,34 @@ pub(crate) fn render_reviewed(
     let mut out: String = head.into_iter().map(|head| head + "\n").collect();
     for (row, petition) in rows.into_iter().zip(petitions) {
         out += &(row + "\n");
-        out += &details(petition, reviews.get(petition.id), known, style);
+        out += &render_petition_details(petition, reviews.get(petition.id), known, style);
     }
     out
 }
 
-fn details(
+fn render_petition_details(
     petition: &Petition,
     review: Option<&ChangeReview>,
     known: &KeyNames,
-    style: Style,
+    style: TerminalStyle,
 ) -> String {
-    let mut out = sentences::block(review, known, style);
-    for line in sentences::records(petition.id, &petition.lines, review) {
-        out += &format!("    {}\n", diff_line(&line, style));
+    let mut out = sentences::render_indented_review(review, known, style);
+    for line in sentences::filter_diff_lines(petition.id, &petition.lines, review) {
+        out += &format!("    {}\n", render_diff_line(&line, style));
     }
-    out += &sentences::notes(&request::notes(petition), "    ", known, style);
+    out += &sentences::render_notes(&request::build_request_notes(petition), "    ", known, style);
     if !petition.message.is_empty() {
         out +=
-            &format!("    {}: {}\n", known.display_name(&petition.author), one_line(&petition.message));
+            &format!("    {}: {}\n", known.display_name(&petition.author), to_one_line(&petition.message));
     }
     for word in petition.responses.iter().filter(|word| is_informative(word, petition)) {
-        let said = host_word(word, petition, known, clock::timestamp());
-        out += &format!("    {}\n", style.paint(Paint::Dim, &one_line(&said)));
+        let said = describe_host_response(word, petition, known, clock::timestamp());
+        out += &format!("    {}\n", style.paint(TextColor::Dim, &to_one_line(&said)));
     }
     let results =
-        [fate(petition, known), request::partial_result(petition), refusal(petition, known)];
+        [describe_outcome(petition, known), request::describe_partial_result(petition), describe_refusal(petition, known)];
     for fate in results.into_iter().flatten() {
-        out += &format!("    {}\n", style.paint(Paint::Dim, &one_line(&fate)));
+        out += &format!("    {}\n", style.paint(TextColor::Dim, &to_one_line(&fate)));
     }
     out
 }
@@ -281,7 +281,7 @@ fn is_informative(word: &HostResponse, petition: &Petition) -> bool {
 }
 
 /// The response of a node that hosts the page.
-fn host_word(
+fn describe_host_response(
     word: &HostResponse,
     petition: &Petition,
     known: &KeyNames,
@@ -305,7 +305,7 @@ fn host_word(
 }
 
 /// The result of a petition, in a sentence.
-fn fate(petition: &Petition, known: &KeyNames) -> Option<String> {
+fn describe_outcome(petition: &Petition, known: &KeyNames) -> Option<String> {
     match (petition.state, petition.proposal) {
         _ if petition.is_replaced() => None,
         (PetitionState::OnItsWay, ..) => {
@@ -333,7 +333,7 @@ fn fate(petition: &Petition, known: &KeyNames) -> Option<String> {
                 format!(
                     "proposed as operation {}: {}",
                     operation.short(),
-                    crate::text::proposal::state(state)
+                    crate::text::proposal::state_label(state)
                 )
             }
             None => format!("proposed as operation {}", operation.short()),
@@ -343,7 +343,7 @@ fn fate(petition: &Petition, known: &KeyNames) -> Option<String> {
 }
 
 /// Who has refused or withdrawn a petition. A vote on it still continues.
-fn refusal(petition: &Petition, known: &KeyNames) -> Option<String> {
+fn describe_refusal(petition: &Petition, known: &KeyNames) -> Option<String> {
     let person = known.display_name(&petition.refused_by?);
     let fact = match petition.reason.as_str() {
         _ if petition.is_replaced() => format!("replaced by a later change of {person}"),
@@ -363,19 +363,19 @@ fn refusal(petition: &Petition, known: &KeyNames) -> Option<String> {
     })
 }
 
-fn one_line(words: &str) -> String {
-    clean(words).replace('\n', " ")
+fn to_one_line(words: &str) -> String {
+    sanitize(words).replace('\n', " ")
 }
 
-fn state_cell(petition: &Petition) -> (&'static str, Paint) {
+fn state_cell(petition: &Petition) -> (&'static str, TextColor) {
     let progress = petition.progress();
     let paint = match progress {
-        Progress::BeingVotedOn | Progress::Proposed | Progress::Granted => Paint::Good,
-        Progress::NotAccepted | Progress::Refused | Progress::Withdrawn => Paint::Bad,
-        Progress::Replaced | Progress::Other(PetitionState::Waiting) => Paint::Plain,
-        Progress::NotDelivered | Progress::Other(_) => Paint::Notice,
+        RequestProgress::BeingVotedOn | RequestProgress::Proposed | RequestProgress::Granted => TextColor::Good,
+        RequestProgress::NotAccepted | RequestProgress::Refused | RequestProgress::Withdrawn => TextColor::Bad,
+        RequestProgress::Replaced | RequestProgress::Other(PetitionState::Waiting) => TextColor::Plain,
+        RequestProgress::NotDelivered | RequestProgress::Other(_) => TextColor::Notice,
     };
-    (progress.words(), paint)
+    (progress.label(), paint)
 }
 
 #[cfg(test)]
@@ -408,8 +408,8 @@ REQUEST   STATE           EXPIRES  BY             ASKS TO
 ";
         let short = petitions[0].author.stub();
         let expect = expect.replace("z6MkwZ5Kq26W…", &short);
-        assert_eq!(render(&petitions, &known, Style::plain(), true), expect);
-        assert!(!render(&petitions, &known, Style::plain(), false).contains("REQUEST"));
+        assert_eq!(render(&petitions, &known, TerminalStyle::plain(), true), expect);
+        assert!(!render(&petitions, &known, TerminalStyle::plain(), false).contains("REQUEST"));
     }
 
     #[test]
@@ -419,15 +419,15 @@ REQUEST   STATE           EXPIRES  BY             ASKS TO
         let word =
             HostResponse { host, state: Waiting, at: Timestamp(1_800_000_000), reason: "".into() };
         let request = Petition::example(1, OnItsWay);
-        let said = host_word(&word, &request, &known, Timestamp(1_800_000_120));
+        let said = describe_host_response(&word, &request, &known, Timestamp(1_800_000_120));
         assert_eq!(said, "response of the node home: waiting (08:00 UTC, 2 minutes ago)");
         let why = HostResponse { state: NotTaken, reason: "full".into(), ..word };
         assert!(
-            host_word(&why, &request, &known, Timestamp(1_800_000_120))
+            describe_host_response(&why, &request, &known, Timestamp(1_800_000_120))
                 .contains("home: not taken: full (")
         );
         let sent = Petition { responses: vec![why], ..Petition::example(1, OnItsWay) };
-        let shown = render(&[sent], &known, Style::plain(), false);
+        let shown = render(&[sent], &known, TerminalStyle::plain(), false);
         assert!(shown.contains("\n    response of the node home"), "{shown}");
         assert!(shown.contains("The daemon keeps trying"), "{shown}");
     }
@@ -437,7 +437,7 @@ REQUEST   STATE           EXPIRES  BY             ASKS TO
         let mut seen = BTreeMap::new();
         let mut check = |now: &[(u8, PetitionState)], expect: &[u8]| {
             let petitions = now.iter().map(|(id, state)| Petition::example(*id, *state)).collect();
-            let ids: Vec<Id> = news(&mut seen, petitions).into_iter().map(|p| p.id).collect();
+            let ids: Vec<Id> = filter_changed_petitions(&mut seen, petitions).into_iter().map(|p| p.id).collect();
             let expect: Vec<Id> = expect.iter().map(|id| Id::from_bytes([*id; 32])).collect();
             assert_eq!(ids, expect);
         };

@@ -6,10 +6,10 @@ use clap::Args;
 
 use super::{
     args,
-    context::Context,
+    context::CommandContext,
     json,
-    output::{self, Paint, Style, clean},
-    table::{Table, label, text},
+    output::{self, TextColor, TerminalStyle, sanitize},
+    table::{TextTable, label_cell, text_cell},
 };
 use crate::{
     api::{
@@ -32,7 +32,7 @@ use crate::{
 /// record that makes changes final, with its number (height), and what proves the page.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns resolve brickwindows.ff.ct AAAA --trace")]
-pub(crate) struct Resolve {
+pub(crate) struct ResolveCommand {
     /// The domain name, or an IP address for its reverse name
     #[arg(value_parser = args::parse_name)]
     name: Name,
@@ -47,13 +47,13 @@ pub(crate) struct Resolve {
     offline: bool,
 }
 
-impl Resolve {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let Resolve { name, rtype, trace, offline } = self;
-        let (name, rtype) = question(context, name, rtype);
+impl ResolveCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let ResolveCommand { name, rtype, trace, offline } = self;
+        let (name, rtype) = build_question(context, name, rtype);
         let resolution = context.look_up(&name, rtype, offline)?;
         if context.json {
-            json::lookup(&resolution)?;
+            json::print_lookup(&resolution)?;
         } else {
             output::print(&render(&resolution, trace, context.style))?;
         }
@@ -77,13 +77,13 @@ impl Resolve {
             ));
             return Ok(());
         }
-        suggest_whole_name(context, &name, &resolution);
-        judge(context, &resolution)
+        suggest_full_name(context, &name, &resolution);
+        check_response_code(context, &resolution)
     }
 }
 
 /// The name and the type to look up. An IP address means the PTR record of its reverse name.
-pub(super) fn question(context: &Context, name: Name, rtype: RecordType) -> (Name, RecordType) {
+pub(super) fn build_question(context: &CommandContext, name: Name, rtype: RecordType) -> (Name, RecordType) {
     let reverse = name.to_host().parse().ok().and_then(|address: IpAddr| {
         Name::parse(&hickory_proto::rr::Name::from(address).to_ascii()).ok()
     });
@@ -97,7 +97,7 @@ pub(super) fn question(context: &Context, name: Name, rtype: RecordType) -> (Nam
 }
 
 /// Names the club's name that a single label may mean. Programs get no answer for that label, so the lookup still fails.
-pub(super) fn suggest_whole_name(context: &mut Context, name: &Name, lookup: &LookupResult) -> bool {
+pub(super) fn suggest_full_name(context: &mut CommandContext, name: &Name, lookup: &LookupResult) -> bool {
     if lookup.code == ResponseCode::NoError {
         return false;
     }
@@ -116,25 +116,25 @@ pub(super) fn suggest_whole_name(context: &mut Context, name: &Name, lookup: &Lo
     exists
 }
 
-fn render(lookup: &LookupResult, trace: bool, style: Style) -> String {
+fn render(lookup: &LookupResult, trace: bool, style: TerminalStyle) -> String {
     let mut out = String::new();
     if trace {
-        out.extend(lookup.pages.iter().map(|step| page_text(step, style, true)));
-        out.extend(lookup.forwarded.iter().map(forwarded_text));
-        out += &style.paint(Paint::Bold, &format!("{} {}\n", lookup.code, outcome(lookup)));
+        out.extend(lookup.pages.iter().map(|step| render_trace_page(step, style, true)));
+        out.extend(lookup.forwarded.iter().map(describe_forwarding));
+        out += &style.paint(TextColor::Bold, &format!("{} {}\n", lookup.code, describe_answer_status(lookup)));
     }
     for AnswerRecord { name, rtype, ttl, data } in &lookup.records {
-        out += &clean(&format!("{name} {ttl} IN {rtype} {data}\n"));
+        out += &sanitize(&format!("{name} {ttl} IN {rtype} {data}\n"));
     }
     out
 }
 
 /// The status of the answer, or why there is none.
-fn outcome(lookup: &LookupResult) -> String {
+fn describe_answer_status(lookup: &LookupResult) -> String {
     let status = lookup.status_word();
     match lookup.forwarded.as_ref().map(|step| step.origin) {
         Some(AnswerOrigin::Expired) => format!("{status}, expired (stale)"),
-        Some(AnswerOrigin::Failed) => format!("no answer{}", clean(&notes(lookup))),
+        Some(AnswerOrigin::Failed) => format!("no answer{}", sanitize(&format_notes(lookup))),
         _ if lookup.is_fresh => format!("{status}, fresh"),
         _ if lookup.pages.iter().any(|step| step.stale.is_some()) => format!("{status}, stale"),
         _ => format!("{status}, as last known on this machine"),
@@ -142,7 +142,7 @@ fn outcome(lookup: &LookupResult) -> String {
 }
 
 /// The notes after a colon, or nothing.
-fn notes(lookup: &LookupResult) -> String {
+fn format_notes(lookup: &LookupResult) -> String {
     if lookup.notes.is_empty() {
         String::new()
     } else {
@@ -151,10 +151,10 @@ fn notes(lookup: &LookupResult) -> String {
 }
 
 /// A page on the way to a name.
-pub(crate) fn page_text(step: &LookupPathPage, style: Style, with_seal: bool) -> String {
-    let mut out = style.paint(Paint::Bold, &clean(&step.name.to_string())) + "\n";
-    let mut table = Table::new(["", "", ""]);
-    let mut row = |what: &str, value: String| table.row([text(""), label(what), text(value)]);
+pub(crate) fn render_trace_page(step: &LookupPathPage, style: TerminalStyle, with_seal: bool) -> String {
+    let mut out = style.paint(TextColor::Bold, &sanitize(&step.name.to_string())) + "\n";
+    let mut table = TextTable::new(["", "", ""]);
+    let mut row = |what: &str, value: String| table.add_row([text_cell(""), label_cell(what), text_cell(value)]);
     row("page", step.page.short());
     if with_seal {
         row("seal", format!("{} at height {}", step.seal.short(), step.height));
@@ -166,7 +166,7 @@ pub(crate) fn page_text(step: &LookupPathPage, style: Style, with_seal: bool) ->
         row("support", format!("{strength} strength, {coherence} coherence"));
     }
     if let Some(why) = step.stale.as_ref().filter(|_| step.forked.is_none()) {
-        row("stale", clean(&why.to_string()));
+        row("stale", sanitize(&why.to_string()));
     }
     if let Some(height) = step.forked {
         row(
@@ -186,14 +186,14 @@ pub(crate) fn page_text(step: &LookupPathPage, style: Style, with_seal: bool) ->
 }
 
 /// The line about an answer from outside the pages.
-fn forwarded_text(step: &ForwardTrace) -> String {
-    clean(&(answer_source::origin(step) + "\n"))
+fn describe_forwarding(step: &ForwardTrace) -> String {
+    sanitize(&(answer_source::describe_origin(step) + "\n"))
 }
 
 /// Turns the response code into a remark, or into a failure with its exit code.
-fn judge(context: &Context, resolution: &LookupResult) -> Result<()> {
+fn check_response_code(context: &CommandContext, resolution: &LookupResult) -> Result<()> {
     let LookupResult { name, rtype, code, .. } = resolution;
-    let notes = notes(resolution);
+    let notes = format_notes(resolution);
     match resolution.code {
         ResponseCode::NoError => {
             if !resolution.referral.is_empty() {
@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn answers_are_printed_as_dig_prints_them() {
-        let text = render(&resolution(), false, Style::plain());
+        let text = render(&resolution(), false, TerminalStyle::plain());
         assert_eq!(text, "a.ct. 60 IN A 192.0.2.1\n");
     }
 
@@ -282,7 +282,7 @@ ct.
 NOERROR sealed, fresh
 a.ct. 60 IN A 192.0.2.1
 ";
-        assert_eq!(render(&resolution(), true, Style::plain()), expect);
+        assert_eq!(render(&resolution(), true, TerminalStyle::plain()), expect);
     }
 
     #[test]
@@ -296,7 +296,7 @@ a.ct. 60 IN A 192.0.2.1
                 notes: vec![AnswerNote::Extended("it is silent".into())],
                 ..resolution()
             };
-            assert_eq!(render(&shown, true, Style::plain()).lines().collect::<Vec<_>>(), expect);
+            assert_eq!(render(&shown, true, TerminalStyle::plain()).lines().collect::<Vec<_>>(), expect);
         };
         check(AnswerOrigin::Upstream, ["answered by 192.0.2.53", "NOERROR forwarded, fresh"]);
         check(

@@ -8,9 +8,9 @@ use std::{
 use clap::Args;
 use serde::Serialize;
 
-use super::backup::Contents;
+use super::backup::BackupContentsReport;
 use crate::{
-    cli::{context::Context, output},
+    cli::{context::CommandContext, output},
     client::{ClientError, RestoreOptions, Result, keys::code},
 };
 
@@ -28,7 +28,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns restore ~/djdns.backup\n  gpg -d djdns.backup.gpg | djdns restore -"
 )]
-pub(crate) struct Restore {
+pub(crate) struct RestoreCommand {
     /// The file that `djdns backup` wrote; `-` is standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -43,18 +43,18 @@ pub(crate) struct Restore {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Report {
+struct RestoreJson {
     #[serde(flatten)]
-    contents: Contents,
+    contents: BackupContentsReport,
     data_dir: String,
     node: Option<String>,
     /// Participants who had chosen the old node.
-    host: Vec<Hosting>,
+    host: Vec<HostingChangeJson>,
 }
 
 /// A participant who has to choose the new node.
 #[derive(Debug, Serialize)]
-struct Hosting {
+struct HostingChangeJson {
     page: String,
     participant: String,
     #[serde(skip)]
@@ -64,8 +64,8 @@ struct Hosting {
     own: bool,
 }
 
-impl Restore {
-    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
+impl RestoreCommand {
+    pub(crate) fn run(mut self, context: &mut CommandContext) -> Result<()> {
         if !self.file.exists() && code::parse_recovery_code(&self.file.to_string_lossy()).is_ok() {
             return Err(ClientError::refused(
                 "this is a recovery code, but `djdns restore` needs a backup file\n\
@@ -86,28 +86,28 @@ impl Restore {
             context.restore(&self.file, &options)?
         };
         self.same_node |= restored.contents.node_key;
-        let host = restored.hosting.into_iter().map(|row| Hosting {
+        let host = restored.hosting.into_iter().map(|row| HostingChangeJson {
             page: row.page.to_string(),
             participant: row.participant.to_string(),
             name: row.name,
             command: row.command,
             own: row.is_own,
         });
-        let report = Report {
-            contents: Contents::of(&self.file, restored.contents),
+        let report = RestoreJson {
+            contents: BackupContentsReport::new(&self.file, restored.contents),
             data_dir: restored.data_dir.display().to_string(),
             node: restored.node.map(|key| key.to_string()),
             host: host.collect(),
         };
-        self.report(context, &report)
+        self.print_report(context, &report)
     }
 
-    fn report(&self, context: &Context, report: &Report) -> Result<()> {
+    fn print_report(&self, context: &CommandContext, report: &RestoreJson) -> Result<()> {
         if context.json {
             return output::print_json(report);
         }
-        let mut text = report.contents.table().render(context.style);
-        let (own, others): (Vec<&Hosting>, Vec<&Hosting>) =
+        let mut text = report.contents.to_table().render(context.style);
+        let (own, others): (Vec<&HostingChangeJson>, Vec<&HostingChangeJson>) =
             report.host.iter().partition(|row| row.own);
         if !own.is_empty() {
             text += "\nThis machine signs for you once djdns runs here, and you have run:\n";

@@ -5,9 +5,9 @@ use serde::Serialize;
 
 use super::{
     args,
-    context::Context,
-    output::Style,
-    proposals::cards::Cards,
+    context::CommandContext,
+    output::TerminalStyle,
+    proposals::cards::TerminalCardRenderer,
     propose::{self, batch},
 };
 use crate::{
@@ -24,7 +24,7 @@ use crate::{
 /// other members vote again. A batch is proposed again as a whole, without the changes that are in effect.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
-pub(crate) struct Retry {
+pub(crate) struct RetryCommand {
     /// The proposal: the first six or more digits of its id [default: your only failed proposal]
     #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
     id: Option<String>,
@@ -33,8 +33,8 @@ pub(crate) struct Retry {
     author: Option<String>,
 }
 
-impl Retry {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl RetryCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let mut failed = context.list_setbacks(self.author.as_deref())?;
         failed
             .retain(|own| own.can_retry() && self.id.as_ref().is_none_or(|id| own.has_id_prefix(id)));
@@ -48,8 +48,8 @@ impl Retry {
             }
             _ => {
                 let known = KeyNames::load(context);
-                let cards = Cards::new(&known, Style::plain());
-                let list: String = failed.iter().map(|own| cards.setback(own)).collect();
+                let cards = TerminalCardRenderer::new(&known, TerminalStyle::plain());
+                let list: String = failed.iter().map(|own| cards.render_setback(own)).collect();
                 return Err(ClientError::invalid(format!(
                     "several of your proposals have failed\n{}",
                     list.trim_end()
@@ -57,9 +57,9 @@ impl Retry {
             }
         };
         match context.retry_proposal(own, self.author.as_deref())? {
-            RetryOutcome::Operation(operation) => propose::show(context, &own.page.short(), &operation),
+            RetryOutcome::Operation(operation) => propose::print_proposal(context, &own.page.short(), &operation),
             RetryOutcome::Members(proposed) => {
-                super::members::show(context, &own.page.short(), &proposed)
+                super::members::print_proposed_members(context, &own.page.short(), &proposed)
             }
             RetryOutcome::Batch(proposed) => batch::show(context, &proposed, false),
         }
@@ -68,16 +68,16 @@ impl Retry {
 
 /// A report in JSON, with the user's setbacks as a further field.
 #[derive(Serialize)]
-pub(crate) struct WithSetbacks<T> {
+pub(crate) struct ReportWithSetbacks<T> {
     #[serde(flatten)]
     report: T,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     setbacks: Vec<SetbackJson>,
 }
 
-impl<T> WithSetbacks<T> {
-    pub(crate) fn new(report: T, setbacks: &[ProposalWithSetback]) -> WithSetbacks<T> {
-        WithSetbacks { report, setbacks: setbacks.iter().map(SetbackJson::of).collect() }
+impl<T> ReportWithSetbacks<T> {
+    pub(crate) fn new(report: T, setbacks: &[ProposalWithSetback]) -> ReportWithSetbacks<T> {
+        ReportWithSetbacks { report, setbacks: setbacks.iter().map(SetbackJson::from_proposal).collect() }
     }
 }
 
@@ -96,7 +96,7 @@ struct SetbackJson {
 }
 
 impl SetbackJson {
-    fn of(own: &ProposalWithSetback) -> SetbackJson {
+    fn from_proposal(own: &ProposalWithSetback) -> SetbackJson {
         SetbackJson {
             page_id: own.page.to_string(),
             id: own.change.id.to_string(),

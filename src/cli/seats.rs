@@ -1,6 +1,6 @@
 //! The questions about lent seats: the offer to lend, and what would remain without a delegate (G6).
 
-use super::{context::Context, members, output};
+use super::{context::CommandContext, members, output};
 use crate::{
     api::seats::DepartureForecast,
     client::{
@@ -11,13 +11,13 @@ use crate::{
     },
     key::PublicKey,
     limits::REVIEW_PARTS_MAX,
-    text::{member_batch, seats as text, shell_word::typed_page},
+    text::{member_batch, seats as text, shell_word::quote_page_name},
     util::plural::texts,
 };
 
 /// Offers a user at a terminal to lend the seat with the vote, and puts the reply into `options`.
-pub(super) fn offer(
-    context: &mut Context,
+pub(super) fn offer_seat_loan(
+    context: &mut CommandContext,
     page: &str,
     lender: PublicKey,
     to: &[(PublicKey, u16)],
@@ -33,17 +33,17 @@ pub(super) fn offer(
     let preview = context.preview_seat_loan(page, lender, delegate)?;
     let known = KeyNames::load(context);
     if preview.target.is_err() {
-        context.show_note(text::preview(&preview, known.people()));
+        context.show_note(text::describe_loan_preview(&preview, known.people()));
         return Ok(());
     }
 
-    options.seat = context.confirm(&text::offer(&preview, known.people()))?;
+    options.seat = context.confirm(&text::seat_loan_prompt(&preview, known.people()))?;
     Ok(())
 }
 
 /// Remembers a newcomer's choice with her request to join.
-pub(super) fn plan(
-    context: &Context,
+pub(super) fn save_loan_choice(
+    context: &CommandContext,
     trusted: &TrustedPage,
     request: Option<&JoinRequest>,
     choice: Option<&LoanChoice>,
@@ -55,40 +55,40 @@ pub(super) fn plan(
     match (choice, request) {
         (None, _) => {}
         (Some(choice), Some(_)) => {
-            context.show_note(format!("{}\n{}", text::planned(&choice.delegate), text::SEAT_EXPLANATION));
+            context.show_note(format!("{}\n{}", text::describe_planned_loan(&choice.delegate), text::SEAT_EXPLANATION));
         }
         (Some(_), None) => context.warn(format!(
             "--lend-to counts only with a request to join\nA member lends with `djdns delegate {} --to NAME --seat`",
-            typed_page(&trusted.name)
+            quote_page_name(&trusted.name)
         )),
     }
 }
 
 /// Shows what would remain before a member leaves. Returns `false` if the user has chosen to remove vanished members first.
-pub(super) fn before_removal(
-    context: &mut Context,
+pub(super) fn confirm_removal(
+    context: &mut CommandContext,
     page: &str,
     leaver: LeavingMember<'_>,
     key: Option<&str>,
 ) -> Result<bool> {
     let departure = context.forecast_removal(page, leaver);
-    before_departure(context, page, departure.as_deref(), key)
+    confirm_departure(context, page, departure.as_deref(), key)
 }
 
-/// [`before_removal`] for any departure. A script gets a warning, and continues.
-pub(super) fn before_departure(
-    context: &mut Context,
+/// [`confirm_removal`] for any departure. A script gets a warning, and continues.
+pub(super) fn confirm_departure(
+    context: &mut CommandContext,
     page: &str,
     departure: Option<&DepartureForecast>,
     key: Option<&str>,
 ) -> Result<bool> {
     let Some(departure) = departure else { return Ok(true) };
-    let advice = text::departure(departure, KeyNames::load(context).people());
+    let advice = text::describe_departure(departure, KeyNames::load(context).people());
     let has_vanished = !departure.vanished.is_empty();
 
     if !context.may_ask(QuestionKind::Dialogue) {
         let command =
-            format!("To propose that: `djdns people {} prune`", typed_page(&departure.page));
+            format!("To propose that: `djdns people {} prune`", quote_page_name(&departure.page));
         context.warn_with_remedy(advice.then(if has_vanished { &command } else { "" }));
         return Ok(true);
     }
@@ -104,7 +104,7 @@ pub(super) fn before_departure(
                 return Err(ClientError::refused("nothing was changed"));
             }
 
-            let summary = remove_vanished(context, page, pruning.as_ref(), key)?;
+            let summary = propose_removing_vanished(context, page, pruning.as_ref(), key)?;
             context.show_note(format!("{summary}\nRun this command again once that is final"));
             return Ok(false);
         }
@@ -118,7 +118,7 @@ pub(super) fn before_departure(
 }
 
 /// `djdns people prune`.
-pub(super) fn prune(context: &mut Context, page: &str, key: Option<&str>) -> Result<()> {
+pub(super) fn prune_vanished_members(context: &mut CommandContext, page: &str, key: Option<&str>) -> Result<()> {
     let pruning = context.plan_pruning(page, key, &[])?;
     if let Some(Pruning { members, size }) = &pruning
         && !members.is_empty()
@@ -131,7 +131,7 @@ pub(super) fn prune(context: &mut Context, page: &str, key: Option<&str>) -> Res
         }
     }
 
-    let summary = remove_vanished(context, page, pruning.as_ref(), key)?;
+    let summary = propose_removing_vanished(context, page, pruning.as_ref(), key)?;
     if context.json {
         let members = pruning.map(|pruning| pruning.members).unwrap_or_default();
         let report = serde_json::json!({ "proposed": members.len(), "members": texts(&members) });
@@ -139,14 +139,14 @@ pub(super) fn prune(context: &mut Context, page: &str, key: Option<&str>) -> Res
     }
 
     for line in summary.lines() {
-        output::print(&format!("{}\n", output::clean(line)))?;
+        output::print(&format!("{}\n", output::sanitize(line)))?;
     }
     Ok(())
 }
 
 /// Proposes the removals as one batch, and returns a sentence about the members.
-fn remove_vanished(
-    context: &mut Context,
+fn propose_removing_vanished(
+    context: &mut CommandContext,
     page: &str,
     pruning: Option<&Pruning>,
     key: Option<&str>,
@@ -169,7 +169,7 @@ fn remove_vanished(
         described = Vec::from_iter(described.pop().filter(|_| size.new > 0));
     }
     if !context.json && !described.is_empty() {
-        members::describe(context, page, &described)?;
+        members::print_proposal_details(context, page, &described)?;
     }
     if let Some(waiting) = &size.waiting {
         context.warn_with_remedy(waiting.clone());

@@ -1,6 +1,6 @@
 //! Prints the sentences about proposals, batches and petitions that the console shows too.
 
-use super::output::{Paint, Style};
+use super::output::{TextColor, TerminalStyle};
 use crate::{
     api::{
         change::{DiffLine, ChangeTense},
@@ -13,53 +13,53 @@ use crate::{
 };
 
 /// A text with the names that the user knows.
-pub(crate) fn line(text: &RichText, known: &KeyNames) -> String {
+pub(crate) fn render_text(text: &RichText, known: &KeyNames) -> String {
     text.line(known.reader())
 }
 
 /// The sentence in a tense, and a line for each of its parts and notes.
-pub(crate) fn lines(review: &ChangeReview, tense: ChangeTense, known: &KeyNames) -> Vec<String> {
+pub(crate) fn render_review_lines(review: &ChangeReview, tense: ChangeTense, known: &KeyNames) -> Vec<String> {
     let review = ChangeReview { tense, ..review.clone() };
     review.lines(known.reader())
 }
 
-/// [`paragraph`], indented below a row of a table. Empty without a review.
-pub(crate) fn block(review: Option<&ChangeReview>, known: &KeyNames, style: Style) -> String {
-    let paragraph = review.map(|review| paragraph(review, known, style)).unwrap_or_default();
+/// [`render_review`], indented below a row of a table. Empty without a review.
+pub(crate) fn render_indented_review(review: Option<&ChangeReview>, known: &KeyNames, style: TerminalStyle) -> String {
+    let paragraph = review.map(|review| render_review(review, known, style)).unwrap_or_default();
     paragraph.lines().map(|line| format!("    {line}\n")).collect()
 }
 
 /// The sentence, and below it its parts, notes and songs.
-pub(crate) fn paragraph(review: &ChangeReview, known: &KeyNames, style: Style) -> String {
+pub(crate) fn render_review(review: &ChangeReview, known: &KeyNames, style: TerminalStyle) -> String {
     let reader = known.reader();
-    let sentence = style.paint(Paint::Bold, &review.sentence(reader).line(reader));
-    format!("{sentence}\n{}", contents(review, known, style))
+    let sentence = style.paint(TextColor::Bold, &review.sentence(reader).line(reader));
+    format!("{sentence}\n{}", render_review_body(review, known, style))
 }
 
 /// The parts, notes and songs of a review.
-pub(crate) fn contents(review: &ChangeReview, known: &KeyNames, style: Style) -> String {
+pub(crate) fn render_review_body(review: &ChangeReview, known: &KeyNames, style: TerminalStyle) -> String {
     let reader = known.reader();
     let mut out = String::new();
     for part in review.description.parts(review.tense) {
         out += &format!("  {}\n", words!["* ", part].line(reader));
     }
-    out += &notes(&review.description.notes, "  ", known, style);
-    for detail in Features::details(review) {
-        out += &format!("  {}\n", line(&detail, known));
+    out += &render_notes(&review.description.notes, "  ", known, style);
+    for detail in Features::review_detail_lines(review) {
+        out += &format!("  {}\n", render_text(&detail, known));
     }
     out
 }
 
 /// An indented line for each note.
-pub(crate) fn notes(notes: &[DescriptionNote], indent: &str, known: &KeyNames, style: Style) -> String {
+pub(crate) fn render_notes(notes: &[DescriptionNote], indent: &str, known: &KeyNames, style: TerminalStyle) -> String {
     let line = |note: &DescriptionNote| {
-        let paint = if note.is_warning { Paint::Notice } else { Paint::Plain };
+        let paint = if note.is_warning { TextColor::Notice } else { TextColor::Plain };
         format!("{indent}{}\n", style.paint(paint, &note.line(known.reader())))
     };
     notes.iter().map(line).collect()
 }
 
 /// The lines of a diff that add something to its review. Without the diff as data, all lines.
-pub(crate) fn records(id: Id, all: &[DiffLine], review: Option<&ChangeReview>) -> Vec<DiffLine> {
-    review.and_then(|review| review.diff(id)).map_or_else(|| all.to_vec(), diff::below_sentence)
+pub(crate) fn filter_diff_lines(id: Id, all: &[DiffLine], review: Option<&ChangeReview>) -> Vec<DiffLine> {
+    review.and_then(|review| review.diff(id)).map_or_else(|| all.to_vec(), diff::supplementary_diff_lines)
 }

@@ -9,7 +9,7 @@ use std::{
 
 use clap::Args;
 
-use super::{Global, beginning, context::Context, hooks::CliHooks};
+use super::{GlobalOptions, beginning, context::CommandContext, hooks::CliHooks};
 use crate::{
     api::{files::SERVICE_DATA_DIR, report::Status},
     client::{
@@ -38,7 +38,7 @@ use crate::{
     node::Node,
     os::{autostart, platform::Platform, process},
     store::StoreError,
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
 };
 
 /// Run the daemon, which answers DNS on this machine.
@@ -58,7 +58,7 @@ use crate::{
 /// lists the ports.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns serve --dns 127.0.0.1:5300 --peer 192.0.2.7:31415")]
-pub(crate) struct Serve {
+pub(crate) struct ServeCommand {
     /// Address for DNS; may be repeated [default: the configuration, or else port 53 of localhost]
     #[arg(long, value_name = "ADDR", value_parser = errors::address)]
     dns: Vec<SocketAddr>,
@@ -138,26 +138,26 @@ const START_OPTIONS: [&str; 14] = [
 ];
 
 /// The daemon's name in the lock of the data directory.
-const HOLDER: &str = "djdns serve";
+const LOCK_HOLDER_NAME: &str = "djdns serve";
 
 /// How long a service waits for the disk of its data directory (choice: less than the 90 s that systemd allows for a start).
-const DISK_WAIT: Duration = Duration::from_secs(60);
-const DISK_PAUSE: Duration = Duration::from_millis(500);
+const DISK_MOUNT_TIMEOUT: Duration = Duration::from_secs(60);
+const DISK_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-fn is_held_by_a_command(error: &anyhow::Error) -> bool {
+fn is_locked_by_command(error: &anyhow::Error) -> bool {
     match error.downcast_ref() {
-        Some(StoreError::Locked { holder, .. }) => !holder.starts_with(HOLDER),
+        Some(StoreError::Locked { holder, .. }) => !holder.starts_with(LOCK_HOLDER_NAME),
         _ => false,
     }
 }
 
 /// The data directory. With --data-dir it is known even if the configuration is wrong.
-fn data_dir(context: &Context) -> Result<PathBuf> {
+fn data_dir(context: &CommandContext) -> Result<PathBuf> {
     context.options().data_dir.clone().map_or_else(|| context.data_dir(), Ok)
 }
 
 /// Refuses to start if another daemon uses the same data directory.
-fn check_none_runs(data_dir: &Path) -> Result<()> {
+fn check_no_daemon_running(data_dir: &Path) -> Result<()> {
     let Some(status) = daemon_status(data_dir) else { return Ok(()) };
     let process = match status {
         Ok(Status { daemon: Some(process), .. }) => format!(", process {process}"),
@@ -172,19 +172,19 @@ fn check_none_runs(data_dir: &Path) -> Result<()> {
 }
 
 /// Waits for a data directory whose disk is not mounted yet. A service that failed at once would soon be given up.
-fn wait_for_disk(context: &Context, data_dir: &Path) {
+fn wait_for_disk(context: &CommandContext, data_dir: &Path) {
     let Err(gone) = context.check_data_dir_mounted(data_dir) else { return };
-    tracing::warn!("{gone}\nThe daemon waits for it for {} s", DISK_WAIT.as_secs());
+    tracing::warn!("{gone}\nThe daemon waits for it for {} s", DISK_MOUNT_TIMEOUT.as_secs());
 
-    let deadline = clock::tick() + DISK_WAIT;
+    let deadline = clock::tick() + DISK_MOUNT_TIMEOUT;
     while clock::tick() < deadline && context.check_data_dir_mounted(data_dir).is_err() {
-        clock::pause(DISK_PAUSE);
+        clock::pause(DISK_POLL_INTERVAL);
     }
 }
 
 /// Starts this command line again, without `--background`, as a process that outlives the terminal.
-fn start_in_background(context: &Context, data_dir: &Path) -> Result<()> {
-    let mut command = process::without_terminal(beginning::program()?);
+fn start_in_background(context: &CommandContext, data_dir: &Path) -> Result<()> {
+    let mut command = process::without_terminal(beginning::current_exe_path()?);
     command.args(env::args_os().skip(1).filter(|word| word != "--background"));
 
     let process = background::start_daemon(command, data_dir)?;
@@ -193,13 +193,13 @@ fn start_in_background(context: &Context, data_dir: &Path) -> Result<()> {
 }
 
 /// Says what has become of the machine's names, if they came from the daemon that has stopped.
-fn warn_if_nameserver(context: &Context) {
+fn warn_if_nameserver(context: &CommandContext) {
     let problem = context.data_dir().ok().and_then(|dir| Features::machine_problems(&dir));
     problem.into_iter().for_each(|problem| context.warn(problem));
 }
 
 /// The context for a first node of the user beside the system's service. To serve is the one way to ask for such a node.
-fn beside_service(context: &Context) -> Result<Context> {
+fn context_for_user_node(context: &CommandContext) -> Result<CommandContext> {
     let service = context.data_dir()?;
     let own = context.own_data_dir()?;
     context.warn(format!(
@@ -207,17 +207,17 @@ fn beside_service(context: &Context) -> Result<Context> {
          The service's clubs stay in the service. To reach them, add `--data-dir {}`\n\
          To go back for good, run `djdns serve --stop` and `mv {} {}`",
         service.display(),
-        typed(own.display()),
-        typed(own.with_extension("old").display())
+        shell_quote(own.display()),
+        shell_quote(own.with_extension("old").display())
     ));
 
     let config = context.options().config_file.clone();
-    let global = Global { data_dir: Some(own), config, quiet: context.quiet, ..Global::default() };
-    Ok(Context::new(&global, HOLDER, context.recent.clone()))
+    let global = GlobalOptions { data_dir: Some(own), config, quiet: context.quiet, ..GlobalOptions::default() };
+    Ok(CommandContext::new(&global, LOCK_HOLDER_NAME, context.recent.clone()))
 }
 
-impl Serve {
-    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
+impl ServeCommand {
+    pub(crate) fn run(mut self, context: &mut CommandContext) -> Result<()> {
         if self.stop {
             context.stop_daemon()?;
             context.show_note("the daemon has stopped");
@@ -237,25 +237,25 @@ impl Serve {
             let config = config_file.filter(|file| {
                 Platform::CURRENT == Platform::Linux || !matches!(file.try_exists(), Ok(false))
             });
-            let global = Global { data_dir, config, quiet: true, ..Global::default() };
-            let serve = move || self.serve(&Context::new(&global, HOLDER, recent));
+            let global = GlobalOptions { data_dir, config, quiet: true, ..GlobalOptions::default() };
+            let serve = move || self.serve(&CommandContext::new(&global, LOCK_HOLDER_NAME, recent));
             return Features::run_service(&dir, serve);
         }
         let Some(log) = autostart::launch_agent_log().filter(|_| autostart::is_launch_agent())
         else {
-            return self.serve_unless_served(context);
+            return self.serve_unless_running(context);
         };
         log_output::redirect_to_file(log);
         let result = self
-            .serve_unless_served(context)
+            .serve_unless_running(context)
             .inspect_err(|error| tracing::error!("{}{error}", background::START_FAILED_LOG_PREFIX));
         log_output::flush();
         result
     }
 
-    fn serve_unless_served(self, context: &mut Context) -> Result<()> {
+    fn serve_unless_running(self, context: &mut CommandContext) -> Result<()> {
         if context.options().data_dir.is_none() && context.location()?.source == LocationSource::Service {
-            return self.serve_unless_served(&mut beside_service(context)?);
+            return self.serve_unless_running(&mut context_for_user_node(context)?);
         }
 
         let data_dir = data_dir(context)?;
@@ -289,7 +289,7 @@ impl Serve {
     }
 
     /// The addresses that the options or else the configuration give.
-    fn listeners(&self, config: &Config) -> Result<ListenerAddresses> {
+    fn listener_addresses(&self, config: &Config) -> Result<ListenerAddresses> {
         let configured = ListenerAddresses::new(config, &read_env_var);
         let peers = match &self.listen[..] {
             [] => configured.peers,
@@ -305,7 +305,7 @@ impl Serve {
     }
 
     /// The ports that this daemon leaves to other programs.
-    fn ports(&self, config: &Config, data_dir: &Path) -> FallbackPorts {
+    fn ports_left_to_others(&self, config: &Config, data_dir: &Path) -> FallbackPorts {
         let mut ports = FallbackPorts::load(data_dir);
 
         // The service and the package's socket unit add port 53 to any configured addresses.
@@ -322,14 +322,14 @@ impl Serve {
         ports
     }
 
-    fn serve(self, context: &Context) -> Result<()> {
+    fn serve(self, context: &CommandContext) -> Result<()> {
         let data_dir = data_dir(context)?;
         let is_service = self.service.is_some() || last_good::has_service_manager(&read_env_var);
         if is_service || autostart::is_launch_agent() {
             wait_for_disk(context, &data_dir);
         }
         context.check_data_dir_mounted(&data_dir)?;
-        check_none_runs(&data_dir)?;
+        check_no_daemon_running(&data_dir)?;
 
         let mut config = if is_service {
             let file = context.options().config_file.as_deref();
@@ -341,8 +341,8 @@ impl Serve {
             return start_in_background(context, &data_dir);
         }
 
-        let mut listeners = self.listeners(&config)?;
-        let mut ports = self.ports(&config, &data_dir);
+        let mut listeners = self.listener_addresses(&config)?;
+        let mut ports = self.ports_left_to_others(&config, &data_dir);
         ports.assign_free_ports(&mut listeners);
 
         config.content.argument = listeners.content;
@@ -378,11 +378,11 @@ impl Serve {
             let mut progress = context.start_progress();
             let mut tries = 0;
             loop {
-                let opened = Node::open_to_serve(&data_dir, HOLDER, &mut |label, done, total| {
+                let opened = Node::open_to_serve(&data_dir, LOCK_HOLDER_NAME, &mut |label, done, total| {
                     progress.update(label, done, total);
                 });
                 // A command has the lock only briefly, so that waiting helps; a daemon keeps it.
-                if tries == LOCK_ATTEMPTS_MAX || !opened.as_ref().is_err_and(is_held_by_a_command) {
+                if tries == LOCK_ATTEMPTS_MAX || !opened.as_ref().is_err_and(is_locked_by_command) {
                     break opened.map_err(sockets::about_rights)?;
                 }
                 tries += 1;

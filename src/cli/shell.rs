@@ -9,7 +9,7 @@ use clap::builder::Resettable;
 use clap::{Args, Command, CommandFactory};
 use clap_complete::{Shell, env::Shells};
 
-use super::{Cli, complete, context::Context, output};
+use super::{Cli, complete, context::CommandContext, output};
 use crate::{
     client::{ClientError, Result},
     os::pending_file,
@@ -21,7 +21,7 @@ use crate::{
 /// their names and members, and the ids of open proposals.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns completions bash > djdns.bash && . ./djdns.bash")]
-pub(crate) struct Completions {
+pub(crate) struct CompletionsCommand {
     /// The shell
     shell: Shell,
 }
@@ -33,14 +33,14 @@ pub(crate) struct Completions {
 #[command(
     after_help = "EXAMPLE\n  djdns man | man -l -\n  djdns man --dir ~/.local/share/man/man1"
 )]
-pub(crate) struct Man {
+pub(crate) struct ManCommand {
     /// Write djdns.1, djdns-page.1 and so on into this directory. This replaces only manual pages of djdns
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
 
-impl Completions {
-    pub(crate) fn run(self, _: &mut Context) -> Result<()> {
+impl CompletionsCommand {
+    pub(crate) fn run(self, _: &mut CommandContext) -> Result<()> {
         let mut text = Vec::new();
         let shells = Shells::builtins();
         let name = self.shell.to_string();
@@ -48,7 +48,7 @@ impl Completions {
             .completer(&name)
             .ok_or_else(|| ClientError::invalid(format!("there is no completion for {name}")))?;
         let written =
-            shell.write_registration(complete::VARIABLE, "djdns", "djdns", "djdns", &mut text);
+            shell.write_registration(complete::COMPLETION_ENV_VAR, "djdns", "djdns", "djdns", &mut text);
         written.map_err(|error| {
             ClientError::refused(format!("cannot make the completion script: {error}"))
         })?;
@@ -56,13 +56,13 @@ impl Completions {
     }
 }
 
-impl Man {
-    pub(crate) fn run(self, _: &mut Context) -> Result<()> {
+impl ManCommand {
+    pub(crate) fn run(self, _: &mut CommandContext) -> Result<()> {
         if let Some(dir) = self.dir {
             let written = std::fs::create_dir_all(&dir);
             let mut command = Cli::command().disable_help_subcommand(true);
             command.build();
-            let written = written.and_then(|()| write_pages(command, "djdns".to_owned(), &dir));
+            let written = written.and_then(|()| write_man_pages(command, "djdns".to_owned(), &dir));
             return written.map_err(|error| ClientError::from_file_error("written", &dir, &error));
         }
         let mut text = Vec::new();
@@ -78,13 +78,13 @@ impl Man {
 ///
 /// `typed` has the arguments of the commands above, such as `djdns propose <PAGE>`, which `clap_mangen`
 /// omits.
-fn write_pages(command: Command, typed: String, dir: &Path) -> io::Result<()> {
+fn write_man_pages(command: Command, typed: String, dir: &Path) -> io::Result<()> {
     let above = command
         .get_positionals()
         .map(|argument| argument.get_value_names().unwrap_or_default().join(" "))
         .fold(typed.clone(), |above, name| format!("{above} <{name}>"));
     for below in command.get_subcommands().filter(|below| !below.is_hide_set()) {
-        write_pages(below.clone(), format!("{above} {}", below.get_name()), dir)?;
+        write_man_pages(below.clone(), format!("{above} {}", below.get_name()), dir)?;
     }
     // The usage line in the help of a command has no options, so it is replaced.
     let command = command.bin_name(typed).override_usage(Resettable::Reset);
@@ -106,7 +106,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let mut command = Cli::command().disable_help_subcommand(true);
         command.build();
-        write_pages(command, "djdns".to_owned(), dir.path()).unwrap();
+        write_man_pages(command, "djdns".to_owned(), dir.path()).unwrap();
         let check = |page: &str, begin: &str, end: &str| {
             let text = std::fs::read_to_string(dir.path().join(page)).unwrap();
             let synopsis = text.split(".SH SYNOPSIS\n").nth(1).unwrap().lines().next().unwrap();

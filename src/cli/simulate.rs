@@ -4,9 +4,9 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{
-    context::Context,
+    context::CommandContext,
     input, output,
-    table::{Table, number, text},
+    table::{TextTable, number_cell, text_cell},
 };
 use crate::{
     client::{ClientError, Result, input::InputLimit, session::read_env_var},
@@ -47,7 +47,7 @@ mod measure;
 #[command(
     after_help = "EXAMPLE\n  djdns simulate in-step --seed 7\n  djdns simulate --list\n  djdns simulate --nodes 100\n  djdns simulate --laptops 5 --seeds 100"
 )]
-pub(crate) struct Simulate {
+pub(crate) struct SimulateCommand {
     /// Name of a scenario, or a TOML file [default: list the scenarios]
     #[arg(value_name = "SCENARIO")]
     scenario: Option<String>,
@@ -82,13 +82,13 @@ pub(crate) struct Simulate {
 
 /// A scenario in a list.
 #[derive(Serialize)]
-struct Listed {
+struct ScenarioRow {
     name: String,
     about: String,
 }
 
-impl Simulate {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl SimulateCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if !self.nodes.is_empty() {
             return measure::run(&self.nodes, self.seed, context);
         }
@@ -97,8 +97,8 @@ impl Simulate {
         }
         match &self.scenario {
             Some(name) if name == life::NAME => self.simulate_lives(context),
-            Some(name) => self.simulate(context, name),
-            None => list(context),
+            Some(name) => self.run_scenario(context, name),
+            None => list_scenarios(context),
         }
     }
 
@@ -106,15 +106,15 @@ impl Simulate {
         (self.seed..).take(usize::try_from(self.seeds).unwrap_or(usize::MAX))
     }
 
-    fn simulate(&self, context: &mut Context, name: &str) -> Result<()> {
-        let scenario = read(name)?;
+    fn run_scenario(&self, context: &mut CommandContext, name: &str) -> Result<()> {
+        let scenario = parse_scenario(name)?;
 
         let mut crowd = Crowd::default();
         let mut outcomes = Vec::new();
         for seed in self.seeds() {
             let outcome = simulation::run(name, &scenario, seed, &mut crowd);
             if !context.json {
-                output::print(&line(&outcome))?;
+                output::print(&format_outcome(&outcome))?;
             }
             outcomes.push(outcome);
         }
@@ -125,12 +125,12 @@ impl Simulate {
         outcomes.iter().try_for_each(check_outcome)
     }
 
-    fn simulate_lives(&self, context: &mut Context) -> Result<()> {
+    fn simulate_lives(&self, context: &mut CommandContext) -> Result<()> {
         let mut lives = Vec::new();
         for seed in self.seeds() {
             let life = life::run(seed);
             if !context.json {
-                output::print(&line(&life.outcome))?;
+                output::print(&format_outcome(&life.outcome))?;
             }
             lives.push(life);
         }
@@ -138,7 +138,7 @@ impl Simulate {
         if context.json {
             output::print_json(&lives)?;
         } else if !lives.is_empty() {
-            output::print(&format!("\n{}", reached_table(&lives).render(context.style)))?;
+            output::print(&format!("\n{}", build_rare_state_table(&lives).render(context.style)))?;
         }
         lives.iter().try_for_each(|life| check_outcome(&life.outcome))
     }
@@ -150,20 +150,20 @@ fn check_outcome(outcome: &simulation::Outcome) -> Result<()> {
 }
 
 /// At how many heights these lives have reached each rare state.
-fn reached_table(lives: &[LifeOutcome]) -> Table {
+fn build_rare_state_table(lives: &[LifeOutcome]) -> TextTable {
     let mut sums = Reached::new();
     for (state, heights) in lives.iter().flat_map(|life| &life.reached) {
         *sums.entry(state).or_default() += heights;
     }
 
-    let mut table = Table::new(["rare state", "heights"]);
+    let mut table = TextTable::new(["rare state", "heights"]);
     for (state, heights) in sums {
-        table.row([text(state), number(heights)]);
+        table.add_row([text_cell(state), number_cell(heights)]);
     }
     table
 }
 
-fn read(name: &str) -> Result<Scenario> {
+fn parse_scenario(name: &str) -> Result<Scenario> {
     if !name.to_ascii_lowercase().ends_with(".toml") {
         return Scenario::embedded(name).map_err(ClientError::refused);
     }
@@ -175,24 +175,24 @@ fn read(name: &str) -> Result<Scenario> {
     Scenario::read(name, &text).map_err(ClientError::refused)
 }
 
-fn list(context: &mut Context) -> Result<()> {
+fn list_scenarios(context: &mut CommandContext) -> Result<()> {
     let mut listed = Vec::new();
     for (name, _) in EMBEDDED {
         let about = Scenario::embedded(name).map_err(ClientError::refused)?.about;
-        listed.push(Listed { name: name.to_owned(), about });
+        listed.push(ScenarioRow { name: name.to_owned(), about });
     }
-    listed.push(Listed { name: life::NAME.to_owned(), about: life::ABOUT.to_owned() });
+    listed.push(ScenarioRow { name: life::NAME.to_owned(), about: life::ABOUT.to_owned() });
     if context.json {
         return output::print_json(&listed);
     }
-    let mut table = Table::new(["scenario", "what it shows"]);
-    for Listed { name, about } in listed {
-        table.row([text(name), text(about)]);
+    let mut table = TextTable::new(["scenario", "what it shows"]);
+    for ScenarioRow { name, about } in listed {
+        table.add_row([text_cell(name), text_cell(about)]);
     }
     context.print_paged(&table.render(context.style))
 }
 
-fn line(outcome: &simulation::Outcome) -> String {
+fn format_outcome(outcome: &simulation::Outcome) -> String {
     let simulation::Outcome { scenario, seed, seconds, events, messages, seals, .. } = outcome;
     let simulation::Outcome { changes, questions, answered, lied, .. } = outcome;
     let word = if outcome.ok { "ok" } else { "failed" };

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use clap::Args;
 
 use super::{
-    context::Context,
-    output::{self, Paint, Style},
-    table::{Table, number, text},
+    context::CommandContext,
+    output::{self, TextColor, TerminalStyle},
+    table::{TextTable, number_cell, text_cell},
 };
 pub(super) use crate::util::plural::size;
 use crate::{
@@ -26,10 +26,10 @@ use crate::{
 /// numbers at /metrics on the HTTP port.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns stats --json")]
-pub(crate) struct Stats {}
+pub(crate) struct StatsCommand {}
 
-impl Stats {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl StatsCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let stats = context.stats_report()?;
         if context.json {
             return output::print_json(&stats);
@@ -39,7 +39,7 @@ impl Stats {
     }
 }
 
-fn render(stats: &Report, style: Style) -> String {
+fn render(stats: &Report, style: TerminalStyle) -> String {
     let mut out = format!(
         "process {}, since {}{}\n",
         stats.process,
@@ -59,34 +59,34 @@ fn render(stats: &Report, style: Style) -> String {
         ("refused, too many queries pending".to_owned(), queries.overloaded),
         ("ignored, not a DNS query".to_owned(), queries.silent),
     ]);
-    out += &section("queries", &rows, style);
+    out += &render_section("queries", &rows, style);
     let rcodes = queries.rcodes.iter().filter(|(_, count)| **count > 0);
     let rcodes: Vec<_> = rcodes.map(|(rcode, count)| (rcode.clone(), *count)).collect();
-    out += &section("answers", &rcodes, style);
-    let sources = SOURCES.map(|(word, what)| (what.to_owned(), of(&queries.sources, word)));
-    out += &section("answers came from", &sources, style);
-    out += &times(queries, style);
-    out += &forwarding(stats, style);
-    out += &upstreams(&stats.upstreams, style);
-    out += &stats.peers.as_ref().map_or_else(String::new, |numbers| peers(numbers, style));
-    out += &stats.mirrors.as_ref().map_or_else(String::new, |numbers| secondaries(numbers, style));
-    out += &music(&stats.content, style);
-    out + &pages(stats, style)
+    out += &render_section("answers", &rcodes, style);
+    let sources = ANSWER_SOURCES.map(|(word, what)| (what.to_owned(), of(&queries.sources, word)));
+    out += &render_section("answers came from", &sources, style);
+    out += &render_response_times(queries, style);
+    out += &render_forwarding(stats, style);
+    out += &render_upstreams(&stats.upstreams, style);
+    out += &stats.peers.as_ref().map_or_else(String::new, |numbers| render_peers(numbers, style));
+    out += &stats.mirrors.as_ref().map_or_else(String::new, |numbers| render_zone_transfers(numbers, style));
+    out += &render_music_traffic(&stats.content, style);
+    out + &render_pages(stats, style)
 }
 
 /// The bytes sent and received of the tracks that pages list; empty if they list none.
-fn music(content: &ContentStats, style: Style) -> String {
+fn render_music_traffic(content: &ContentStats, style: TerminalStyle) -> String {
     if content.tracks == 0 {
         return String::new();
     }
     let [here, received, sent] =
         [content.held_bytes, content.downloaded_bytes, content.uploaded_bytes].map(size);
     let tracks = counted(content.tracks, "track");
-    head("music", style) + &format!("  {tracks}; {here} stored, {received} received, {sent} sent\n")
+    render_heading("music", style) + &format!("  {tracks}; {here} stored, {received} received, {sent} sent\n")
 }
 
 /// The sources of answers, in the order in which they are tried.
-const SOURCES: [(&str, &str); 8] = [
+const ANSWER_SOURCES: [(&str, &str); 8] = [
     ("page", "pages"),
     ("special", "special names"),
     ("override", "overrides and the hosts file"),
@@ -97,24 +97,24 @@ const SOURCES: [(&str, &str); 8] = [
     ("none", "nowhere: the query was refused"),
 ];
 
-fn head(title: &str, style: Style) -> String {
-    format!("\n{}\n", style.paint(Paint::Bold, title))
+fn render_heading(title: &str, style: TerminalStyle) -> String {
+    format!("\n{}\n", style.paint(TextColor::Bold, title))
 }
 
 /// A title with rows of words and numbers; empty if there are no rows.
-fn section(title: &str, rows: &[(String, u64)], style: Style) -> String {
+fn render_section(title: &str, rows: &[(String, u64)], style: TerminalStyle) -> String {
     if rows.is_empty() {
         return String::new();
     }
-    let mut table = Table::new(["", "", ""]);
+    let mut table = TextTable::new(["", "", ""]);
     for (what, count) in rows {
-        table.row([text(""), text(what), number(count)]);
+        table.add_row([text_cell(""), text_cell(what), number_cell(count)]);
     }
-    head(title, style) + &table.render(style)
+    render_heading(title, style) + &table.render(style)
 }
 
-fn times(queries: &Queries, style: Style) -> String {
-    let mut table = Table::new(["", "ANSWERED", "MEDIAN", "99 %", "AVERAGE"]);
+fn render_response_times(queries: &Queries, style: TerminalStyle) -> String {
+    let mut table = TextTable::new(["", "ANSWERED", "MEDIAN", "99 %", "AVERAGE"]);
     let rows = [
         ("from pages and this machine", &queries.here),
         ("from the cache", &queries.cache),
@@ -125,28 +125,28 @@ fn times(queries: &Queries, style: Style) -> String {
             continue;
         }
         let within = |per_mille| match times.within(per_mille) {
-            Some(seconds) => format!("<= {}", span(seconds)),
-            None => format!("> {}", span(longest(times))),
+            Some(seconds) => format!("<= {}", format_duration(seconds)),
+            None => format!("> {}", format_duration(largest_bucket_seconds(times))),
         };
-        let average = span(times.sum_seconds / times.count as f64);
-        let what = text(format!("  {what}"));
-        table.row([
+        let average = format_duration(times.sum_seconds / times.count as f64);
+        let what = text_cell(format!("  {what}"));
+        table.add_row([
             what,
-            number(times.count),
-            number(within(500)),
-            number(within(990)),
-            number(average),
+            number_cell(times.count),
+            number_cell(within(500)),
+            number_cell(within(990)),
+            number_cell(average),
         ]);
     }
     let shown = table.render(style);
-    if shown.is_empty() { shown } else { head("response time", style) + &shown }
+    if shown.is_empty() { shown } else { render_heading("response time", style) + &shown }
 }
 
-fn longest(times: &Times) -> f64 {
+fn largest_bucket_seconds(times: &Times) -> f64 {
     times.buckets.iter().rev().find_map(|bucket| bucket.at_most_seconds).unwrap_or(0.0)
 }
 
-fn forwarding(stats: &Report, style: Style) -> String {
+fn render_forwarding(stats: &Report, style: TerminalStyle) -> String {
     let numbers = &stats.forwarding;
     let kept = format!("answers now in the cache, about {}", size(numbers.cache_bytes));
     let rows = [
@@ -158,58 +158,58 @@ fn forwarding(stats: &Report, style: Style) -> String {
         ("failed, no upstream responded".to_owned(), numbers.failures),
         (kept, numbers.cache_entries),
     ];
-    let shown = section("names outside the pages", &rows, style);
-    let title = head("names outside the pages", style);
+    let shown = render_section("names outside the pages", &rows, style);
+    let title = render_heading("names outside the pages", style);
     let rows = shown.strip_prefix(&title).unwrap_or(&shown);
-    format!("{title}  including `djdns resolve` and refreshes{}\n{rows}", rate(numbers))
+    format!("{title}  including `djdns resolve` and refreshes{}\n{rows}", format_cache_hit_rate(numbers))
 }
 
 /// The hit rate of the cache.
-fn rate(numbers: &Forwarded) -> String {
+fn format_cache_hit_rate(numbers: &Forwarded) -> String {
     let asked = numbers.cache_hits.saturating_add(numbers.cache_misses);
     let percent = numbers.cache_hits.saturating_mul(100).checked_div(asked);
     percent.map_or_else(String::new, |percent| format!("; {percent} % were in the cache"))
 }
 
-fn upstreams(upstreams: &[UpstreamReport], style: Style) -> String {
-    let mut table = Table::new(["UPSTREAM", "ROUND TRIP", "FAILURES IN A ROW", ""]);
+fn render_upstreams(upstreams: &[UpstreamReport], style: TerminalStyle) -> String {
+    let mut table = TextTable::new(["UPSTREAM", "ROUND TRIP", "FAILURES IN A ROW", ""]);
     for upstream in upstreams {
-        let round_trip = upstream.round_trip_seconds.map_or("not yet".to_owned(), span);
+        let round_trip = upstream.round_trip_seconds.map_or("not yet".to_owned(), format_duration);
         let looped = || "it forwards queries back to djdns".to_owned();
         let error = upstream.looped.then(looped).or_else(|| upstream.last_error.clone());
         let error = error.unwrap_or_default();
-        let failures = number(upstream.failures);
-        table.row([text(&upstream.upstream), number(round_trip), failures, text(error)]);
+        let failures = number_cell(upstream.failures);
+        table.add_row([text_cell(&upstream.upstream), number_cell(round_trip), failures, text_cell(error)]);
     }
     let shown = table.render(style);
     if shown.is_empty() { shown } else { format!("\n{shown}") }
 }
 
-fn peers(numbers: &PeerStats, style: Style) -> String {
+fn render_peers(numbers: &PeerStats, style: TerminalStyle) -> String {
     let came = size(numbers.bytes_in);
     let went = size(numbers.bytes_out);
     let connected = numbers.connected;
     let words = format!("  {connected} connected; {came} received, {went} sent\n");
-    head("peers", style) + &words
+    render_heading("peers", style) + &words
 }
 
 /// Zone transfers to secondaries by result, without results that never happened.
-fn secondaries(numbers: &MirrorStats, style: Style) -> String {
+fn render_zone_transfers(numbers: &MirrorStats, style: TerminalStyle) -> String {
     let of = |counted: &BTreeMap<String, u64>, word: &str| counted.get(word).copied().unwrap_or(0);
-    let answered = ANSWERED.map(|(word, what)| (what.to_owned(), of(&numbers.transfers, word)));
+    let answered = TRANSFER_RESULTS.map(|(word, what)| (what.to_owned(), of(&numbers.transfers, word)));
     let refused =
-        REFUSED.map(|(word, why)| (format!("refused: {why}"), of(&numbers.refused, word)));
+        TRANSFER_REFUSALS.map(|(word, why)| (format!("refused: {why}"), of(&numbers.refused, word)));
     let rows: Vec<_> =
         answered.into_iter().chain(refused).filter(|(_, count)| *count > 0).collect();
     let notified = numbers.mirrors.len();
     let words = format!("  {notified} notified of changes; {} sent\n", size(numbers.sent_bytes));
-    let title = head("secondaries", style);
-    let shown = section("secondaries", &rows, style);
+    let title = render_heading("secondaries", style);
+    let shown = render_section("secondaries", &rows, style);
     format!("{title}{words}{}", shown.strip_prefix(&title).unwrap_or(&shown))
 }
 
 /// Results of transfers that were answered.
-const ANSWERED: [(&str, &str); 5] = [
+const TRANSFER_RESULTS: [(&str, &str); 5] = [
     ("axfr", "whole pages (AXFR)"),
     ("ixfr", "changes (IXFR)"),
     ("ixfr-whole", "whole pages instead of changes (IXFR)"),
@@ -218,7 +218,7 @@ const ANSWERED: [(&str, &str); 5] = [
 ];
 
 /// Reasons why transfers were refused.
-const REFUSED: [(&str, &str); 10] = [
+const TRANSFER_REFUSALS: [(&str, &str); 10] = [
     ("not-allowed", "the address is not in `allow`"),
     ("unsigned", "not signed"),
     ("other-secret", "wrong secret (BADSIG)"),
@@ -231,17 +231,17 @@ const REFUSED: [(&str, &str); 10] = [
     ("busy", "too many concurrent transfers"),
 ];
 
-fn pages(stats: &Report, style: Style) -> String {
-    let mut table = Table::new(["PAGE", "ENTRIES", "PROPOSALS"]);
+fn render_pages(stats: &Report, style: TerminalStyle) -> String {
+    let mut table = TextTable::new(["PAGE", "ENTRIES", "PROPOSALS"]);
     for page in &stats.pages {
-        table.row([text(&page.name), number(page.entries), number(page.open_operations)]);
+        table.add_row([text_cell(&page.name), number_cell(page.entries), number_cell(page.open_operations)]);
     }
     let shown = table.render(style);
     if shown.is_empty() { shown } else { format!("\n{shown}") }
 }
 
 /// A duration in µs, ms or s.
-fn span(seconds: f64) -> String {
+fn format_duration(seconds: f64) -> String {
     match seconds {
         s if s < 0.001 => format!("{:.0} µs", s * 1e6),
         s if s < 1.0 => format!("{:.1} ms", s * 1e3),
@@ -263,8 +263,8 @@ mod tests {
 
     #[test]
     fn every_result_of_a_transfer_has_its_words() {
-        assert_eq!(ANSWERED.map(|(word, _)| word), End::WORDS);
-        assert_eq!(REFUSED.map(|(word, _)| word), Refusal::WORDS);
+        assert_eq!(TRANSFER_RESULTS.map(|(word, _)| word), End::WORDS);
+        assert_eq!(TRANSFER_REFUSALS.map(|(word, _)| word), Refusal::WORDS);
     }
 
     #[test]
@@ -328,7 +328,7 @@ mod tests {
                 ..ContentStats::default()
             },
         };
-        let shown = render(&stats, Style::plain());
+        let shown = render(&stats, TerminalStyle::plain());
         for expect in [
             "process 7, since 08:00 UTC, 2 hours ago; 50 MiB\n",
             "\nqueries\n  over UDP                                  9\n",

@@ -5,13 +5,13 @@ use std::{net::SocketAddr, path::Path};
 use clap::Args;
 
 use super::{
-    context::Context,
+    context::CommandContext,
     hooks::CliHooks,
     inbox, json,
-    output::{self, Paint, Style},
-    proposals::{self, cards::Cards},
-    table::{Cell, Table, label, text},
-    terminal::Terminal,
+    output::{self, TextColor, TerminalStyle},
+    proposals::{self, cards::TerminalCardRenderer},
+    table::{Cell, TextTable, label_cell, text_cell},
+    terminal::TerminalUi,
 };
 use crate::{
     api::{
@@ -34,13 +34,13 @@ use crate::{
     node,
     page::outside_use::OutsideUse,
     text::{
-        bare, member_batch,
+        display_domain, member_batch,
         news::Notice,
-        people::Describe,
-        plain_text::list_item,
-        problem::{details, everyday, summary},
+        people::DisplayWithNames,
+        plain_text::format_list_item,
+        problem::{listed_problems, describe_in_plain_words, summarize_health},
         review::standing,
-        shell_word::typed_page,
+        shell_word::quote_page_name,
     },
     time::{Timestamp, date},
     util::plural::{agree, counted, joined},
@@ -59,20 +59,20 @@ use crate::{
 /// is no data directory. With --check it is 0 only if the daemon answers DNS.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns status --details\n  djdns status --json")]
-pub(crate) struct Status {
+pub(crate) struct StatusCommand {
     /// Only send a DNS query to each of the daemon's addresses, and fail unless all answer. For health checks
     #[arg(long)]
     check: bool,
 }
 
-impl Status {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl StatusCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         context.set_restart_offer(None);
         if let Some(client) = client_of_last_good_settings(context) {
-            **context = client.with_ui(Terminal::new(context.quiet));
+            **context = client.with_ui(TerminalUi::new(context.quiet));
         }
         if self.check {
-            return check(context);
+            return check_daemon_answers_dns(context);
         }
 
         let (mut status, known) = match context.user_status() {
@@ -82,7 +82,7 @@ impl Status {
 
         let light = context.light_copy_reports(None)?;
         if context.json {
-            return json::status(status, light);
+            return json::print_status(status, light);
         }
         let mut losses = context.name_decision_notices(None).or_else(|error| match error.kind() {
             ErrorKind::Unreachable => Err(error),
@@ -102,41 +102,41 @@ impl Status {
         let style = context.style;
 
         let objected = context.objected_proposals(&keys)?;
-        let cards = Cards::new(&known, style);
+        let cards = TerminalCardRenderer::new(&known, style);
 
-        let mut text = attention(context, &attendance, &status, &objected, &known)?;
-        text.extend(status.setbacks.iter().map(|own| cards.setback(own)));
-        text += &inbox::notice_list(context, &losses);
+        let mut text = render_summary_and_problems(context, &attendance, &status, &objected, &known)?;
+        text.extend(status.setbacks.iter().map(|own| cards.render_setback(own)));
+        text += &inbox::render_notice_list(context, &losses);
 
         text += "\n";
-        text += &pages(&attendance, &claimed, !light.is_empty(), clock::timestamp(), style);
-        text += &light_copies(&light, style);
-        text += &super::people::lending::status_lines(&status.standings, &keys, &known);
+        text += &render_pages(&attendance, &claimed, !light.is_empty(), clock::timestamp(), style);
+        text += &render_light_copies(&light, style);
+        text += &super::people::lending::render_status_lines(&status.standings, &keys, &known);
 
         text += "\n";
 
         let details = context.details;
         let space = context.space_report(details);
         for note in space.notes() {
-            text += &format!("note: {}\n", output::clean(&note));
+            text += &format!("note: {}\n", output::sanitize(&note));
         }
 
         if context.details {
             let connections = status.connections.take().unwrap_or_default();
             let connections = connections.named(|key| known.name(key).map(str::to_owned));
             let mut rows = Features::status_rows(&status);
-            rows.extend(space.disk.map(|disk| ("disk", disk.line())));
+            rows.extend(space.disk.map(|disk| ("disk", disk.to_line())));
             if context.is_dnssec_enabled()? {
                 rows.push(("DNSSEC", "validation is on".to_owned()));
             }
             status.node.open_operations =
                 context.count_proposals(None, status.node.open_operations);
-            text += &machine(style, &status.node, &connections, rows);
+            text += &render_machine_details(style, &status.node, &connections, rows);
         } else {
             let has_pages =
                 !attendance.pages.is_empty() || attendance.more_pages > 0 || !light.is_empty();
-            for note in notes(&status.node, has_pages) {
-                text += &format!("note: {}\n", output::clean(&note));
+            for note in collect_machine_notes(&status.node, has_pages) {
+                text += &format!("note: {}\n", output::sanitize(&note));
             }
             text += &details_hint(style);
         }
@@ -145,12 +145,12 @@ impl Status {
     }
 }
 
-fn details_hint(style: Style) -> String {
-    style.paint(Paint::Dim, "For technical details, run `djdns status --details`") + "\n"
+fn details_hint(style: TerminalStyle) -> String {
+    style.paint(TextColor::Dim, "For technical details, run `djdns status --details`") + "\n"
 }
 
 /// If the configuration has an error: a client for the daemon that runs with the last good settings instead, and reports the error.
-fn client_of_last_good_settings(context: &Context) -> Option<Client> {
+fn client_of_last_good_settings(context: &CommandContext) -> Option<Client> {
     let is_last_good = |problem: &Problem| {
         matches!(problem.as_internal(), Some(InternalProblem::LastGoodSettings { .. }))
     };
@@ -160,7 +160,7 @@ fn client_of_last_good_settings(context: &Context) -> Option<Client> {
 }
 
 /// If the configuration has an error: a client for the daemon that runs all the same.
-pub(super) fn client_despite_config_error(context: &Context) -> Option<Client> {
+pub(super) fn client_despite_config_error(context: &CommandContext) -> Option<Client> {
     context.data_dir().err()?;
 
     let options = context.options();
@@ -179,7 +179,7 @@ pub(super) fn client_despite_config_error(context: &Context) -> Option<Client> {
 }
 
 /// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.
-fn check(context: &mut Context) -> Result<()> {
+fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<()> {
     let report = context.status_of_any_version()?;
     let addresses: Vec<SocketAddr> = report.dns.iter().filter_map(|address| address.parse().ok()).collect();
 
@@ -211,28 +211,28 @@ fn check(context: &mut Context) -> Result<()> {
 }
 
 /// The main facts about an older daemon, with its own sentences.
-fn show_older_daemon(context: &mut Context) -> Result<()> {
+fn show_older_daemon(context: &mut CommandContext) -> Result<()> {
     let report = context.status_of_any_version()?;
     let status = older::convert_old_status(&report)?;
     if context.json {
         let mut report = report;
         report.notices.insert(0, older::outdated_daemon_problem(&report).to_string());
-        report.health = summary(&status.problems);
+        report.health = summarize_health(&status.problems);
         return output::print_json(&report);
     }
 
     let style = context.style;
-    let mut out = style.paint(Paint::Bold, &summary(&status.problems)) + "\n";
-    for problem in details(&status.problems) {
-        out += &style.paint(Paint::Notice, &list_item(&problem.to_string()));
+    let mut out = style.paint(TextColor::Bold, &summarize_health(&status.problems)) + "\n";
+    for problem in listed_problems(&status.problems) {
+        out += &style.paint(TextColor::Notice, &format_list_item(&problem.to_string()));
     }
     out += "\n";
     if !context.details {
         return context.print_paged(&(out + &details_hint(style)));
     }
 
-    let mut table = Table::new(["", ""]);
-    let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
+    let mut table = TextTable::new(["", ""]);
+    let mut row = |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
     row("peers", report.peers.map_or_else(|| "off".to_owned(), |peers| peers.words));
     row("version", status.version);
     if let Some(process) = status.daemon {
@@ -253,12 +253,12 @@ const LIGHT_COPIES_SHOWN: usize = 6;
 const PARTICIPANTS_SHOWN: usize = 12;
 
 /// The user's pages, each with its participants. A page in `claimed` gets one line, since its only member is a name key.
-fn pages(
+fn render_pages(
     attendance: &Attendance,
     claimed: &[Id],
     has_light_copies: bool,
     now: Timestamp,
-    style: Style,
+    style: TerminalStyle,
 ) -> String {
     let mut out = String::new();
     for page in &attendance.pages {
@@ -287,27 +287,27 @@ fn pages(
             (!page.is_linked)
                 .then(|| format!("its name does not resolve to this page ({})", page.id.short())),
         );
-        out += &format!("{}  {}\n", style.paint(Paint::Bold, &bare(&page.name)), facts.join(", "));
+        out += &format!("{}  {}\n", style.paint(TextColor::Bold, &display_domain(&page.name)), facts.join(", "));
         if is_claimed {
             continue;
         }
 
-        let mut table = Table::new(["", "", ""]);
+        let mut table = TextTable::new(["", "", ""]);
         for one in page.participants.iter().take(PARTICIPANTS_SHOWN) {
             let you = if one.is_own { " (you)" } else { "" };
-            table.row([text(""), text(format!("{}{you}", one.name)), contact(one.contact, now)]);
+            table.add_row([text_cell(""), text_cell(format!("{}{you}", one.name)), node_contact_cell(one.contact, now)]);
         }
         out += &table.render(style);
         for line in &page.seats {
-            out += &format!("  {}\n", output::clean(line));
+            out += &format!("  {}\n", output::sanitize(line));
         }
         if let Some(founding) = &page.founding {
-            out += &format!("  {}\n", style.paint(Paint::Notice, &output::clean(founding)));
+            out += &format!("  {}\n", style.paint(TextColor::Notice, &output::sanitize(founding)));
         }
         if let more @ 1.. = page.members.saturating_sub(PARTICIPANTS_SHOWN) {
             out += &format!(
                 "  and {more} more: see `djdns page participants {}`\n",
-                typed_page(&page.name)
+                quote_page_name(&page.name)
             );
         }
     }
@@ -321,24 +321,24 @@ fn pages(
     }
 }
 
-pub(super) fn contact(contact: NodeContact, now: Timestamp) -> Cell {
+pub(super) fn node_contact_cell(contact: NodeContact, now: Timestamp) -> Cell {
     match contact {
-        NodeContact::ThisNode => text("on this machine").painted(Paint::Good),
-        NodeContact::Online => text("online").painted(Paint::Good),
-        NodeContact::LastHeard(time) => text(format!("last seen {}", Timestamp(time).ago(now))),
-        NodeContact::NotHeard => text("not seen yet"),
-        NodeContact::Unknown => text("unknown whether online").painted(Paint::Dim),
-        NodeContact::SeatLent => text("has lent the seat").painted(Paint::Dim),
-        NodeContact::NoNode => text("has not chosen a machine").painted(Paint::Dim),
+        NodeContact::ThisNode => text_cell("on this machine").with_color(TextColor::Good),
+        NodeContact::Online => text_cell("online").with_color(TextColor::Good),
+        NodeContact::LastHeard(time) => text_cell(format!("last seen {}", Timestamp(time).ago(now))),
+        NodeContact::NotHeard => text_cell("not seen yet"),
+        NodeContact::Unknown => text_cell("unknown whether online").with_color(TextColor::Dim),
+        NodeContact::SeatLent => text_cell("has lent the seat").with_color(TextColor::Dim),
+        NodeContact::NoNode => text_cell("has not chosen a machine").with_color(TextColor::Dim),
     }
 }
 
-fn light_copies(light: &[LightCopyReport], style: Style) -> String {
-    let mut table = Table::new(["", ""]);
-    let mut row = |value: String| table.row([label("light copy"), text(value)]);
+fn render_light_copies(light: &[LightCopyReport], style: TerminalStyle) -> String {
+    let mut table = TextTable::new(["", ""]);
+    let mut row = |value: String| table.add_row([label_cell("light copy"), text_cell(value)]);
 
     for LightCopyReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
-        row(format!("{} {}", bare(&summary.name), super::page::light::stored(summary, light)));
+        row(format!("{} {}", display_domain(&summary.name), super::page::light::describe_stored_part(summary, light)));
     }
     if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
         row(format!("and {more} more: see `djdns page list`"));
@@ -346,8 +346,8 @@ fn light_copies(light: &[LightCopyReport], style: Style) -> String {
     table.render(style)
 }
 
-/// The facts of [`machine`] that every user should see: what does not work without being a problem, and replaced names.
-fn notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
+/// The facts of [`render_machine_details`] that every user should see: what does not work without being a problem, and replaced names.
+fn collect_machine_notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
     let mut notes = Vec::new();
 
     match &status.peers {
@@ -363,31 +363,31 @@ fn notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
         }
         None => {}
     }
-    notes.extend(refused_answers(status).map(|fact| format!("validation {fact}")));
+    notes.extend(describe_bogus_answers(status).map(|fact| format!("validation {fact}")));
 
     for (name, _) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
         if let Some(usage) = OutsideUse::of_text(&name.to_string()) {
-            notes.push(format!("you trust the page {} (replaces {})", bare(name), usage.names()));
+            notes.push(format!("you trust the page {} (replaces {})", display_domain(name), usage.names()));
         }
     }
     notes
 }
 
 /// The sentences about answers that failed validation.
-fn refused_answers(status: &NodeStatus) -> impl Iterator<Item = String> {
+fn describe_bogus_answers(status: &NodeStatus) -> impl Iterator<Item = String> {
     let facts = status.problems.iter().filter_map(Problem::as_public_names);
     facts.filter(|problem| problem.is_harmless()).map(|problem| problem.advice().fact)
 }
 
 /// Peers and this machine, for `--details`.
-fn machine(
-    style: Style,
+fn render_machine_details(
+    style: TerminalStyle,
     status: &NodeStatus,
     connections: &ConnectionsReport,
     of_features: Vec<(&str, String)>,
 ) -> String {
-    let mut table = Table::new(["", ""]);
-    let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
+    let mut table = TextTable::new(["", ""]);
+    let mut row = |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
     match &status.peers {
         Some(peers) => {
             row("peers", peers.line());
@@ -440,13 +440,13 @@ fn machine(
     }
     of_features.into_iter().for_each(|(what, value)| row(what, value));
     if let Some(forwarding) = &status.upstreams {
-        row("other names", default_upstreams(forwarding));
+        row("other names", describe_default_upstreams(forwarding));
         for rule in &forwarding.rules {
-            row(&rule.domain, format!("sent to {}", listed(&rule.upstreams)));
+            row(&rule.domain, format!("sent to {}", format_upstream_list(&rule.upstreams)));
         }
     }
-    refused_answers(status).for_each(|fact| row("validation", fact));
-    status.secondaries.iter().for_each(|mirrors| row("secondaries", secondaries(mirrors)));
+    describe_bogus_answers(status).for_each(|fact| row("validation", fact));
+    status.secondaries.iter().for_each(|mirrors| row("secondaries", format_secondaries(mirrors)));
     // These numbers include the demonstration.
     row("pages", format!("{}, with {} entries", status.pages, status.entries));
     row("proposals", status.open_operations.to_string());
@@ -462,8 +462,8 @@ fn machine(
 }
 
 /// The summary line, the problems, and the news for participants.
-fn attention(
-    context: &mut Context,
+fn render_summary_and_problems(
+    context: &mut CommandContext,
     attendance: &Attendance,
     UserStatus { node: status, removed, left, .. }: &UserStatus,
     objected: &[ObjectedProposal],
@@ -471,7 +471,7 @@ fn attention(
 ) -> Result<String> {
     let style = context.style;
     let problems = &status.problems;
-    let mut out = style.paint(Paint::Bold, &output::clean(&summary(problems))) + "\n";
+    let mut out = style.paint(TextColor::Bold, &output::sanitize(&summarize_health(problems))) + "\n";
 
     let mut pages = Vec::new();
     if !context.details && problems.iter().any(|problem| problem.area() == ProblemArea::Sealing) {
@@ -479,23 +479,23 @@ fn attention(
             pages.push(context.fetch_page_seal_status(&page.id.to_string())?);
         }
     }
-    for problem in details(problems) {
-        let sentence = unsealed(problem, &pages, known);
+    for problem in listed_problems(problems) {
+        let sentence = describe_sealing_problem(problem, &pages, known);
         let mut sentence = sentence.unwrap_or_else(|| {
             let people = known.people();
-            if context.details { problem.named(people) } else { everyday(problem, people) }
+            if context.details { problem.to_string_with_names(people) } else { describe_in_plain_words(problem, people) }
         });
         if let ProblemKind::SealPending(progress) = &problem.kind
-            && let Some(hint) = standing::own_machine_awaited(progress, &context.readable_keys())
+            && let Some(hint) = standing::advise_if_own_machine_awaited(progress, &context.readable_keys())
         {
             sentence = format!("{sentence}\n{hint}");
         }
-        out += &style.paint(Paint::Notice, &list_item(&sentence));
+        out += &style.paint(TextColor::Notice, &format_list_item(&sentence));
     }
 
-    let cards = Cards::new(known, style);
+    let cards = TerminalCardRenderer::new(known, style);
     let (objected, more) = objected.split_at(objected.len().min(WAITING_PROPOSALS_MAX));
-    out.extend(objected.iter().map(|own| cards.objected(own)));
+    out.extend(objected.iter().map(|own| cards.render_objected_proposal(own)));
     if !more.is_empty() {
         let have = agree(more.len(), "has an objection", "have objections");
         out += &format!("- {} more of your proposals {have}: see `djdns inbox`\n", more.len());
@@ -510,7 +510,7 @@ fn attention(
     }
     for (n, waiting) in rows.iter().enumerate() {
         if objected.iter().all(|own| own.review.id.to_string() != waiting.id) {
-            out += &waiting_for(context, waiting, known)?;
+            out += &render_waiting_proposal(context, waiting, known)?;
         }
         let is_last = rows.get(n + 1).is_none_or(|next| next.page != waiting.page);
         let page = &waiting.page;
@@ -518,42 +518,42 @@ fn attention(
         let count = status.count_waiting(page).saturating_sub(listed);
         if is_last && count > 0 {
             let wait = agree(count, "waits", "wait");
-            let see = format!("see `djdns proposals {}`", typed_page(page));
-            out += &format!("- {}: {count} more {wait} for votes: {see}\n", bare(page));
+            let see = format!("see `djdns proposals {}`", quote_page_name(page));
+            out += &format!("- {}: {count} more {wait} for votes: {see}\n", display_domain(page));
         }
     }
     for one in removed {
-        let sentence = inbox::removed(one, left.contains(&one.id), known);
-        out += &style.paint(Paint::Notice, &list_item(&sentence));
+        let sentence = inbox::describe_key_removal(one, left.contains(&one.id), known);
+        out += &style.paint(TextColor::Notice, &format_list_item(&sentence));
     }
     for report::Counted { page, count } in &status.petitions {
         let requests = agree(*count, "request waits", "requests wait");
         let see = if context.details {
-            format!("djdns requests {}", typed_page(page))
+            format!("djdns requests {}", quote_page_name(page))
         } else {
             "djdns inbox".to_owned()
         };
-        out += &format!("- {}: {count} {requests}: see `{see}`\n", bare(page));
+        out += &format!("- {}: {count} {requests}: see `{see}`\n", display_domain(page));
     }
     Ok(out)
 }
 
 /// A problem with the next seal of one of these pages, in everyday words.
-fn unsealed(problem: &Problem, pages: &[PageMachines], known: &KeyNames) -> Option<String> {
+fn describe_sealing_problem(problem: &Problem, pages: &[PageMachines], known: &KeyNames) -> Option<String> {
     let reader = known.reader();
     pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
         ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
-            standing::signatures(name, seal, clock::timestamp().max(seal.due), reader)
+            standing::describe_awaited_signatures(name, seal, clock::timestamp().max(seal.due), reader)
         }
         ProblemKind::SealBlocked(obstacle) if obstacle.page.to_string() == *name => {
-            Some(standing::obstacle(obstacle, reader).to_string())
+            Some(standing::describe_obstacle(obstacle, reader).to_string())
         }
         _ => None,
     })
 }
 
 /// The secondaries that are notified of changes.
-fn secondaries(mirrors: &[SecondaryState]) -> String {
+fn format_secondaries(mirrors: &[SecondaryState]) -> String {
     let sound = mirrors.iter().filter(|mirror| mirror.problems.is_empty());
     let sound: Vec<String> = sound
         .map(|mirror| match mirror.pages {
@@ -577,7 +577,7 @@ fn secondaries(mirrors: &[SecondaryState]) -> String {
 }
 
 /// Whether the user has no vote on a page, and this machine signs for no member.
-fn is_only_followed(context: &mut Context, attendance: &Attendance, selector: &str) -> bool {
+fn is_only_followed(context: &mut CommandContext, attendance: &Attendance, selector: &str) -> bool {
     let signs_here = attendance
         .pages
         .iter()
@@ -592,20 +592,20 @@ fn is_only_followed(context: &mut Context, attendance: &Attendance, selector: &s
 const SECONDARIES_SHOWN: usize = 3;
 
 /// The resolvers for names outside the pages, and the file that names them.
-fn default_upstreams(forwarding: &UpstreamStatus) -> String {
+fn describe_default_upstreams(forwarding: &UpstreamStatus) -> String {
     match &forwarding.defaults[..] {
         [] => "not resolved: no upstream resolver is known".to_owned(),
-        upstreams => format!("sent to {} (from {})", listed(upstreams), forwarding.from),
+        upstreams => format!("sent to {} (from {})", format_upstream_list(upstreams), forwarding.from),
     }
 }
 
-fn listed(upstreams: &[String]) -> String {
+fn format_upstream_list(upstreams: &[String]) -> String {
     if upstreams.is_empty() { "no resolver".to_owned() } else { upstreams.join(", ") }
 }
 
 /// The card of a proposal that waits for votes, or with `--details` a line.
-fn waiting_for(
-    context: &mut Context,
+fn render_waiting_proposal(
+    context: &mut CommandContext,
     waiting: &report::Waiting,
     known: &KeyNames,
 ) -> Result<String> {
@@ -615,8 +615,8 @@ fn waiting_for(
         && let Some(id) = Id::from_hex(&waiting.id)
         && let Some(review) = context.fetch_reviews_for_viewers(&waiting.page, &[id], &viewers)?.get(id)
     {
-        return Ok(Cards::new(known, context.style)
-            .waiting(&member_batch::without_long_list(review, &waiting.page)));
+        return Ok(TerminalCardRenderer::new(known, context.style)
+            .render_waiting_proposal(&member_batch::without_long_list(review, &waiting.page)));
     }
     let line = format!(
         "- {} waits for votes on {} ({}): {}. Not voted yet: {}",
@@ -624,9 +624,9 @@ fn waiting_for(
         waiting.id.chars().take(8).collect::<String>(),
         waiting.change,
         waiting.reason,
-        proposals::silent(&waiting.awaited, waiting.awaited_more, &waiting.awaited_away, known)
+        proposals::format_missing_voters(&waiting.awaited, waiting.awaited_more, &waiting.awaited_away, known)
     );
-    Ok(output::clean(&line) + "\n")
+    Ok(output::sanitize(&line) + "\n")
 }
 
 #[cfg(test)]
@@ -674,19 +674,19 @@ ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
   cleo       last seen 3 days ago
   dan        has not chosen a machine
 ";
-        assert_eq!(pages(&club, &[], false, Timestamp(3 * 86_400), Style::plain()), expect);
+        assert_eq!(render_pages(&club, &[], false, Timestamp(3 * 86_400), TerminalStyle::plain()), expect);
     }
 
     #[test]
     fn light_copies_are_named_without_own_pages() {
-        let shown = pages(&Attendance::default(), &[], true, Timestamp(0), Style::plain());
+        let shown = render_pages(&Attendance::default(), &[], true, Timestamp(0), TerminalStyle::plain());
         assert_eq!(shown, "no pages of your own yet, only light copies\n");
     }
 
     #[test]
     fn long_lists_of_people_and_pages_are_cut() {
         let many = Attendance { more_pages: 2, ..club(&[("ben", NodeContact::Online); 15]) };
-        let shown = pages(&many, &[], false, Timestamp(0), Style::plain());
+        let shown = render_pages(&many, &[], false, Timestamp(0), TerminalStyle::plain());
         assert_eq!(shown.matches("online").count(), PARTICIPANTS_SHOWN);
         assert!(shown.contains("and 3 more") && shown.contains("2 more pages"), "{shown}");
     }
@@ -699,7 +699,7 @@ ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
                 dns: vec![dns.parse().unwrap()],
                 ..Default::default()
             };
-            machine(Style::plain(), &status, &ConnectionsReport::default(), Vec::new())
+            render_machine_details(TerminalStyle::plain(), &status, &ConnectionsReport::default(), Vec::new())
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");
@@ -717,10 +717,10 @@ ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
             NodeStatus { daemon: Some(7), peers: Some(peers), ..NodeStatus::default() }
         };
 
-        assert!(notes(&status(0, DhtState::Idle), false).is_empty());
-        assert!(notes(&status(1, DhtState::Joining), true).is_empty());
+        assert!(collect_machine_notes(&status(0, DhtState::Idle), false).is_empty());
+        assert!(collect_machine_notes(&status(1, DhtState::Joining), true).is_empty());
         assert_eq!(
-            notes(&status(0, DhtState::Silent), true),
+            collect_machine_notes(&status(0, DhtState::Silent), true),
             [
                 "the DHT is not joined: no DHT node responds",
                 "no port was opened on the router: it refuses"
@@ -732,8 +732,8 @@ ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
     fn peers_that_are_off_matter_only_with_pages() {
         let running = NodeStatus { daemon: Some(7), ..NodeStatus::default() };
 
-        assert!(notes(&running, true)[0].starts_with("peer connections are off"));
-        assert!(notes(&running, false).is_empty());
-        assert!(notes(&NodeStatus::default(), true).is_empty());
+        assert!(collect_machine_notes(&running, true)[0].starts_with("peer connections are off"));
+        assert!(collect_machine_notes(&running, false).is_empty());
+        assert!(collect_machine_notes(&NodeStatus::default(), true).is_empty());
     }
 }

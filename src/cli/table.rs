@@ -4,12 +4,12 @@
 //! enough, the cells of a row stand below each other. In a pipe each row is one line.
 
 use super::{
-    output::{Paint, Style, clean},
+    output::{TextColor, TerminalStyle, sanitize},
     wrap,
 };
 
 /// A table under construction.
-pub(crate) struct Table {
+pub(crate) struct TextTable {
     heads: Vec<&'static str>,
     rows: Vec<Vec<Cell>>,
 }
@@ -19,7 +19,7 @@ pub(crate) struct Cell {
     text: String,
     /// A shorter text for narrow terminals.
     short: Option<String>,
-    paint: Paint,
+    paint: TextColor,
     right: bool,
 }
 
@@ -31,21 +31,21 @@ struct Column {
 }
 
 /// Characters between two columns.
-const GAP: &str = "  ";
+const COLUMN_GAP: &str = "  ";
 
-impl Table {
+impl TextTable {
     /// A table with these column heads. If all are empty, no heads are shown.
-    pub(crate) fn new<const N: usize>(heads: [&'static str; N]) -> Table {
-        Table { heads: heads.to_vec(), rows: Vec::new() }
+    pub(crate) fn new<const N: usize>(heads: [&'static str; N]) -> TextTable {
+        TextTable { heads: heads.to_vec(), rows: Vec::new() }
     }
 
     /// Adds a row.
-    pub(crate) fn row<const N: usize>(&mut self, cells: [Cell; N]) {
+    pub(crate) fn add_row<const N: usize>(&mut self, cells: [Cell; N]) {
         self.rows.push(cells.into());
     }
 
     /// Removes the column with this head.
-    pub(crate) fn remove(&mut self, head: &str) {
+    pub(crate) fn remove_column(&mut self, head: &str) {
         let Some(at) = self.heads.iter().position(|other| *other == head) else { return };
         self.heads.remove(at);
         for row in &mut self.rows {
@@ -54,10 +54,10 @@ impl Table {
     }
 
     /// The line of heads, if there is one, and the rows. A row has several lines on a narrow terminal.
-    pub(crate) fn lines(&self, style: Style) -> (Option<String>, Vec<String>) {
-        let columns = self.columns(style.width);
+    pub(crate) fn lines(&self, style: TerminalStyle) -> (Option<String>, Vec<String>) {
+        let columns = self.fit_columns(style.width);
         let shown = self.heads.iter().any(|head| !head.is_empty());
-        if let Some(width) = style.width.filter(|width| shown && total(&columns) > *width) {
+        if let Some(width) = style.width.filter(|width| shown && total_width(&columns) > *width) {
             return (None, self.rows.iter().map(|row| self.stacked(row, width, style)).collect());
         }
 
@@ -65,16 +65,16 @@ impl Table {
         let heads = self.heads.iter().enumerate().map(|(column, head)| Cell {
             text: (*head).to_owned(),
             short: None,
-            paint: Paint::Bold,
+            paint: TextColor::Bold,
             right: rights.get(column).copied().unwrap_or(false),
         });
         let heads: Vec<Cell> = heads.collect();
-        let head = shown.then(|| line(&heads, &columns, style));
-        (head, self.rows.iter().map(|row| line(row, &columns, style)).collect())
+        let head = shown.then(|| render_row(&heads, &columns, style));
+        (head, self.rows.iter().map(|row| render_row(row, &columns, style)).collect())
     }
 
     /// The whole table as text; empty when there are no rows.
-    pub(crate) fn render(&self, style: Style) -> String {
+    pub(crate) fn render(&self, style: TerminalStyle) -> String {
         if self.rows.is_empty() {
             return String::new();
         }
@@ -83,7 +83,7 @@ impl Table {
     }
 
     /// The table with a text below each row; empty when there are no rows.
-    pub(crate) fn render_above(&self, texts: impl Iterator<Item = String>, style: Style) -> String {
+    pub(crate) fn render_with_row_details(&self, texts: impl Iterator<Item = String>, style: TerminalStyle) -> String {
         let (head, rows) = self.lines(style);
         let head = head.filter(|_| !rows.is_empty()).map(|head| head + "\n");
         head.into_iter()
@@ -92,10 +92,10 @@ impl Table {
     }
 
     /// A row whose cells stand below the first, each after its head.
-    fn stacked(&self, row: &[Cell], width: usize, style: Style) -> String {
+    fn stacked(&self, row: &[Cell], width: usize, style: TerminalStyle) -> String {
         let mut lines: Vec<String> = Vec::new();
         for (head, cell) in self.heads.iter().zip(row).filter(|(_, cell)| !cell.text.is_empty()) {
-            let text = style.paint(cell.paint, cell.shown(true));
+            let text = style.paint(cell.paint, cell.display_text(true));
             lines.push(match *head {
                 _ if lines.is_empty() => text,
                 "" => format!("  {text}"),
@@ -106,20 +106,20 @@ impl Table {
     }
 
     /// The columns that are shown, fitted into `available` characters.
-    fn columns(&self, available: Option<usize>) -> Vec<Column> {
+    fn fit_columns(&self, available: Option<usize>) -> Vec<Column> {
         let column =
-            |at: usize, is_short: bool| Column { at, width: self.widest(at, is_short), is_short };
+            |at: usize, is_short: bool| Column { at, width: self.max_cell_width(at, is_short), is_short };
         let whole: Vec<Column> = (0..self.heads.len()).map(|at| column(at, false)).collect();
-        let Some(available) = available.filter(|available| total(&whole) > *available) else {
+        let Some(available) = available.filter(|available| total_width(&whole) > *available) else {
             return whole;
         };
-        let is_filled = |at: &usize| self.cells(*at).any(|cell| !cell.text.is_empty());
+        let is_filled = |at: &usize| self.column_cells(*at).any(|cell| !cell.text.is_empty());
         let filled = (0..self.heads.len()).filter(is_filled);
         let mut columns: Vec<Column> = filled.map(|at| column(at, true)).collect();
         // The widest column shrinks first, down to its longest word.
-        while let over @ 1.. = total(&columns).saturating_sub(available) {
+        while let over @ 1.. = total_width(&columns).saturating_sub(available) {
             let spare =
-                |column: &Column| column.width - self.longest_word(column.at, column.is_short);
+                |column: &Column| column.width - self.max_word_width(column.at, column.is_short);
             let widest = columns.iter_mut().filter(|c| spare(c) > 0).max_by_key(|c| c.width);
             let Some(widest) = widest else { break };
             widest.width -= over.min(spare(widest));
@@ -127,33 +127,33 @@ impl Table {
         columns
     }
 
-    fn cells(&self, at: usize) -> impl Iterator<Item = &Cell> {
+    fn column_cells(&self, at: usize) -> impl Iterator<Item = &Cell> {
         self.rows.iter().filter_map(move |row| row.get(at))
     }
 
-    fn widest(&self, at: usize, is_short: bool) -> usize {
-        let texts = self.cells(at).map(|cell| wrap::seen(cell.shown(is_short)));
-        texts.max().unwrap_or(0).max(wrap::seen(self.heads[at]))
+    fn max_cell_width(&self, at: usize, is_short: bool) -> usize {
+        let texts = self.column_cells(at).map(|cell| wrap::display_width(cell.display_text(is_short)));
+        texts.max().unwrap_or(0).max(wrap::display_width(self.heads[at]))
     }
 
-    fn longest_word(&self, at: usize, is_short: bool) -> usize {
-        let words = self.cells(at).flat_map(|cell| cell.shown(is_short).split(' '));
-        words.map(wrap::seen).max().unwrap_or(0).max(wrap::seen(self.heads[at]))
+    fn max_word_width(&self, at: usize, is_short: bool) -> usize {
+        let words = self.column_cells(at).flat_map(|cell| cell.display_text(is_short).split(' '));
+        words.map(wrap::display_width).max().unwrap_or(0).max(wrap::display_width(self.heads[at]))
     }
 }
 
-fn total(columns: &[Column]) -> usize {
+fn total_width(columns: &[Column]) -> usize {
     let widths: usize = columns.iter().map(|column| column.width).sum();
-    widths + GAP.len() * columns.len().saturating_sub(1)
+    widths + COLUMN_GAP.len() * columns.len().saturating_sub(1)
 }
 
 /// A row, with as many lines as its longest cell needs.
-fn line(cells: &[Cell], columns: &[Column], style: Style) -> String {
+fn render_row(cells: &[Cell], columns: &[Column], style: TerminalStyle) -> String {
     let parts = |column: &Column| match cells.get(column.at) {
-        Some(cell) if wrap::seen(cell.shown(column.is_short)) > column.width => {
-            wrap::words(cell.shown(column.is_short), column.width)
+        Some(cell) if wrap::display_width(cell.display_text(column.is_short)) > column.width => {
+            wrap::split_into_lines(cell.display_text(column.is_short), column.width)
         }
-        Some(cell) => vec![cell.shown(column.is_short).to_owned()],
+        Some(cell) => vec![cell.display_text(column.is_short).to_owned()],
         None => Vec::new(),
     };
     let parts: Vec<Vec<String>> = columns.iter().map(parts).collect();
@@ -164,9 +164,9 @@ fn line(cells: &[Cell], columns: &[Column], style: Style) -> String {
             for (i, (column, parts)) in columns.iter().zip(&parts).enumerate() {
                 let part = parts.get(n).map_or("", String::as_str);
                 let cell = &cells[column.at];
-                let pad = " ".repeat(column.width.saturating_sub(wrap::seen(part)));
+                let pad = " ".repeat(column.width.saturating_sub(wrap::display_width(part)));
                 let text = style.paint(cell.paint, part);
-                out.push_str(if i == 0 { "" } else { GAP });
+                out.push_str(if i == 0 { "" } else { COLUMN_GAP });
                 match cell.right {
                     true => out.extend([pad, text]),
                     false => out.extend([text, pad]),
@@ -180,24 +180,24 @@ fn line(cells: &[Cell], columns: &[Column], style: Style) -> String {
 }
 
 /// A cell of text.
-pub(crate) fn text(text: impl ToString) -> Cell {
-    let text = crate::text::plain_text::one_line(&clean(&text.to_string()));
-    Cell { text, short: None, paint: Paint::Plain, right: false }
+pub(crate) fn text_cell(text: impl ToString) -> Cell {
+    let text = crate::text::plain_text::join_lines(&sanitize(&text.to_string()));
+    Cell { text, short: None, paint: TextColor::Plain, right: false }
 }
 
 /// A cell that says what the value beside it is.
-pub(crate) fn label(what: &str) -> Cell {
-    text(what).painted(Paint::Dim)
+pub(crate) fn label_cell(what: &str) -> Cell {
+    text_cell(what).with_color(TextColor::Dim)
 }
 
 /// A cell with a key, which a narrow terminal shows in its short form.
-pub(crate) fn key(key: &str, short: &str) -> Cell {
-    Cell { short: Some(clean(short)), ..text(key) }
+pub(crate) fn key_cell(key: &str, short: &str) -> Cell {
+    Cell { short: Some(sanitize(short)), ..text_cell(key) }
 }
 
 /// A cell with a number, aligned to the right.
-pub(crate) fn number(number: impl ToString) -> Cell {
-    Cell { right: true, ..text(number) }
+pub(crate) fn number_cell(number: impl ToString) -> Cell {
+    Cell { right: true, ..text_cell(number) }
 }
 
 impl Cell {
@@ -206,12 +206,12 @@ impl Cell {
         Cell { text: " ".repeat(spaces) + &self.text, ..self }
     }
 
-    fn shown(&self, is_short: bool) -> &str {
+    fn display_text(&self, is_short: bool) -> &str {
         self.short.as_ref().filter(|_| is_short).unwrap_or(&self.text)
     }
 
     /// The same cell in a colour.
-    pub(crate) fn painted(self, paint: Paint) -> Cell {
+    pub(crate) fn with_color(self, paint: TextColor) -> Cell {
         Cell { paint, ..self }
     }
 }
@@ -222,51 +222,51 @@ mod tests {
 
     #[test]
     fn columns_are_aligned_without_trailing_blanks() {
-        let mut table = Table::new(["NAME", "N", ""]);
-        table.row([text("ct."), number(7), text("a\nb")]);
-        table.row([text("brick\x1b.ff.ct."), number(12_345), text("")]);
+        let mut table = TextTable::new(["NAME", "N", ""]);
+        table.add_row([text_cell("ct."), number_cell(7), text_cell("a\nb")]);
+        table.add_row([text_cell("brick\x1b.ff.ct."), number_cell(12_345), text_cell("")]);
         let expect = "\
 NAME               N
 ct.                7  a. b
 brick\u{fffd}.ff.ct.  12345
 ";
-        assert_eq!(table.render(Style::plain()), expect);
+        assert_eq!(table.render(TerminalStyle::plain()), expect);
     }
 
     #[test]
     fn a_narrow_terminal_gets_short_wrapped_cells() {
-        let mut table = Table::new(["KEY", "N", "NONE", "LENDS TO"]);
+        let mut table = TextTable::new(["KEY", "N", "NONE", "LENDS TO"]);
         let long = "did:key:z6MkvvpLG3zaa4ZtCX8SLnqz9A3iPPqqo9BxSZjgFNrXPgwU";
         let lends = "demo:bob 60 %, demo:carol 40 %";
-        table.row([key(long, "z6MkvvpL…"), number(7), text(""), text(lends)]);
-        let whole = table.render(Style::plain());
+        table.add_row([key_cell(long, "z6MkvvpL…"), number_cell(7), text_cell(""), text_cell(lends)]);
+        let whole = table.render(TerminalStyle::plain());
         assert!(whole.contains(long) && whole.contains("NONE") && whole.lines().count() == 2);
-        assert_eq!(table.render(Style::narrow(200)), whole, "the table fits");
+        assert_eq!(table.render(TerminalStyle::narrow(200)), whole, "the table fits");
         let expect = "\
 KEY        N  LENDS TO
 z6MkvvpL…  7  demo:bob 60 %,
               demo:carol 40 %
 ";
-        assert_eq!(table.render(Style::narrow(30)), expect);
+        assert_eq!(table.render(TerminalStyle::narrow(30)), expect);
 
         let stacked = "z6MkvvpL…\n  n: 7\n  lends to: demo:bob\n    60 %, demo:carol\n    40 %\n";
-        assert_eq!(table.render(Style::narrow(22)), stacked);
+        assert_eq!(table.render(TerminalStyle::narrow(22)), stacked);
     }
 
     #[test]
     fn wide_characters_and_accents_stay_aligned() {
-        let mut table = Table::new(["NAME", "N"]);
-        table.row([text("山田花子"), text("1")]);
-        table.row([text("Zoe\u{308}"), text("2")]);
+        let mut table = TextTable::new(["NAME", "N"]);
+        table.add_row([text_cell("山田花子"), text_cell("1")]);
+        table.add_row([text_cell("Zoe\u{308}"), text_cell("2")]);
         let expect = "NAME      N\n山田花子  1\nZoe\u{308}       2\n";
-        assert_eq!(table.render(Style::plain()), expect);
+        assert_eq!(table.render(TerminalStyle::plain()), expect);
     }
 
     #[test]
     fn a_table_without_rows_is_empty() {
-        assert_eq!(Table::new(["NAME"]).render(Style::plain()), "");
-        let mut table = Table::new(["", ""]);
-        table.row([text("seal"), text("…")]);
-        assert_eq!(table.render(Style::plain()), "seal  …\n");
+        assert_eq!(TextTable::new(["NAME"]).render(TerminalStyle::plain()), "");
+        let mut table = TextTable::new(["", ""]);
+        table.add_row([text_cell("seal"), text_cell("…")]);
+        assert_eq!(table.render(TerminalStyle::plain()), "seal  …\n");
     }
 }

@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     key::passphrase,
-    output::{self, Progress},
+    output::{self, TerminalProgress},
 };
 use crate::{
     client::{ClientError, Passphrase, Result, Ui},
@@ -19,26 +19,26 @@ use crate::{
 const PROMPT_LINES_MAX: usize = 100;
 
 /// The user at the terminal. With `quiet`, only prompts are shown.
-pub(crate) struct Terminal {
+pub(crate) struct TerminalUi {
     quiet: bool,
     asks: bool,
-    progress: Mutex<Progress>,
+    progress: Mutex<TerminalProgress>,
 }
 
-impl Terminal {
-    pub(crate) fn new(quiet: bool) -> Terminal {
-        Terminal { quiet, asks: true, progress: Mutex::new(Progress::new(!quiet)) }
+impl TerminalUi {
+    pub(crate) fn new(quiet: bool) -> TerminalUi {
+        TerminalUi { quiet, asks: true, progress: Mutex::new(TerminalProgress::new(!quiet)) }
     }
 
     /// A terminal at which commands act as they do in a script.
-    pub(super) fn without_questions(quiet: bool) -> Terminal {
-        Terminal { asks: false, ..Terminal::new(quiet) }
+    pub(super) fn without_questions(quiet: bool) -> TerminalUi {
+        TerminalUi { asks: false, ..TerminalUi::new(quiet) }
     }
 }
 
-impl Ui for Terminal {
+impl Ui for TerminalUi {
     fn passphrase(&self, key: &str) -> Result<Passphrase> {
-        passphrase::of(key)
+        passphrase::prompt_key_passphrase(key)
     }
 
     fn can_confirm(&self) -> bool {
@@ -53,13 +53,13 @@ impl Ui for Terminal {
 
     fn note(&self, message: &str) {
         if !self.quiet {
-            output::note(message);
+            output::print_note(message);
         }
     }
 
     fn suggest(&self, command: &str) {
         if !self.quiet {
-            output::command(command);
+            output::print_command(command);
         }
     }
 
@@ -82,7 +82,7 @@ pub(crate) fn is_interactive() -> bool {
 /// # Errors
 /// If the reply cannot be read.
 pub(crate) fn prompt(question: &str) -> Result<Option<String>> {
-    output::note(question);
+    output::print_note(question);
     read_line()
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn prompt(question: &str) -> Result<Option<String>> {
 /// # Errors
 /// If the reply cannot be read.
 pub(crate) fn prompt_lines(question: &str) -> Result<Vec<String>> {
-    output::note(question);
+    output::print_note(question);
 
     let mut lines = Vec::new();
     while lines.len() < PROMPT_LINES_MAX

@@ -6,10 +6,10 @@ use clap::Args;
 use serde_json::json;
 
 use super::{
-    args::{self, Author},
-    context::Context,
-    output::{self, Style},
-    proposals::cards::Cards,
+    args::{self, SignerArgs},
+    context::CommandContext,
+    output::{self, TerminalStyle},
+    proposals::cards::TerminalCardRenderer,
 };
 use crate::{
     api::{request::PageSelector, sentence::ChangeReview},
@@ -34,7 +34,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns undo --dry-run\n  djdns undo 1f2e3d4c --reason 'that address is not theirs'"
 )]
-pub(crate) struct Undo {
+pub(crate) struct UndoCommand {
     /// The club, or the id of a proposal [default: the club of your latest proposal]
     #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
     page: Option<PageSelector>,
@@ -51,11 +51,11 @@ pub(crate) struct Undo {
     #[arg(long, conflicts_with = "dry_run")]
     yes: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
-impl Undo {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl UndoCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let place = match &self.page {
             Some(page) => context.named_proposal(page, self.id.as_deref())?,
             None => None,
@@ -83,11 +83,11 @@ impl Undo {
             return Err(ClientError::refused(lines.join("\n")));
         };
 
-        let card = Cards::new(&people, Style::plain()).body(&ChangeReview::of(undo.proposal.clone()));
+        let card = TerminalCardRenderer::new(&people, TerminalStyle::plain()).render_body(&ChangeReview::of(undo.proposal.clone()));
         let description = format!("{subject}\n{card}{plan}");
         if !self.yes && !self.dry_run {
             // A question needs its subject, also with --quiet.
-            output::note(&description);
+            output::print_note(&description);
             if !context.may_ask(QuestionKind::Consent) {
                 return Err(ClientError::refused("nothing was undone\nTo do it, add --yes"));
             }

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::{context::Context, output};
+use super::{context::CommandContext, output};
 use crate::{
     api::uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind},
     client::{ClientError, QuestionKind, Result, SystemOptions},
     text::{
-        shell_word::typed,
-        uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
+        shell_word::shell_quote,
+        uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST_ADVICE, NEEDS_ADMIN_MESSAGE},
     },
 };
 
@@ -22,7 +22,7 @@ use crate::{
 /// Leave each club first, with `djdns people leave`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns uninstall --dry-run")]
-pub(crate) struct Uninstall {
+pub(crate) struct UninstallCommand {
     /// Also delete the settings and the data: this machine's copies of clubs, sites and music
     #[arg(long)]
     delete_data: bool,
@@ -40,13 +40,13 @@ pub(crate) struct Uninstall {
     root: Option<PathBuf>,
 }
 
-impl Uninstall {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl UninstallCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let deleting = DeletionScope { data: self.delete_data, keys: self.delete_keys };
         let system = SystemOptions { root: self.root, ..SystemOptions::default() };
         let installation = context.inspect_installation(&system)?;
         if !context.json {
-            output::print(&plan(&installation, deleting))?;
+            output::print(&render_removal_plan(&installation, deleting))?;
         } else if !self.yes {
             output::print_json(&installation)?;
         }
@@ -67,31 +67,31 @@ impl Uninstall {
         if context.json {
             return output::print_json(&uninstalled);
         }
-        output::print(&format!("\n{}\n", uninstalled.lines().join("\n")))
+        output::print(&format!("\n{}\n", uninstalled.to_lines().join("\n")))
     }
 }
 
-fn plan(installation: &Installation, deleting: DeletionScope) -> String {
+fn render_removal_plan(installation: &Installation, deleting: DeletionScope) -> String {
     let is_set_up = |item: &InstalledItem| matches!(item.kind, InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot);
     let (removed, kept): (Vec<&InstalledItem>, Vec<&InstalledItem>) =
         installation.items.iter().partition(|item| item.will_be_removed(deleting) || is_set_up(item));
     let mut lines = Vec::new();
     lines.extend((!removed.is_empty()).then(|| "This removes:".to_owned()));
-    lines.extend(removed.iter().map(|item| format!("  {}", item.line())));
+    lines.extend(removed.iter().map(|item| format!("  {}", item.to_line())));
     lines.extend((!kept.is_empty()).then(|| "This keeps:".to_owned()));
     for item in kept {
         let option = if item.kind == InstalledItemKind::Keys { "--delete-keys" } else { "--delete-data" };
         let remedy = item.remedy().unwrap_or_else(|| format!("To delete this too, add {option}"));
-        lines.push(format!("  {}\n    {remedy}", item.line()));
+        lines.push(format!("  {}\n    {remedy}", item.to_line()));
     }
     for (kind, warning) in [(InstalledItemKind::Data, DATA_WARNING), (InstalledItemKind::Keys, KEYS_WARNING)] {
         lines.extend(removed.iter().find(|item| item.kind == kind).map(|_| warning.to_owned()));
     }
-    lines.extend((!installation.clubs.is_empty()).then(|| LEAVE_FIRST.to_owned()));
-    let leave = |(club, _): &(String, String)| format!("  djdns people {} leave", typed(club));
+    lines.extend((!installation.clubs.is_empty()).then(|| LEAVE_FIRST_ADVICE.to_owned()));
+    let leave = |(club, _): &(String, String)| format!("  djdns people {} leave", shell_quote(club));
     lines.extend(installation.clubs.iter().map(leave));
     if installation.needs_root_first() {
-        lines.push(format!("{ROOT_FIRST}\n  {}", installation.root_command()));
+        lines.push(format!("{NEEDS_ADMIN_MESSAGE}\n  {}", installation.root_command()));
     }
-    output::clean(&lines.into_iter().map(|line| line + "\n").collect::<String>())
+    output::sanitize(&lines.into_iter().map(|line| line + "\n").collect::<String>())
 }

@@ -6,10 +6,10 @@ use clap::{ArgGroup, Args};
 use serde::Serialize;
 
 use super::{
-    args::{self, Author},
-    context::Context,
+    args::{self, SignerArgs},
+    context::CommandContext,
     input, output,
-    proposals::{self, Descriptions, Proposals},
+    proposals::{self, ProposalDisplayData, ProposalsCommand},
 };
 use crate::{
     api::{
@@ -24,7 +24,7 @@ use crate::{
     },
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
-    text::{review::standing, shortened},
+    text::{review::standing, truncate_with_length},
     util::text_file,
 };
 
@@ -53,7 +53,7 @@ use crate::{
     after_help = "EXAMPLE\n  djdns vote ff.ct 1f2e3d4c 5b6a7988 --as bob\n  \
                   djdns vote 1f2e3d4c --reject --reason 'that address is not theirs'"
 )]
-pub(crate) struct Vote {
+pub(crate) struct VoteCommand {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -77,11 +77,11 @@ pub(crate) struct Vote {
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
-impl Vote {
-    pub(crate) fn run(mut self, context: &mut Context) -> Result<()> {
+impl VoteCommand {
+    pub(crate) fn run(mut self, context: &mut CommandContext) -> Result<()> {
         // A whole id before further ids is nearly always a page, so a script does not pay for the search.
         let is_searched = self.page.len() < 64 || self.operations.is_empty();
         if is_searched && let Some(page) = page_of_proposal(context, &self.page)? {
@@ -94,7 +94,7 @@ impl Vote {
             _ => Choice::Approve,
         };
         if self.operations.is_empty() {
-            let listed = Proposals::open(self.page).run(context);
+            let listed = ProposalsCommand::for_open_proposals(self.page).run(context);
             if listed.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
                 context.show_hint("the page's name comes first: `djdns vote PAGE PROPOSAL`");
             }
@@ -102,7 +102,7 @@ impl Vote {
             return Err(ClientError::invalid("name the proposal to vote on, by its id"));
         }
 
-        let mut prefixes = prefixes(self.operations)?;
+        let mut prefixes = read_id_prefixes(self.operations)?;
         let options = SignOptions { key: self.author.key, reason: Some(self.reason) };
         let names = if context.details { NameScope::All } else { NameScope::Mentioned };
         let voting = VoteMode { names: (!context.json).then_some(names), asks: !self.yes };
@@ -120,19 +120,19 @@ impl Vote {
         if context.json {
             print_json(&voted.tally)?;
         } else {
-            show(context, &self.page, &voted.tally, voted.overviews)?;
+            print_tally(context, &self.page, &voted.tally, voted.overviews)?;
         }
 
         // A script reads no warning, and would take the batch for approved.
         if !voted.partial.is_empty() {
-            return Err(ClientError::refused(standing::partly_approved(&voted.partial)));
+            return Err(ClientError::refused(standing::describe_partial_approval(&voted.partial)));
         }
         Ok(())
     }
 }
 
 /// The page in which a word is a proposal. `None` if the word is meant as a page.
-fn page_of_proposal(context: &mut Context, word: &str) -> Result<Option<String>> {
+fn page_of_proposal(context: &mut CommandContext, word: &str) -> Result<Option<String>> {
     match context.named_proposal(word, None) {
         Ok(place) => Ok(place.map(|place| place.selector)),
         Err(error) if error.kind() == ErrorKind::NotFound => Err(error),
@@ -143,37 +143,37 @@ fn page_of_proposal(context: &mut Context, word: &str) -> Result<Option<String>>
 
 /// The JSON output of `vote` on several operations.
 #[derive(Serialize)]
-struct Several {
+struct MultiVoteJson {
     operations: Vec<OperationReport>,
     batches: Vec<BatchReport>,
 }
 
 /// Prints the vote counts. A single operation or batch is one object.
 fn print_json(tally: &Tally) -> Result<()> {
-    let operations = output::reports(&tally.proposals);
-    let batches = output::reports(&tally.batches);
+    let operations = output::to_json_reports(&tally.proposals);
+    let batches = output::to_json_reports(&tally.batches);
 
     match (&operations[..], &batches[..]) {
         ([only], []) => output::print_json(only),
         ([], [only]) => output::print_json(only),
-        _ => output::print_json(&Several { operations, batches }),
+        _ => output::print_json(&MultiVoteJson { operations, batches }),
     }
 }
 
-fn show(context: &mut Context, page: &str, tally: &Tally, overviews: Vec<TallyOverview>) -> Result<()> {
-    let descriptions = descriptions(context, overviews);
+fn print_tally(context: &mut CommandContext, page: &str, tally: &Tally, overviews: Vec<TallyOverview>) -> Result<()> {
+    let descriptions = merge_overviews(context, overviews);
     if context.details {
         for operation in &tally.proposals {
-            proposals::warn(context, operation, &descriptions.known);
+            proposals::print_proposal_warning(context, operation, &descriptions.known);
         }
     }
 
-    let text = proposals::list(context, page, &tally.batches, &tally.proposals, &descriptions);
+    let text = proposals::render_proposal_list(context, page, &tally.batches, &tally.proposals, &descriptions);
     context.print_paged(&text)
 }
 
 /// Joins the overviews of the parts of a tally.
-fn descriptions(context: &mut Context, overviews: Vec<TallyOverview>) -> Descriptions {
+fn merge_overviews(context: &mut CommandContext, overviews: Vec<TallyOverview>) -> ProposalDisplayData {
     let mut names = BTreeSet::new();
     let mut reviews = Vec::new();
     let mut next_seal = None;
@@ -191,11 +191,11 @@ fn descriptions(context: &mut Context, overviews: Vec<TallyOverview>) -> Descrip
 
     let known = KeyNames::from_chosen_names(context, names.into_iter().collect());
     let known = if context.details { known } else { known.without_key_suffixes() };
-    Descriptions { known, reviews: reviews.into(), next_seal }
+    ProposalDisplayData { known, reviews: reviews.into(), next_seal }
 }
 
 /// The ids or prefixes from the arguments or standard input, without repetitions.
-fn prefixes(typed: Vec<String>) -> Result<Vec<String>> {
+fn read_id_prefixes(typed: Vec<String>) -> Result<Vec<String>> {
     let limit = InputLimit {
         bytes: VOTE_INPUT_BYTES_MAX,
         of: "a list of operation ids",
@@ -204,7 +204,7 @@ fn prefixes(typed: Vec<String>) -> Result<Vec<String>> {
     let mut prefixes = Vec::new();
     let mut add = |word: &str| {
         // An id is shorter, so this only cuts the word in the error message.
-        let word = shortened(word.to_owned(), 80);
+        let word = truncate_with_length(word.to_owned(), 80);
         args::parse_id_prefix(&word).map(|prefix| prefixes.push(prefix)).map_err(ClientError::invalid)
     };
     for word in typed {
@@ -239,7 +239,7 @@ mod tests {
     #[test]
     fn too_few_digits_of_an_id_are_a_usage_error() {
         let check = |typed: &[&str], expect: Option<&[&str]>| {
-            let found = prefixes(typed.iter().map(|word| (*word).to_owned()).collect());
+            let found = read_id_prefixes(typed.iter().map(|word| (*word).to_owned()).collect());
             match expect {
                 Some(expect) => assert_eq!(found.unwrap(), expect),
                 None => assert_eq!(output::exit_code(&found.unwrap_err()), 2),

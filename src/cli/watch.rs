@@ -8,7 +8,7 @@ use std::{
 
 use clap::Args;
 
-use super::{args, context::Context, output};
+use super::{args, context::CommandContext, output};
 use crate::{
     client::{
         Client, ClientError, Result,
@@ -38,9 +38,9 @@ use crate::{
     after_help = "EXAMPLE\n  djdns watch\n  djdns watch --url https://ntfy.sh/ourclub-k3v9q2x7m4\n  \
                   djdns watch --approve-owners ff.ct --as alice"
 )]
-pub(crate) struct Watch {
+pub(crate) struct WatchCommand {
     #[command(flatten)]
-    targets: Targets,
+    targets: NoticeTargetArgs,
     /// Show no notices on the desktop
     #[arg(long)]
     no_desktop: bool,
@@ -63,7 +63,7 @@ pub(crate) struct Watch {
 
 /// The options that `watch` and `autostart` share.
 #[derive(Args)]
-pub(crate) struct Targets {
+pub(crate) struct NoticeTargetArgs {
     /// Also post each notice to this ntfy topic, for the ntfy app on a phone. Anyone who knows the address can read it
     #[arg(long, value_name = "URL")]
     url: Option<String>,
@@ -78,9 +78,9 @@ pub(crate) struct Targets {
     club: Option<String>,
 }
 
-impl Targets {
+impl NoticeTargetArgs {
     /// The settings with these options applied. The value `off` removes a setting.
-    pub(crate) fn applied_to(self, mut settings: NoticeSettings) -> Result<NoticeSettings> {
+    pub(crate) fn apply_to(self, mut settings: NoticeSettings) -> Result<NoticeSettings> {
         let apply = |new: Option<String>, old| new.or(old).filter(|value| value != "off");
         let token = match self.token.as_deref() {
             Some("-") => Some(read_token()?),
@@ -109,15 +109,15 @@ fn read_token() -> Result<String> {
     Ok(line.trim().to_owned())
 }
 
-impl Watch {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl WatchCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.background {
-            let mut command = vec![super::beginning::program()?.to_string_lossy().into_owned()];
+            let mut command = vec![super::beginning::current_exe_path()?.to_string_lossy().into_owned()];
             command.extend(env::args().skip(1).filter(|word| word != "--background"));
             return autostart::start_detached(&command).map_err(ClientError::refused);
         }
         if let Some(keys) = self.login {
-            let ui = super::terminal::Terminal::new(context.quiet);
+            let ui = super::terminal::TerminalUi::new(context.quiet);
             let mut client = Client::new(context.options().clone().key_dir(keys)).with_ui(ui);
             let Some(mut watcher) = NoticeWatcher::for_login(&mut client)? else { return Ok(()) };
             return watcher.run(&mut |_| Ok(()));
@@ -127,12 +127,12 @@ impl Watch {
             if is_json {
                 output::print_json(notice)
             } else {
-                output::print(&(notice.line() + "\n"))
+                output::print(&(notice.to_line() + "\n"))
             }
         };
         let mut channels = vec![NoticeChannel::Output];
         channels.extend((!self.no_desktop).then_some(NoticeChannel::Desktop));
-        let settings = self.targets.applied_to(NoticeSettings::default())?;
+        let settings = self.targets.apply_to(NoticeSettings::default())?;
         let approver =
             self.approve_owners.map(|page| AutoApprover::new(context, &page, self.key.as_deref()));
         let approver = approver.transpose()?;

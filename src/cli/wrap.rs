@@ -6,7 +6,7 @@
 use unicode_width::UnicodeWidthStr as _;
 
 /// The number of columns that a text takes. Colour codes and combining accents take none, and a wide character takes two.
-pub(crate) fn seen(text: &str) -> usize {
+pub(crate) fn display_width(text: &str) -> usize {
     let mut parts = text.split('\x1b');
     let mut width = parts.next().unwrap_or_default().width();
     for part in parts {
@@ -17,14 +17,14 @@ pub(crate) fn seen(text: &str) -> usize {
 }
 
 /// Splits text into lines of at most `width` columns; longer words stay whole.
-pub(crate) fn words(text: &str, width: usize) -> Vec<String> {
+pub(crate) fn split_into_lines(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
         let last = lines.len() - 1;
-        let length = seen(&lines[last]);
+        let length = display_width(&lines[last]);
         match length {
             0 => lines[last].push_str(word),
-            _ if length + 1 + seen(word) <= width => lines[last].extend([" ", word]),
+            _ if length + 1 + display_width(word) <= width => lines[last].extend([" ", word]),
             _ => lines.push(word.to_owned()),
         }
     }
@@ -40,10 +40,10 @@ fn wrap_line(line: &str, width: usize) -> String {
     let (body, end) = line.strip_suffix('\n').map_or((line, ""), |body| (body, "\n"));
     let margin = body.len() - body.trim_start_matches(' ').len();
     let further = " ".repeat(margin + 2);
-    if seen(body) <= width || width < 2 * further.len() {
+    if display_width(body) <= width || width < 2 * further.len() {
         return line.to_owned();
     }
-    let lines = words(body.trim_start_matches(' '), width - further.len());
+    let lines = split_into_lines(body.trim_start_matches(' '), width - further.len());
     let lines: Vec<&str> = lines.iter().map(|line| line.trim_end()).collect();
     body[..margin].to_owned() + &lines.join(&format!("\n{further}")) + end
 }
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn colours_take_no_space() {
-        assert_eq!(seen("\x1b[33mone\x1b[0m two"), 7);
+        assert_eq!(display_width("\x1b[33mone\x1b[0m two"), 7);
         assert_eq!(wrap("\x1b[33mone\x1b[0m two", 7), "\x1b[33mone\x1b[0m two");
     }
 }

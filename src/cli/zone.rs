@@ -17,12 +17,12 @@ pub(crate) fn read(file: &Path) -> Result<Vec<u8>> {
 ///
 /// # Errors
 /// When it cannot be read, or is too large.
-pub(crate) fn read_if(file: &Path, is_right: impl Fn(&[u8]) -> bool) -> Result<Option<Vec<u8>>> {
+pub(crate) fn read_if_header_matches(file: &Path, is_right: impl Fn(&[u8]) -> bool) -> Result<Option<Vec<u8>>> {
     let mut input = InputSource::open(file)?;
     let mut head = Vec::new();
-    input.read_next(&mut head, HEAD_BYTES)?;
+    input.read_next(&mut head, HEADER_BYTES)?;
     is_right(&head).then(|| input.read_to_end(head, FILE_SIZE_LIMIT)).transpose()
 }
 
 /// The first bytes of a file, which show its format.
-const HEAD_BYTES: u64 = 64;
+const HEADER_BYTES: u64 = 64;

@@ -19,7 +19,7 @@ use crate::{
         autostart::{self, Autostart, Condition, Program, Start},
         launcher::{self, Launcher},
     },
-    text::{settings_file::late_disk_advice, shell_word::typed},
+    text::{settings_file::late_disk_advice, shell_word::shell_quote},
 };
 
 /// How often the client checks whether the new daemon runs, and the pause between two checks (choice: 30 s).
@@ -155,7 +155,7 @@ impl Client {
             Some(Condition::Login { user }) => self.warn(format!(
                 "systemd starts djdns only when {user} logs in, and `su` and `sudo` are no login\n\
                  To start djdns at boot, run `sudo loginctl enable-linger {}`",
-                typed(&user)
+                shell_quote(&user)
             )),
             Some(Condition::Desktop) => self.warn(
                 "djdns starts only at a login to a desktop, because no systemd runs for this account\n\

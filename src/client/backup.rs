@@ -48,7 +48,7 @@ use crate::{
         disk::RealDisk,
         files::{Class, Declared, Format, LostFile},
     },
-    text::{missing_key, user_files::damaged},
+    text::{missing_key, user_files::describe_damaged_file},
     util::plural::counted,
 };
 
@@ -114,7 +114,7 @@ impl Client {
             }
             (Some(beside), Some(MissingKey { name, key })) => {
                 let is_left_out = !options.keys && known.has_file_for(&key);
-                Err(ClientError::refused(missing_key::backup_kept(
+                Err(ClientError::refused(missing_key::explain_retained_backup(
                     file,
                     &beside,
                     &name,
@@ -403,7 +403,7 @@ impl BackupBuilder<'_> {
             Vec::new()
         } else if file.is_damaged(&dir) {
             let path = file.path(&dir).display().to_string();
-            self.damage.extend((!file.is_cache()).then(|| damaged(Some(file), &path).to_string()));
+            self.damage.extend((!file.is_cache()).then(|| describe_damaged_file(Some(file), &path).to_string()));
             Vec::new()
         } else {
             file.try_read(&dir)

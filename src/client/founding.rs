@@ -25,7 +25,7 @@ use crate::{
     governance::founding::{self, FRIENDS_MAX},
     key::{PublicKey, SecretKey},
     page::name::Name,
-    text::{advice::advice, bare, shell_word::typed_page},
+    text::{advice::advice, display_domain, shell_word::quote_page_name},
 };
 
 /// Options of [`Client::found`].
@@ -157,7 +157,7 @@ impl Client {
 
     /// Continues with the page of an earlier call, which may have been interrupted.
     fn resume_founding(&mut self, founding: &FoundingSpec, page: &str, friends: u32) -> Result<()> {
-        let name = bare(&founding.name);
+        let name = display_domain(&founding.name);
         if founding.friends.unwrap_or(0) != friends {
             self.show_hint(format!("{name} was founded for {friends} friends, and that number stays"));
         }
@@ -230,7 +230,7 @@ impl Client {
                     return Ok(Some((page.page_id, founder.to_owned(), friends)));
                 }
             }
-            in_use = in_use.or(page.linked.then(|| typed_page(name)));
+            in_use = in_use.or(page.linked.then(|| quote_page_name(name)));
         }
         in_use.map_or(Ok(None), |name| Err(ClientError::NameInUse { name }))
     }

@@ -19,7 +19,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::name::Name,
-    text::{machines as text, people::People},
+    text::{machines as text, people::DisplayNames},
     time::Timestamp,
     util::sort::Order as _,
 };
@@ -79,7 +79,7 @@ pub(super) fn replace_in_subpages(client: &mut Client, club: &Name) -> Result<()
     }
 
     for problem in find_seat_problems(client) {
-        client.warn_with_remedy(problem.advice(&People::unnamed()));
+        client.warn_with_remedy(problem.advice(&DisplayNames::unnamed()));
     }
     Ok(())
 }
@@ -119,7 +119,7 @@ fn replace_in_page(client: &mut Client, leftover: &GoneMachineListing, may_ask: 
             gone.replaced_in.drain(..gone.replaced_in.len().saturating_sub(PAGES_MAX));
         }
     });
-    client.show_note(text::replaced(&removal));
+    client.show_note(text::describe_replaced_machine(&removal));
 
     if removal.remaining.this_machine().is_none() {
         client.add_this_machine_with_key(&page, None, &key)?;
@@ -139,7 +139,7 @@ fn find_gone_listings(client: &mut Client) -> Result<Vec<GoneMachineListing>> {
     pages.order_by_key(|page| !is_users_page(page));
     pages.truncate(PAGES_MAX);
 
-    let connections = client.connections(&People::unnamed())?.unwrap_or_default();
+    let connections = client.connections(&DisplayNames::unnamed())?.unwrap_or_default();
     let mut returned: Vec<PublicKey> = gone.iter().map(|gone| gone.node).collect();
     returned.retain(|node| connections.route(&node.to_string()).is_some());
 

@@ -20,7 +20,7 @@ use crate::{
         name::{Name, Owner},
         record::PageLink,
     },
-    text::bare,
+    text::display_domain,
 };
 
 /// The unchecked links of one command that get a warning (choice: a zone file may have thousands).
@@ -76,7 +76,7 @@ impl Client {
                 let digits = parse::parse_id_prefix(subpage).map_err(|refusal| {
                     ClientError::invalid(format!(
                         "{refusal}\nGive the subpage's id, or its name: {}",
-                        bare(&name)
+                        display_domain(&name)
                     ))
                 })?;
                 (lookup::find_by_id_prefix(self, &digits)?.id, None)

@@ -12,7 +12,7 @@ use crate::{
     control::calls,
     id::Id,
     page::{name::Name, record::RecordType},
-    text::people::People,
+    text::people::DisplayNames,
 };
 
 /// The response to a query.
@@ -119,7 +119,7 @@ impl Client {
         Ok(Explanation {
             status: explained.status,
             page: explained.page.as_ref().map(to_proven_page),
-            reasons: explained.sentences(&People::unnamed()),
+            reasons: explained.sentences(&DisplayNames::unnamed()),
             proposals: proposals.collect(),
             code: explained.code,
         })

@@ -15,7 +15,7 @@ use crate::{
     },
     key::{PublicKey, RawKey, SecretKey},
     limits::PERSON_NAME_CHARS_MAX,
-    text::{people::People, plain_text::clean, shell_word::typed_page, shortened},
+    text::{people::DisplayNames, plain_text::sanitize, shell_word::quote_page_name, truncate_with_length},
 };
 
 /// Options of [`Client::add_this_machine`].
@@ -106,7 +106,7 @@ impl Client {
             if !add_machine(draft, presence, &node, default_name(), stamp) {
                 return Err(ClientError::refused(format!(
                     "you have {MACHINES_MAX} machines in {}, which is the limit\nRemove a machine that you no longer use",
-                    typed_page(&draft.name)
+                    quote_page_name(&draft.name)
                 )));
             }
             name.map_or(Ok(()), |name| rename_machine(presence, &node, name))
@@ -144,10 +144,10 @@ impl Client {
         is_lost: bool,
         key: &SecretKey,
     ) -> Result<RemovedMachine> {
-        let connections = self.connections(&People::unnamed())?.unwrap_or_default();
+        let connections = self.connections(&DisplayNames::unnamed())?.unwrap_or_default();
         let mut removed = None;
         update_sealing_node(self, page, key, &mut |draft, presence| {
-            let club = typed_page(&draft.name);
+            let club = quote_page_name(&draft.name);
             let merged = Draft { presence: Some(presence.clone()), ..draft.clone() };
             let machines =
                 [draft, &merged].map(|draft| MemberMachines::from_draft(draft, key.public()).machines);
@@ -167,7 +167,7 @@ impl Client {
                 return Err(ClientError::refused(format!(
                     "{} is still running, so this machine cannot take its place at once\n\
                      Remove it without calling it lost. If it was stolen, also replace your key",
-                    clean(&machine.name)
+                    sanitize(&machine.name)
                 )));
             }
             if machine.is_this && machine.seals {
@@ -220,7 +220,7 @@ fn parse_machine_name(text: &str) -> Result<String> {
     Some(super::parse::normalize_typed_name(text)).filter(|name| is_name(name)).ok_or_else(|| {
         ClientError::invalid(format!(
             "`{}` cannot be a machine's name\nUse up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '",
-            shortened(clean(text), PERSON_NAME_CHARS_MAX)
+            truncate_with_length(sanitize(text), PERSON_NAME_CHARS_MAX)
         ))
     })
 }

@@ -17,8 +17,8 @@ use crate::{
         record::RecordType,
     },
     text::{
-        bare,
-        record_kinds::{self, Description},
+        display_domain,
+        record_kinds::{self, RecordDescription},
     },
 };
 
@@ -89,13 +89,13 @@ pub struct ListedRecord {
     pub rtype: RecordType,
     /// The data as in a zone file. Songs without an album are listed as one record without data.
     pub data: String,
-    pub(crate) description: Description,
+    pub(crate) description: RecordDescription,
 }
 
 impl ListedName {
     /// The records as people read them.
-    pub(crate) fn descriptions(&self) -> Vec<&Description> {
-        record_kinds::in_list_order(self.records.iter().map(|record| &record.description))
+    pub(crate) fn descriptions(&self) -> Vec<&RecordDescription> {
+        record_kinds::sort_for_listing(self.records.iter().map(|record| &record.description))
     }
 }
 
@@ -190,7 +190,7 @@ impl Client {
         }
 
         if name.records.is_empty() {
-            let description = Description {
+            let description = RecordDescription {
                 rtype: RecordType::TRACK,
                 label: "Music".to_owned(),
                 value: "Songs without an album".to_owned(),
@@ -216,10 +216,10 @@ impl Client {
             _ if lookup.has_alias_loop() => Some("the aliases form a loop".to_owned()),
             ResponseCode::NxDomain => Some(format!(
                 "{} does not exist",
-                lookup.missing_target().unwrap_or_else(|| bare(&target))
+                lookup.missing_alias_target().unwrap_or_else(|| display_domain(&target))
             )),
             ResponseCode::ServFail => {
-                Some(format!("{} does not resolve on this machine", bare(&target)))
+                Some(format!("{} does not resolve on this machine", display_domain(&target)))
             }
             _ => None,
         }

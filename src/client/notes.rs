@@ -15,7 +15,7 @@ use crate::{
         report::PageReport,
     },
     key::PublicKey,
-    text::{error::note::describe, people::Describe},
+    text::{error::note::describe, people::DisplayWithNames},
 };
 
 /// The most members whose machines are searched for a node (choice: more than a club has; each costs a request).
@@ -32,7 +32,7 @@ impl Client {
     /// The text of a note about the owner of a name.
     pub(crate) fn format_owner_note(&self, note: &OwnerNote) -> String {
         if self.ui().names_owners() {
-            note.named(KeyNames::load(&mut self.new_sharing_connection()).people())
+            note.to_string_with_names(KeyNames::load(&mut self.new_sharing_connection()).people())
         } else {
             note.to_string()
         }

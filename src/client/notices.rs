@@ -24,7 +24,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::name::Name,
-    text::{news::Notice, sentence::Reader},
+    text::{news::Notice, sentence::ReaderContext},
 };
 
 /// An open proposal of the user that a member has rejected.
@@ -148,8 +148,8 @@ impl Client {
             };
             let author = review.as_ref().map(|review| review.author.as_str());
             let own = author.filter(|author| keys.iter().any(|key| key.to_string() == *author));
-            let reader = Reader { people: people.people(), own };
-            notices.push(Notice::of(club, item, review.as_ref(), reader));
+            let reader = ReaderContext { people: people.people(), own };
+            notices.push(Notice::from_news_item(club, item, review.as_ref(), reader));
         }
         Ok(notices)
     }

@@ -22,7 +22,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     sync::introduction::ConnectionPath,
-    text::people::People,
+    text::people::DisplayNames,
     util::pasted,
 };
 
@@ -161,7 +161,7 @@ impl Client {
     }
 
     /// The daemon's connections, with the names that this user knows. `None` without a daemon, or if peers are off.
-    pub(crate) fn connections(&mut self, known: &People) -> Result<Option<ConnectionsReport>> {
+    pub(crate) fn connections(&mut self, known: &DisplayNames) -> Result<Option<ConnectionsReport>> {
         let connections = self.call(calls::connections())?;
         Ok(connections.map(|all| all.named(|key| known.known(key).map(str::to_owned))))
     }

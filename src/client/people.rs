@@ -16,7 +16,7 @@ use crate::{
     governance::presence::is_name,
     key::PublicKey,
     page::name::Name,
-    text::{bare_ascii, shell_word::typed_page},
+    text::{display_domain_ascii, shell_word::quote_page_name},
     util::sort::Order as _,
 };
 
@@ -67,13 +67,13 @@ impl Client {
         let names: Vec<Name> = linked.iter().filter_map(|name| Name::parse(name).ok()).collect();
         clubs.retain(|club| !is_below_any(&club.name, &names));
         match &clubs[..] {
-            [club] if club.linked => Ok(bare_ascii(&club.name)),
+            [club] if club.linked => Ok(display_domain_ascii(&club.name)),
             [club] => Ok(club.page_id.clone()),
             [] => Err(ClientError::not_found(
                 "you are not in a club yet\nFound a club, or join one with an invitation",
             )),
             _ => {
-                let pages = clubs.iter().map(|club| typed_page(&club.name)).collect();
+                let pages = clubs.iter().map(|club| quote_page_name(&club.name)).collect();
                 Err(ActionError::SeveralClubs { pages }.into())
             }
         }
@@ -172,7 +172,7 @@ impl Client {
             let key = field::parse_key(&seat.key)?;
             members.push(NamedMember::new(key, known.remove(&key).unwrap_or_default()));
         }
-        Ok((members, typed_page(&report.summary.name)))
+        Ok((members, quote_page_name(&report.summary.name)))
     }
 }
 

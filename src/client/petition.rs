@@ -41,7 +41,7 @@ use crate::{
         entry::Rdata,
         name::{Name, Owner},
     },
-    text::{bare, shell_word::typed},
+    text::{display_domain, shell_word::shell_quote},
 };
 
 /// Options of [`Client::request`].
@@ -139,7 +139,7 @@ impl Client {
             return Err(ClientError::AlreadyParticipant {
                 key: key.public().to_string(),
                 page: draft.name.to_string(),
-                command_page: typed(page).to_string(),
+                command_page: shell_quote(page).to_string(),
             });
         }
         Ok(draft)
@@ -190,7 +190,7 @@ impl Client {
         }
 
         if draft.is_demonstration {
-            let page = bare(&draft.name);
+            let page = display_domain(&draft.name);
             self.show_hint(format!(
                 "`{page}` is a page of the demonstration, so this request stays on this machine"
             ));

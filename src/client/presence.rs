@@ -33,7 +33,7 @@ use crate::{
     key::{PublicKey, RawKey, SecretKey},
     limits::PERSON_NAME_CHARS_MAX,
     page::name::Name,
-    text::{self, bare, plain_text::clean, shortened},
+    text::{self, display_domain, plain_text::sanitize, truncate_with_length},
     time,
 };
 
@@ -295,7 +295,7 @@ impl Client {
             && let Some(departure) = self.forecast_departure(page, key.public(), Some(&to))?
         {
             let known = KeyNames::load(self);
-            self.warn_with_remedy(text::seats::departure(&departure, known.people()));
+            self.warn_with_remedy(text::seats::describe_departure(&departure, known.people()));
         }
         self.delegate_with_key(page, &to, options, &key, SeatControl::Flag)
     }
@@ -360,10 +360,10 @@ impl Client {
             (Some(loan), _) => self.report_seat_loan(loan, updated.until.is_some()),
             (None, Some(delegate)) => {
                 let delegate = KeyNames::load(self).display_name(&delegate);
-                self.show_note(seat_control.adapt(text::seats::seat_stays(&delegate)));
+                self.show_note(seat_control.adapt(text::seats::explain_seat_loan_unchanged(&delegate)));
             }
             (None, None) if updated.node.is_some() && !signing::is_demo_key(&lender) => {
-                self.show_note(seat_control.adapt(text::seats::seat_kept()));
+                self.show_note(seat_control.adapt(text::seats::explain_seat_not_lent()));
             }
             (None, None) => {}
         }
@@ -386,9 +386,9 @@ impl Client {
             let returns = is_lent && take_seat_back(draft, presence)?;
             if presence.away.is_empty() && !returns {
                 return Err(if is_lent {
-                    ClientError::refused(text::seats::cannot_return_yet())
+                    ClientError::refused(text::seats::explain_delayed_return())
                 } else {
-                    ClientError::refused(format!("your vote on {} is not lent", bare(&draft.name)))
+                    ClientError::refused(format!("your vote on {} is not lent", display_domain(&draft.name)))
                 });
             }
 
@@ -400,9 +400,9 @@ impl Client {
 
         if returned_in.is_some() {
             dht_entry::permit_dht(self, returned_in, false);
-            self.show_note(text::seats::returns(&updated.page));
+            self.show_note(text::seats::describe_seat_return(&updated.page));
         } else if updated.seat_lent_to.is_some() {
-            self.warn_with_remedy(text::seats::cannot_return_yet());
+            self.warn_with_remedy(text::seats::explain_delayed_return());
         }
         Ok(updated)
     }
@@ -651,7 +651,7 @@ pub(crate) fn parse_person_name(text: &str) -> Result<String, String> {
     }
     let shown = match text {
         "" => "an empty text".to_owned(),
-        _ => format!("`{}`", shortened(clean(text), PERSON_NAME_CHARS_MAX)),
+        _ => format!("`{}`", truncate_with_length(sanitize(text), PERSON_NAME_CHARS_MAX)),
     };
     Err(format!(
         "{shown} cannot be a person's name\nUse up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '"

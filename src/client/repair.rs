@@ -92,7 +92,7 @@ impl Client {
         for (file, path) in self.lost_user_files() {
             report
                 .troubles
-                .push(user_files::damaged(Some(file), &path.to_string_lossy()).to_string());
+                .push(user_files::describe_damaged_file(Some(file), &path.to_string_lossy()).to_string());
             report.wanted.push((file.name(), None));
         }
         for missing in self.missing_keys() {

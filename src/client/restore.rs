@@ -50,8 +50,8 @@ use crate::{
     },
     text::{
         error::action::host_command,
-        seats::{OLD_MACHINE_QUESTION, lent_to_old_node},
-        shell_word::typed,
+        seats::{OLD_MACHINE_QUESTION, warn_of_seats_on_old_node},
+        shell_word::shell_quote,
     },
     util::plural::counted,
 };
@@ -398,8 +398,8 @@ fn dir_not_empty_error(dir: &Path, found: &str) -> ClientError {
         "the data directory {dir} is not empty: it has `{found}`\n\
          Restore into another directory with --data-dir.\n\
          Or stop djdns and move this directory away: `mv {} {}`",
-        typed(&dir),
-        typed(format!("{dir}.old"))
+        shell_quote(&dir),
+        shell_quote(format!("{dir}.old"))
     ))
 }
 
@@ -449,7 +449,7 @@ fn write_settings(
 ) -> Result<Option<PathBuf>> {
     let see = format!(
         "`tar -xOf {} {}` prints the settings in the backup",
-        typed(backup),
+        shell_quote(backup),
         archive::SETTINGS_FILE
     );
     if let Some(present) = client.config()?.file {
@@ -479,7 +479,7 @@ fn write_settings(
             "the settings in {} name another data directory\n\
              Change that setting, or run further commands with --data-dir {}",
             path.display(),
-            typed(dir.display())
+            shell_quote(dir.display())
         ));
     }
     Ok(Some(path))
@@ -529,7 +529,7 @@ fn find_hosting_changes(
         let seats = client.seat_overview(&page.page_id)?;
         let old_node = field::parse_key(old)?.raw();
         if let lent @ 1.. = seats.lenders.iter().filter(|(_, node)| *node == old_node).count() {
-            client.warn(lent_to_old_node(lent, &seats.page, has_node_key.then_some(dir)));
+            client.warn(warn_of_seats_on_old_node(lent, &seats.page, has_node_key.then_some(dir)));
         }
 
         let chosen = report.roster.into_iter().filter(|seat| {

@@ -23,7 +23,7 @@ use crate::{
     governance::petition::is_namesake,
     id::Id,
     key::PublicKey,
-    text::{bare, shell_word::typed_page},
+    text::{display_domain, shell_word::quote_page_name},
 };
 
 /// How long a new machine waits for the newest statements of its member (choice: several attempts to reach a peer).
@@ -47,7 +47,7 @@ impl Client {
                     "this recovery code belongs to no member of {}\n\
                      It may be for another club, or its key was replaced or removed\n\
                      Without a code, join under your old name, and the other members vote on a new key",
-                    bare(&report.summary.name)
+                    display_domain(&report.summary.name)
                 ))
             })?;
             person.clone_from(&seat.name);
@@ -134,7 +134,7 @@ impl Client {
                 return Err(ClientError::refused(format!(
                     "this machine may lack the newest changes of {}, so nothing was changed\n\
                      Try again while the machine of another member is on",
-                    bare(&report.summary.name)
+                    display_domain(&report.summary.name)
                 )));
             }
             clock::pause(POLL_INTERVAL);
@@ -164,7 +164,7 @@ impl Client {
         key: Option<&str>,
     ) -> Result<JoinRequest> {
         let report = self.page_report(&page.to_string())?;
-        let club = typed_page(&report.summary.name);
+        let club = quote_page_name(&report.summary.name);
         let seat = report.roster.iter().find(|seat| seat.key == lost.to_string());
         let seat =
             seat.ok_or_else(|| ClientError::not_found(format!("{club} has no such member")))?;

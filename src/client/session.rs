@@ -41,7 +41,7 @@ use crate::{
     },
     os::{path_error, privileges, users},
     store::StoreError,
-    text::error::client::OLDER_DAEMON,
+    text::error::client::OLDER_DAEMON_MESSAGE,
     time::Tick,
     util::mutex::lock,
 };
@@ -323,7 +323,7 @@ impl Client {
         }
         let Some(program) = self.restart_offer.take() else { return result };
 
-        if !self.confirm(&format!("{OLDER_DAEMON}\nRestart the daemon now?"))? {
+        if !self.confirm(&format!("{OLDER_DAEMON_MESSAGE}\nRestart the daemon now?"))? {
             return result;
         }
         self.restart_daemon(&program)?;

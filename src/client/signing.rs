@@ -41,7 +41,7 @@ use crate::{
     key::{KeyRefusal, PublicKey, STUB_CHARS, SecretKey},
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
-    text::{self, sentence::Reader, shell_word::typed},
+    text::{self, sentence::ReaderContext, shell_word::shell_quote},
     util::pasted,
 };
 
@@ -197,7 +197,7 @@ pub(crate) fn is_demo_key(key: &PublicKey) -> bool {
 }
 
 /// Names for public keys in tables and messages.
-pub(crate) struct KeyNames(text::people::People);
+pub(crate) struct KeyNames(text::people::DisplayNames);
 
 impl KeyNames {
     /// The names of the user's keys, of people, and of the demonstration's keys. Participants whom this user has not
@@ -258,28 +258,28 @@ impl KeyNames {
             let name = [&name, " (", letters, "…)"].concat();
             Some((key, name))
         });
-        KeyNames(text::people::People::new(known.chain(chosen)))
+        KeyNames(text::people::DisplayNames::new(known.chain(chosen)))
     }
 
-    /// See [`text::people::People::with_replaced`].
+    /// See [`text::people::People::with_replaced_keys`].
     pub(crate) fn with_replaced_keys(&self, replaced: &[ReplacedKey]) -> KeyNames {
-        KeyNames(self.0.with_replaced(replaced).into_owned())
+        KeyNames(self.0.with_replaced_keys(replaced).into_owned())
     }
 
     /// The names, for sentences.
-    pub(crate) fn people(&self) -> &text::people::People {
+    pub(crate) fn people(&self) -> &text::people::DisplayNames {
         &self.0
     }
 
     /// See [`text::people::People::reader`].
-    pub(crate) fn reader(&self) -> Reader<'_> {
+    pub(crate) fn reader(&self) -> ReaderContext<'_> {
         self.0.reader()
     }
 
     /// A single name.
     #[cfg(test)]
     pub(crate) fn just(key: PublicKey, name: &str) -> KeyNames {
-        KeyNames(text::people::People::new([(key.to_string(), name.to_owned())]))
+        KeyNames(text::people::DisplayNames::new([(key.to_string(), name.to_owned())]))
     }
 
     /// A short text for a key: its name, or its first letters.
@@ -343,7 +343,7 @@ pub(super) fn require_participant(
     Err(ClientError::NotParticipant {
         key: KeyNames::load(client).name(&key).unwrap_or(&key).to_owned(),
         page: draft.name.to_string(),
-        command_page: typed(page).to_string(),
+        command_page: shell_quote(page).to_string(),
     })
 }
 
@@ -564,7 +564,7 @@ pub(super) fn encode_statements(statements: &[Statement]) -> Vec<Rdata> {
 
 /// The error of a refused submission, with the names of people.
 pub(super) fn explain_refusal(client: &mut Client, error: &SubmitError) -> ClientError {
-    error.failure(KeyNames::load(client).people()).into()
+    error.to_failure(KeyNames::load(client).people()).into()
 }
 
 /// Makes and submits statements, again if another command of the same author was faster.

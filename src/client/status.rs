@@ -32,8 +32,8 @@ use crate::{
     id::Id,
     page::name::Name,
     text::{
-        people::Describe,
-        problem::{in_areas, summary},
+        people::DisplayWithNames,
+        problem::{problems_in_areas, summarize_health},
     },
 };
 
@@ -149,14 +149,14 @@ impl Client {
 
         let areas: [&[_]; 6] =
             [&[Upstreams], &[Peers], &[Daemon], &[Sealing], &[Freshness], &[Storage, General]];
-        let notices = areas.into_iter().flat_map(|areas| in_areas(&node.problems, areas));
+        let notices = areas.into_iter().flat_map(|areas| problems_in_areas(&node.problems, areas));
         let query_log =
             node.problems.iter().filter(|problem| problem.kind == ProblemKind::QueryLogOn);
         Ok(Status {
-            health: summary(&node.problems),
+            health: summarize_health(&node.problems),
             notices: notices
                 .chain(query_log)
-                .map(|problem| problem.named(known.people()))
+                .map(|problem| problem.to_string_with_names(known.people()))
                 .collect(),
             resolves: node.resolves,
             version: node.version,

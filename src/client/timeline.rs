@@ -119,9 +119,9 @@ impl PossiblyStaleInput<'_> {
         }
 
         let known = KeyNames::load(client);
-        let fact = words![self.subject, " would undo changes by ", undone_work::people(&undone)];
+        let fact = words![self.subject, " would undo changes by ", undone_work::format_authors(&undone)];
         let mut advice = Advice::from(fact.line(known.reader()));
-        for work in undone_work::by_author(self.name, &undone) {
+        for work in undone_work::describe_by_author(self.name, &undone) {
             advice = advice.then(&words!["It undoes ", work].line(known.reader()));
         }
         client.warn_with_remedy(advice.then(&self.remedy));

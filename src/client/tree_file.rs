@@ -17,7 +17,7 @@ use crate::{
     id::{Id, Kind},
     limits::{CONTROL_PART_BYTES, TREE_LINKS_MAX},
     page::{bundle, codec, genesis::Genesis},
-    text::tree::{left_out, unproved_subpages},
+    text::tree::{describe_omitted_pages, warn_of_unproved_subpages},
     util::plural::counted,
 };
 
@@ -72,10 +72,10 @@ pub(crate) fn export(
     ExportWriter(out).write(&last.map_err(ClientError::refused)?)?;
     client.show_note(format!("the file has {}", counted(attestations.len(), "page")));
     if missing > 0 {
-        client.warn(left_out("file", missing, &report_fields::parse_name(&top.name)?));
+        client.warn(describe_omitted_pages("file", missing, &report_fields::parse_name(&top.name)?));
     }
     if !unproved.is_empty() {
-        client.warn(unproved_subpages(&unproved));
+        client.warn(warn_of_unproved_subpages(&unproved));
     }
     Ok(())
 }

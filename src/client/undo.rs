@@ -14,7 +14,7 @@ use crate::{
     control::calls,
     id::Id,
     key::{PublicKey, RawKey},
-    text::{sentence::Reader, undo::NO_PROPOSAL},
+    text::{sentence::ReaderContext, undo::NO_PROPOSAL_MESSAGE},
     util::plural::counted,
 };
 
@@ -60,7 +60,7 @@ impl Client {
             Some(place) => self.call(calls::undo_proposal(place.page, place.id))?.map(|undo| *undo),
             None => self.plan_undo_for_keys(request.page, authors.clone())?,
         };
-        let undo = undo.ok_or_else(|| ClientError::not_found(NO_PROPOSAL.to_lowercase()))?;
+        let undo = undo.ok_or_else(|| ClientError::not_found(NO_PROPOSAL_MESSAGE.to_lowercase()))?;
         Ok(UndoPlan { is_own: authors.contains(&undo.proposal.author), undo })
     }
 
@@ -121,7 +121,7 @@ impl Client {
         let reviews = self.fetch_reviews(page, proposals.clone())?;
         let mut lines = Vec::new();
         for review in proposals.iter().filter_map(|id| reviews.get(*id)) {
-            let reader = Reader { people: people.people(), own: Some(&review.author) };
+            let reader = ReaderContext { people: people.people(), own: Some(&review.author) };
             lines.push(format!("You proposed {}.", review.description.aim().line(reader)));
             let outlook = review.votes.as_ref().map(VoteSummary::outlook).unwrap_or_default();
             lines.extend(outlook.iter().map(|text| text.line(reader)));

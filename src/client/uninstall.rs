@@ -26,7 +26,7 @@ use crate::{
     hooks::Features,
     node,
     os::{autostart, file_system, menu, permissions, platform::Platform, privileges},
-    text::{bare, uninstall::ROOT_FIRST},
+    text::{display_domain, uninstall::NEEDS_ADMIN_MESSAGE},
 };
 
 /// The list of the files of the Debian package, and the unit of a service that was installed by hand.
@@ -103,7 +103,7 @@ impl Client {
         let installation = self.inspect_installation(system)?;
         if installation.needs_root_first() {
             return Err(ClientError::refused(format!(
-                "nothing was removed\n{ROOT_FIRST}\nRun `{}`, then uninstall again",
+                "nothing was removed\n{NEEDS_ADMIN_MESSAGE}\nRun `{}`, then uninstall again",
                 installation.root_command()
             )));
         }
@@ -164,7 +164,7 @@ impl Client {
         for page in self.call(calls::machines(MachinesQuery::Own(keys)))?.pages {
             // The only member of a club cannot leave it.
             if page.participants > 1 && !participant::own_participant_keys(self, &page.page_id)?.is_empty() {
-                clubs.push((bare(&page.page), page.page_id));
+                clubs.push((display_domain(&page.page), page.page_id));
             }
         }
         Ok(clubs)

@@ -184,7 +184,7 @@ impl Client {
                 None => self.call(calls::vote::tally(request))?,
             };
 
-            let list = report.list.described();
+            let list = report.list.with_text_fields();
             tally.proposals.extend(list.proposals);
             tally.batches.extend(list.batches);
             overviews.extend(report.overview);
@@ -224,7 +224,7 @@ impl Client {
 
         for caution in &ballot.cautions {
             if is_approval || matches!(caution, VoteCaution::Part { .. }) {
-                self.warn(standing::caution(*caution, vote.page));
+                self.warn(standing::describe_vote_caution(*caution, vote.page));
             }
         }
         if !is_approval {
@@ -235,7 +235,7 @@ impl Client {
         // Approvals of a replaced change could ratify it in place of its correction.
         for (target, remainder) in &ballot.remainders {
             if ballot.partial.contains(target) {
-                self.warn(standing::partial_vote(*target, remainder.len()));
+                self.warn(standing::warn_of_partial_vote(*target, remainder.len()));
             } else if remainder.is_empty()
                 && ballot.cautions.iter().all(|caution| caution.target() != *target)
             {
@@ -257,7 +257,7 @@ impl Client {
 
         // She may know only the earlier id, and must not stay a supporter of the change.
         for &BatchReplacement { batch, later, author } in replacements {
-            self.show_note_of_kind(NoteKind::Result, standing::replacement_withdrawn(batch, later));
+            self.show_note_of_kind(NoteKind::Result, standing::describe_replaced_batch_vote(batch, later));
             targets.push(later);
 
             // Another ballot of the author would erase the mark by which voters know that the batch is replaced.
@@ -277,11 +277,11 @@ impl Client {
             if vote.choice == Choice::Withdraw {
                 self.show_note_of_kind(
                     NoteKind::Result,
-                    standing::replacement_withdrawn(*target, *later),
+                    standing::describe_replaced_batch_vote(*target, *later),
                 );
                 targets.push(*later);
             } else {
-                self.warn(standing::withdrawn_already(*target, *later, vote.page));
+                self.warn(standing::warn_already_withdrawn(*target, *later, vote.page));
             }
         }
     }
@@ -296,7 +296,7 @@ impl Client {
         let reviews = self.fetch_reviews(vote.page, targets.iter().map(|(id, _)| *id))?;
         for (id, author) in targets {
             let author = known.display_name(author);
-            let warning = standing::taken_back(*id, &author, reviews.get(*id), known.reader());
+            let warning = standing::warn_of_withdrawn_proposal(*id, &author, reviews.get(*id), known.reader());
             if !vote.asks || !self.may_ask(QuestionKind::Optional) {
                 self.warn(warning);
             } else if !self.confirm(&format!("{warning}\nApprove it anyway?"))? {

@@ -11,7 +11,7 @@ use crate::{
     control::calls,
     id::Id,
     key::PublicKey,
-    text::{bare_ascii, news::Notice, sentence::Reader},
+    text::{display_domain_ascii, news::Notice, sentence::ReaderContext},
 };
 
 impl Client {
@@ -44,13 +44,13 @@ impl Client {
 
         let known = KeyNames::load(self);
         let own = sole_key(&keys);
-        let reader = Reader { people: known.people(), own: own.as_deref() };
+        let reader = ReaderContext { people: known.people(), own: own.as_deref() };
 
         let mut notices = Vec::new();
         for standing in &standings {
             notices.extend(standing.summaries().iter().map(|summary| Notice {
                 kind: "lending",
-                club: Some(bare_ascii(&standing.page)),
+                club: Some(display_domain_ascii(&standing.page)),
                 id: None,
                 text: summary.line(reader),
                 link: None,
@@ -58,7 +58,7 @@ impl Client {
 
             let club = build_news(standing);
             let warnings = club.items.iter().filter(|item| item.kind.is_waiting());
-            notices.extend(warnings.map(|item| Notice::of(&club, item, None, reader)));
+            notices.extend(warnings.map(|item| Notice::from_news_item(&club, item, None, reader)));
         }
         Ok(notices)
     }

@@ -9,7 +9,7 @@ use crate::{
         request::{Answer, Failure, UnexpectedAnswer},
     },
     features::agents::api::{AgentAnswer, PolicyReport},
-    text::{people::People, quorum},
+    text::{people::DisplayNames, quorum},
     util::plural::texts,
 };
 
@@ -23,7 +23,7 @@ pub(crate) fn with_sentences(answer: Answer) -> Result<Answer, Failure> {
             Answer::Excerpt(Box::new(PageExcerpt { history: Some(rows.into()), ..PageExcerpt::default() }))
         }
         Answer::EffectData(effect) => Answer::Effect((*effect).into()),
-        Answer::NotSubmitted(error) => return Err(error.failure(&People::unnamed())),
+        Answer::NotSubmitted(error) => return Err(error.to_failure(&DisplayNames::unnamed())),
         Answer::Machines(mut machines) => {
             machines.pages.iter_mut().for_each(|page| fill_in(&mut page.seal));
             Answer::Machines(machines)
@@ -41,8 +41,8 @@ fn page_report(data: PageAnswer) -> Option<Answer> {
         PageAnswer::Details(_) => Answer::Page(data.into_page()?),
         PageAnswer::Excerpt(..) => Answer::Excerpt(data.into_excerpt()?),
         PageAnswer::Committed(_) => Answer::Committed { page: data.into_committed()? },
-        PageAnswer::Carried(..) => Answer::Carried(data.into_carried()?),
-        PageAnswer::Chosen(_) => Answer::Chosen(data.into_chosen()?),
+        PageAnswer::Carried(..) => Answer::Carried(data.into_import_report()?),
+        PageAnswer::Chosen(_) => Answer::Chosen(data.into_fork_choice()?),
         PageAnswer::Attestations(..) => Answer::Field(data.into_attestations()?),
         PageAnswer::Verified { .. } => Answer::Verified(data.into_verified()?),
         PageAnswer::Joining(_) => Answer::Joining(data.into_joining()?),
@@ -59,5 +59,5 @@ fn fill_in(seal: &mut NextSealStatus) {
     let Some(SealRequirements { shares, quorum, delay, obstacle }) = seal.needs.take() else { return };
     seal.quorum = shares.describe_as_members(quorum);
     seal.delay = delay.map(|problem| problem.to_string());
-    seal.obstacle = obstacle.map(|obstacle| quorum::obstacle(&obstacle, &People::unnamed()).to_string());
+    seal.obstacle = obstacle.map(|obstacle| quorum::describe_obstacle(&obstacle, &DisplayNames::unnamed()).to_string());
 }

@@ -12,7 +12,7 @@ use crate::{
         },
     },
     id::Id,
-    text::{change::diff::strings, people::People},
+    text::{change::diff::lines_to_strings, people::DisplayNames},
     util::plural::texts,
 };
 
@@ -24,7 +24,7 @@ impl From<HistoryRows> for HistoryPart {
 
 impl From<HistoryRow> for Event {
     fn from(row: HistoryRow) -> Event {
-        let people = &People::unnamed();
+        let people = &DisplayNames::unnamed();
         let applied = |(id, contents): &(Id, HistoryRowContents)| (id.to_string(), contents.summary(people));
         Event {
             kind: row.kind.into(),
@@ -32,7 +32,7 @@ impl From<HistoryRow> for Event {
             author: row.author.map(|key| key.to_string()),
             what: row.summary(people),
             time: row.time.map(|time| time.0),
-            diff: strings(row.diff),
+            diff: lines_to_strings(row.diff),
             seal: row.seal.map(|seal| SealEvent {
                 height: seal.height,
                 time: seal.time.0,
@@ -52,7 +52,7 @@ impl From<HistoryRow> for Event {
 
 impl From<AppliedChanges> for effect::Effect {
     fn from(effect: AppliedChanges) -> effect::Effect {
-        let people = &People::unnamed();
+        let people = &DisplayNames::unnamed();
         let change = effect.summary();
         let others = effect.obstacles(people);
         let entries = effect.entries.into_iter().map(|(entry, later)| {

@@ -6,7 +6,7 @@ use crate::{
         report::{AnswerRow, Explanation, ForwardedStep, PageStep, Resolution},
     },
     dns::Source,
-    text::people::People,
+    text::people::DisplayNames,
 };
 
 pub(crate) fn resolution(lookup: LookupResult) -> Resolution {
@@ -27,10 +27,10 @@ pub(crate) fn resolution(lookup: LookupResult) -> Resolution {
 pub(crate) fn explanation(explained: NameExplanation) -> Explanation {
     Explanation {
         name: explained.name.to_string(),
-        why: explained.sentences(&People::unnamed()),
+        why: explained.sentences(&DisplayNames::unnamed()),
         page: explained.page.as_ref().map(step),
         owner: explained.owner.map(|owner| owner.to_string()),
-        status: explained.status.word().to_owned(),
+        status: explained.status.protocol_label().to_owned(),
         rcode: explained.code.map(|code| code.to_string()).unwrap_or_default(),
         operations: super::proposals::reports(&explained.operations),
     }

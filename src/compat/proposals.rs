@@ -14,7 +14,7 @@ use crate::{
         review::VotedPage,
         sentence::ChangeReview,
     },
-    text::{self, change::diff::strings, people::People},
+    text::{self, change::diff::lines_to_strings, people::DisplayNames},
 };
 
 /// The response to a released request.
@@ -56,7 +56,7 @@ impl From<&Proposal> for OperationReport {
         });
         let ballots = proposal.votes.iter().map(|vote| BallotReport {
             voter: vote.voter.to_string(),
-            choice: text::proposal::choice(vote.choice).to_owned(),
+            choice: text::proposal::choice_label(vote.choice).to_owned(),
             power: vote.power,
             lent: vote.lent,
             reason: vote.reason.clone(),
@@ -67,7 +67,7 @@ impl From<&Proposal> for OperationReport {
             author: proposal.author.to_string(),
             owner: proposal.subject.owner().map_or_else(|| ROSTER.to_owned(), ToString::to_string),
             change: proposal.subject.to_string(),
-            diff: strings(proposal.lines.clone()),
+            diff: lines_to_strings(proposal.lines.clone()),
             excludes: rivals.collect(),
             approve: proposal.approving,
             reject: proposal.rejecting,
@@ -87,7 +87,7 @@ impl From<&Proposal> for OperationReport {
             awaited_away: proposal.awaited_away.clone(),
             seal_due: proposal.seal_due.map(|at| at.0),
             unsealed: proposal.delay.as_ref().map(ToString::to_string),
-            warning: proposal.warning_text(&People::unnamed()).unwrap_or_default(),
+            warning: proposal.warning_text(&DisplayNames::unnamed()).unwrap_or_default(),
             ballots: ballots.collect(),
         }
     }
@@ -98,7 +98,7 @@ impl From<&Batch> for BatchReport {
         let first = batch.first.iter().map(|operation| BatchChange {
             id: operation.id.to_string(),
             change: operation.subject.to_string(),
-            diff: strings(operation.lines.clone()),
+            diff: lines_to_strings(operation.lines.clone()),
         });
         BatchReport {
             id: batch.id.to_string(),
@@ -133,7 +133,7 @@ impl From<&Petition> for PetitionReport {
             author: petition.author.to_string(),
             owner: petition.owner.to_string(),
             change: petition.purpose.to_string(),
-            diff: strings(petition.lines.clone()),
+            diff: lines_to_strings(petition.lines.clone()),
             words: petition.message.clone(),
             joins_as: petition.joins_as.clone(),
             created: petition.created.0,
@@ -171,7 +171,7 @@ impl From<&Inbox> for InboxReport {
         let unsealed = inbox
             .obstacles
             .iter()
-            .map(|obstacle| text::quorum::obstacle(obstacle, &People::unnamed()).to_string());
+            .map(|obstacle| text::quorum::describe_obstacle(obstacle, &DisplayNames::unnamed()).to_string());
         InboxReport {
             key: inbox.key.to_string(),
             pages: inbox.pages.iter().map(page).collect(),

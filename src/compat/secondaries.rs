@@ -12,7 +12,7 @@ use crate::{
         secondary::{SecondaryFault, SecondaryReport, SecondaryState},
     },
     page::name::Name,
-    text::secondaries::refused,
+    text::secondaries::describe_refused_transfer,
     time::Tick,
     util::plural::texts,
 };
@@ -56,7 +56,7 @@ impl TransferMetrics {
             TransferEvent::Asked(serial) => listener(from, page, Ok(serial)),
             TransferEvent::Transferred(_) => {}
             TransferEvent::Refused(refusal) => {
-                listener(from, page, Err((refusal.index(), refused(page, from, refusal))));
+                listener(from, page, Err((refusal.index(), describe_refused_transfer(page, from, refusal))));
             }
         }))
     }

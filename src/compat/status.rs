@@ -19,7 +19,7 @@ use crate::{
     node::{Node, follow_policy::FollowPolicies},
     page::name::Name,
     store::{Store, StoreError},
-    text::problem::{self, QUERY_LOG_IS_ON, in_areas},
+    text::problem::{self, QUERY_LOG_IS_ON, problems_in_areas},
     time::Timestamp,
     util::plural::texts,
 };
@@ -29,11 +29,11 @@ pub(crate) fn report(status: NodeStatus) -> Status {
     let root = status.root();
     let waiting = status.waiting_operations();
     let problems = &status.problems;
-    let sentences = |areas: &[ProblemArea]| texts(in_areas(problems, areas));
+    let sentences = |areas: &[ProblemArea]| texts(problems_in_areas(problems, areas));
     let anchor =
         |(name, id): &(Name, Id)| Anchor { name: name.to_string(), page_id: id.to_string() };
     Status {
-        health: problem::summary(problems),
+        health: problem::summarize_health(problems),
         version: status.version,
         daemon: status.daemon,
         data_dir: status.data_dir,
@@ -68,7 +68,7 @@ fn forwarding(
     problems: &[Problem],
 ) -> Forwarding {
     let left_out = texts(left_out);
-    let troubles = || in_areas(problems, &[ProblemArea::Upstreams]);
+    let troubles = || problems_in_areas(problems, &[ProblemArea::Upstreams]);
     let works = troubles().all(|problem| problem.severity < Severity::Error);
     Forwarding {
         from,

@@ -14,7 +14,7 @@ use crate::{
         seats::SeatProblem,
         transfer::PageTransferAnswer,
     },
-    text::{lookup, people::People},
+    text::{lookup, people::DisplayNames},
     util::version::is_older,
 };
 
@@ -135,7 +135,7 @@ fn downgrade_reason(reason: &mut AnswerReason, client: &str) {
     if let AnswerReason::Problem(problem) = reason {
         downgrade_problem(problem, client);
     } else if is_older(client, reason_since(reason)) {
-        let text = lookup::sentence(reason, &[], false, &People::unnamed());
+        let text = lookup::describe_reason(reason, &[], false, &DisplayNames::unnamed());
         *reason = AnswerReason::Extended(text.unwrap_or_default());
     }
 }
@@ -196,13 +196,13 @@ mod tests {
             reasons: vec![AnswerReason::Problem(missing.into()), delegated],
             operations: Vec::new(),
         };
-        let sentences = explained.sentences(&People::unnamed());
+        let sentences = explained.sentences(&DisplayNames::unnamed());
 
         let Answer::Reasons(old) = downgrade(Answer::Reasons(Box::new(explained)), WITHOUT_HELLO)
         else {
             panic!("another answer")
         };
-        assert_eq!(old.sentences(&People::unnamed()), sentences);
+        assert_eq!(old.sentences(&DisplayNames::unnamed()), sentences);
         assert!(matches!(
             old.reasons[..],
             [

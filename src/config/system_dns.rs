@@ -25,7 +25,7 @@ use crate::{
     dns::Upstream,
     limits::CONFIG_BYTES_MAX,
     os::{interfaces, resolver_settings},
-    text::problem::no_upstream,
+    text::problem::describe_no_upstream,
 };
 
 /// The upstream resolvers of this machine.
@@ -46,7 +46,7 @@ pub type Found = SystemUpstreams;
 
 /// The failure to find any upstream resolver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, thiserror::Error)]
-#[error("{}", no_upstream(.left_out))]
+#[error("{}", describe_no_upstream(.left_out))]
 pub struct NothingFound {
     pub left_out: Vec<LeftOut>,
 }

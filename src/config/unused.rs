@@ -20,7 +20,7 @@ use super::{
     system_dns::{self, Reason},
     upstream::{Address, Domain, TopLevel},
 };
-use crate::{api::problem::SettingProblem, page::name::Name, text::problem::no_host_name};
+use crate::{api::problem::SettingProblem, page::name::Name, text::problem::explain_unusable_host_name};
 
 type Text = Spanned<String>;
 type List = Spanned<Vec<Text>>;
@@ -138,7 +138,7 @@ fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<F
                 .ok()
                 .as_ref()
                 .and_then(unusable_name)
-                .map(|name| no_host_name(name).to_string()),
+                .map(|name| explain_unusable_host_name(name).to_string()),
         );
     }
     for page in written.public.keys() {

@@ -17,7 +17,7 @@ use crate::{
     key::PublicKey,
     limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
     text::{
-        absence::{STRANDED_SEATS, UNLENT_SEATS, absent_removal_command},
+        absence::{STRANDED_SEATS, UNLENT_SEATS_NOTE, absent_removal_command},
         member_batch::URGENT_REMOVAL,
     },
 };
@@ -45,7 +45,7 @@ pub(crate) fn notice(
 
     let body = html! {
         p { (plain(&whole.fact)) "." }
-        @if warning.has_unlent_seats { p { (UNLENT_SEATS) "." } }
+        @if warning.has_unlent_seats { p { (UNLENT_SEATS_NOTE) "." } }
         (step)
         @if warning.stranded_seats > 0 { p { (sentence(STRANDED_SEATS)) "." } }
     };

@@ -18,7 +18,7 @@ use crate::{
     governance::petition::is_namesake,
     key::PublicKey,
     limits::{REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
-    text::{change::second_member, member_batch},
+    text::{change::warn_of_duplicate_name, member_batch},
     util::plural::joined,
 };
 
@@ -177,7 +177,7 @@ fn asks(request: &Petition, deciders: &[OwnKey], roster: &[Participant]) -> Mark
             div .row-text {
                 div .row-title { (plain(name)) " asks to join" }
                 div .row-details { "Key begins with " (founding::code(&request.author)) }
-                @if is_taken { (ui::notice(Tone::Notice, "", html! { p { (plain(&second_member(name))) } })) }
+                @if is_taken { (ui::notice(Tone::Notice, "", html! { p { (plain(&warn_of_duplicate_name(name))) } })) }
             }
             @if !deciders.is_empty() {
                 form .row-end .decide-request method="post" action="do" {

@@ -11,7 +11,7 @@ use std::sync::{
 use maud::{Markup, html};
 
 use super::{Console, Fields, OwnKey, ui};
-use crate::text::capitalized;
+use crate::text::capitalize;
 
 /// A form that was submitted and refused.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ impl RefusedForm {
                 .collect(),
         );
         // Errors are written to follow "error: ".
-        let message = capitalized(message);
+        let message = capitalize(message);
         RefusedForm { input, field, message, is_shown: AtomicBool::new(false) }
     }
 

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, People, View,
+    Console, OwnKey, DisplayNames, View,
     form::{Form, Input},
     markup::{Tone, bare, counted, plain},
     proposals::{hidden, signature},
@@ -141,7 +141,7 @@ pub(crate) fn code(key: &impl ToString) -> Markup {
 }
 
 /// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.
-pub(crate) fn state(page: &PageReport, people: &People) -> Option<String> {
+pub(crate) fn state(page: &PageReport, people: &DisplayNames) -> Option<String> {
     let (founder, friends) = admissions::find_founder(page)?;
     let founder = people.name(founder);
     let admitted = page.summary.participants - 1;
@@ -168,10 +168,10 @@ pub(crate) fn state(page: &PageReport, people: &People) -> Option<String> {
 }
 
 /// The [`state`] in a box. Empty if the page is not being founded.
-pub(crate) fn notice(page: &PageReport, people: &People) -> Markup {
+pub(crate) fn notice(page: &PageReport, people: &DisplayNames) -> Markup {
     html! {
         @if let Some(state) = state(page, people) {
-            (ui::notice(Tone::Dim, &format!("{} is being founded", crate::text::bare(&page.summary.name)), html! { p { (plain(&state)) } }))
+            (ui::notice(Tone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.summary.name)), html! { p { (plain(&state)) } }))
         }
     }
 }

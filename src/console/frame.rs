@@ -5,7 +5,7 @@ use maud::{DOCTYPE, Markup, html};
 use super::{
     ActionReport, FeatureView, Navigation, Notes, Route, View,
     hooks::ViewHooks,
-    markup::{Tone, clean, sentence, sentence_case},
+    markup::{Tone, sanitize, sentence, sentence_case},
     ui::{Icon, command_toggle, icon, notice},
 };
 use crate::{hooks::Features, os::browser::has_old_safari};
@@ -71,7 +71,7 @@ impl Frame<'_> {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";
                     meta name="color-scheme" content="light dark";
-                    title { @if let Some(count) = self.count() { "(" (count) ") " } (clean(&view.title)) " – djdns" }
+                    title { @if let Some(count) = self.count() { "(" (count) ") " } (sanitize(&view.title)) " – djdns" }
                     link rel="stylesheet" href="console.css";
                     link rel="icon" href="icon.svg" type="image/svg+xml";
                     script src="console.js" defer {}

@@ -15,7 +15,7 @@ use crate::{
     },
     client::Result,
     key::PublicKey,
-    text::grants::held,
+    text::grants::describe_member_grant,
 };
 
 /// The list of `holder` if one is chosen, and what removed members have kept. Only the user sees this machine's settings.
@@ -38,7 +38,7 @@ pub(super) fn shown(
 
     Ok(html! {
         @if let Some(holdings) = chosen {
-            @let name = console.people.brief(&holdings.member);
+            @let name = console.people.brief_name(&holdings.member);
             (card(&format!("What {name} holds"), html! {}, html! {
                 ul {
                     @for grant in &holdings.grants.listed { li { (line(console, grant, &holdings.member)) } }
@@ -69,10 +69,10 @@ fn kept(console: &Console<'_>, page: &PageReport, seats: &[OwnKey], left: &Remov
         (command(&["people", bare(&page.summary.name), "end", &member]))
     };
 
-    let name = console.people.brief(&left.member);
+    let name = console.people.brief_name(&left.member);
     card(&format!("What {name} holds after the removal"), html! {}, body)
 }
 
 fn line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Markup {
-    plain(&held(grant, &member.to_string()).line(console.people.reader()))
+    plain(&describe_member_grant(grant, &member.to_string()).line(console.people.reader()))
 }

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     api::tree::{PageHierarchy, PageStorageState, TreeRow},
-    text::{bare, tree},
+    text::{display_domain, tree},
     time::Timestamp,
     util::plural::size,
 };
@@ -42,7 +42,7 @@ pub(super) fn card(hierarchy: &PageHierarchy, rows: &[&TreeRow], now: Timestamp)
     }
 
     let body = html! {
-        @for followed in &hierarchy.trees { p { (sentence(&sentence_case(&tree::summary(followed)))) } }
+        @for followed in &hierarchy.trees { p { (sentence(&sentence_case(&tree::summarize_tree(followed)))) } }
         (branches(&rows[..rows.len().min(ROWS_SHOWN)], now))
         @if rows.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(rows.len())) ". Search for the other pages." } }
         (command(&["page", "list", "--tree"]))
@@ -69,12 +69,12 @@ fn branches(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
 }
 
 fn page(row: &TreeRow, now: Timestamp) -> Markup {
-    let name = if row.name.is_root() { "The root page".to_owned() } else { bare(&row.name) };
+    let name = if row.name.is_root() { "The root page".to_owned() } else { display_domain(&row.name) };
     let mut details = vec![
-        format!("stored: {}", tree::storage(row)),
+        format!("stored: {}", tree::storage_label(row)),
         row.bytes.map(size).unwrap_or_default(),
-        tree::freshness(row, now),
-        tree::remark(row).to_owned(),
+        tree::describe_freshness(row, now),
+        tree::page_remark(row).to_owned(),
     ];
     details.retain(|detail| !detail.is_empty());
 

@@ -26,7 +26,7 @@ use crate::{
         timeline::{self, seen},
     },
     id::Id,
-    text::page_title,
+    text::display_page_name,
 };
 
 /// Changes or events in one view (choice: some screens).
@@ -90,7 +90,7 @@ fn unseen_card(console: &mut Console<'_>, page: &UnseenChanges<ChangeReview>) ->
             button .secondary .small name="act" value="mark-seen" { "Mark as seen" }
         }
     };
-    let title = format!("Changed in {} since you last looked", page_title(&page.name));
+    let title = format!("Changed in {} since you last looked", display_page_name(&page.name));
     card(&title, html! {}, body)
 }
 
@@ -141,7 +141,7 @@ pub(crate) fn section(
 }
 
 fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<ChangeReview>) -> Markup {
-    let people = console.people.with_replaced(&change.replaced_keys);
+    let people = console.people.with_replaced_keys(&change.replaced_keys);
     let voice = Voice::of(console).with_people(&people);
 
     let review = &change.review;
@@ -150,7 +150,7 @@ fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<Chan
         (body(voice, review))
         @if change.can_undo && !place.seats.is_empty() { (undo(console, place, &review.id.to_string())) }
     };
-    row(avatar(&voice.name(review.wanted_by())), voice.sentence(review), about, html! {})
+    row(avatar(&voice.name(review.sponsor_key())), voice.sentence(review), about, html! {})
 }
 
 fn undo(console: &Console<'_>, place: Place<'_>, id: &str) -> Markup {

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api::{proposal::VotedProposals, sentence::ChangeReview},
     client::{Id, Inbox, PageInbox, Petition, PetitionState, Result},
-    text::{advice::Advice, request::Progress, review::standing},
+    text::{advice::Advice, request::RequestProgress, review::standing},
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -82,7 +82,7 @@ pub(crate) fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
                 @if review.votes.is_none() { p { "A request to " (domain(&page.name)) } }
                 (body(voice, review))
             };
-            let picture = avatar(&voice.name(review.wanted_by()));
+            let picture = avatar(&voice.name(review.sponsor_key()));
             rows.push(row(picture, title, about, icon(Icon::Forward)));
         }
     }
@@ -163,10 +163,10 @@ fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
     let people = console.people;
     let reader = people.reader();
     let unsealed: Vec<Advice> =
-        inbox.obstacles.iter().map(|data| standing::obstacle(data, reader)).collect();
+        inbox.obstacles.iter().map(|data| standing::describe_obstacle(data, reader)).collect();
     html! {
         @for page in &inbox.unhosted {
-            (console.dismissible(&format!("no machine {page} {}", inbox.key), notice(Tone::Notice, &format!("You have no machine in {} yet", crate::text::bare(page)), html! {
+            (console.dismissible(&format!("no machine {page} {}", inbox.key), notice(Tone::Notice, &format!("You have no machine in {} yet", crate::text::display_domain(page)), html! {
                 p { "Changes become final when enough members' machines sign them." }
                 form method="post" action="do" {
                     (hidden("page", page)) (hidden("back", "inbox")) (signature(&own))
@@ -222,7 +222,7 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
 
 fn ended_row(voice: Voice<'_>, item: VotableItem<'_>, reviews: &ReviewsById) -> Option<Markup> {
     let review = reviews.get(item.id())?;
-    let picture = avatar(&voice.name(review.wanted_by()));
+    let picture = avatar(&voice.name(review.sponsor_key()));
     Some(row(picture, voice.sentence(review), body(voice, review), proposals::state_badge(item)))
 }
 
@@ -244,19 +244,19 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     });
     let voice = Voice::of(console);
     let tone = match one.progress() {
-        Progress::Granted => Tone::Good,
-        Progress::NotAccepted | Progress::Refused | Progress::NotDelivered => Tone::Bad,
+        RequestProgress::Granted => Tone::Good,
+        RequestProgress::NotAccepted | RequestProgress::Refused | RequestProgress::NotDelivered => Tone::Bad,
         _ => Tone::Dim,
     };
     let title = html! {
         @match reviews.get(one.id) {
             Some(review) => { "You asked " (voice.aim(review)) }
-            None => { "You asked to " (plain(&one.aim())) }
+            None => { "You asked to " (plain(&one.describe_goal())) }
         }
     };
     let about = html! {
         a href=(link("page", &[("id", &page)])) { (domain(&one.page)) }
-        @if let Some(result) = crate::text::request::partial_result(one) { " · " (plain(&result)) }
+        @if let Some(result) = crate::text::request::describe_partial_result(one) { " · " (plain(&result)) }
         @if one.is_replaced() {
             " · replaced by your later change"
         } @else if one.is_withdrawn() {
@@ -271,7 +271,7 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     let keys: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.key == author).cloned().collect();
     let end = html! {
-        (badge(tone, one.progress().words()))
+        (badge(tone, one.progress().label()))
         @if one.can_be_withdrawn() && !keys.is_empty() {
             form .decide-request method="post" action="do" {
                 (hidden("id", &one.id.to_string())) (signature(&keys))

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey, View, founding, invite,
-    markup::{Tone, bare, clean, domain, link, plain, sentence},
+    markup::{Tone, bare, sanitize, domain, link, plain, sentence},
     proposals::{hidden, signature},
     ui::{self, Icon, command, icon},
     welcome,
@@ -228,7 +228,7 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<Vi
         return super::recovery::namesake_view(console, &join.page, name);
     }
     let Joining { page, progress } = Joining::of(console, &join)?;
-    let name = clean(&crate::text::bare(&join.name));
+    let name = sanitize(&crate::text::display_domain(&join.name));
     let is_done = progress.step == Step::Done;
     let title = if is_done { format!("Welcome to {name}") } else { format!("Joining {name}") };
     let founder =

@@ -6,7 +6,7 @@ use super::{
     Console, KEYS_ASKED, OwnKey, absences,
     charts::carriers::chart,
     form::Form,
-    markup::{Tone, bare, clean, link, plain, sentence, sentence_case, time},
+    markup::{Tone, bare, sanitize, link, plain, sentence, sentence_case, time},
     proposals::{Voice, hidden, signature},
     ui::{self, card, command, field},
 };
@@ -18,7 +18,7 @@ use crate::{
     key::PublicKey,
     limits::{BASIS_POINTS, LENDING_ROWS_MAX},
     text::{
-        absence::{all_must_vote, member_word},
+        absence::{warn_if_all_must_vote, member_command_argument},
         seats::{CONCENTRATION_EXPLANATION, SEAT_EXPLANATION},
     },
     time::Timestamp,
@@ -135,7 +135,7 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKe
 
 fn faults(console: &Console<'_>, faults: &[LoanFault]) -> Markup {
     let list =
-        html! { ul { @for fault in faults { li { (plain(&fault.clause(console.people))) } } } };
+        html! { ul { @for fault in faults { li { (plain(&fault.to_clause(console.people))) } } } };
     html! { @if !faults.is_empty() { (ui::notice(Tone::Notice, "Some lent votes may not be cast", list)) } }
 }
 
@@ -236,7 +236,7 @@ impl LoanForm<'_, '_> {
     }
 
     fn warning(&self) -> Markup {
-        let Some(warning) = all_must_vote(self.page) else { return html! {} };
+        let Some(warning) = warn_if_all_must_vote(self.page) else { return html! {} };
         let lines =
             html! { @for line in warning.lines() { p { (sentence(&sentence_case(line))) "." } } };
 
@@ -246,7 +246,7 @@ impl LoanForm<'_, '_> {
     fn suggestions(&self) -> Markup {
         let keys = self.candidates().filter_map(|participant| PublicKey::parse(&participant.key).ok());
         html! {
-            datalist #delegates { @for key in keys { option value=(clean(&member_word(&key, self.console.people))) {} } }
+            datalist #delegates { @for key in keys { option value=(sanitize(&member_command_argument(&key, self.console.people))) {} } }
         }
     }
 
@@ -278,7 +278,7 @@ impl LoanForm<'_, '_> {
                 select name=(to) required[n == 0] aria-invalid=[self.invalid(to)] {
                     option value="" { "Choose a member" }
                     @for one in self.candidates() {
-                        option value=(one.key) selected[one.key == chosen] { (clean(&self.console.people.name(&one.key))) }
+                        option value=(one.key) selected[one.key == chosen] { (sanitize(&self.console.people.name(&one.key))) }
                     }
                 }
             }

@@ -2,26 +2,26 @@
 
 use maud::{Markup, PreEscaped, Render, html};
 
-pub(crate) use crate::{client::text::abbreviate_id, text::plain_text::clean};
+pub(crate) use crate::{client::text::abbreviate_id, text::plain_text::sanitize};
 use crate::{
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
     time::{Timestamp, lasted},
     util::plural::agree,
 };
 
 /// Text of other people: in its own direction, without characters that steer others.
 pub(crate) fn plain(text: &str) -> Markup {
-    html! { bdi { (clean(text)) } }
+    html! { bdi { (sanitize(text)) } }
 }
 
 /// A domain name as it is spelt.
 pub(crate) fn domain(name: impl ToString) -> Markup {
-    plain(&crate::text::bare(name))
+    plain(&crate::text::display_domain(name))
 }
 
 /// A sentence, with its parts in backquotes as code.
 pub(crate) fn sentence(text: &str) -> Markup {
-    let text = clean(text);
+    let text = sanitize(text);
     let parts: Vec<&str> = text.split('`').collect();
     let last = parts.len() - 1;
     html! {
@@ -44,7 +44,7 @@ pub(crate) fn sentence_case(line: &str) -> String {
 
 /// Words as they are typed in a shell.
 pub(crate) fn typed_line<S: AsRef<str>>(words: &[S]) -> String {
-    words.iter().map(|word| typed(clean(word.as_ref()))).collect::<Vec<_>>().join(" ")
+    words.iter().map(|word| shell_quote(sanitize(word.as_ref()))).collect::<Vec<_>>().join(" ")
 }
 
 /// A point in time, with the time since then or until then.
@@ -74,7 +74,7 @@ pub(crate) fn counted(count: usize, noun: &str) -> String {
 
 /// A short word about a state, in its colour.
 pub(crate) fn badge(tone: Tone, words: &str) -> Markup {
-    html! { span class={ "badge " (tone) } { (clean(words)) } }
+    html! { span class={ "badge " (tone) } { (sanitize(words)) } }
 }
 
 /// How well something is.

@@ -15,7 +15,7 @@ use crate::{
         report::PageSummary,
     },
     client::signing::fetch_draft_unchecked,
-    text::{capitalized, machines as text},
+    text::{capitalize, machines as text},
 };
 
 /// The parts of a page's view of its people.
@@ -97,7 +97,7 @@ fn name_form(form: &Form, list: &MemberMachines, own: &OwnKey, name: &str, butto
 fn body(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
     let machine = |machine: &MemberMachine| {
         let title = html! { (plain(&machine.name)) @if machine.is_this { " " (badge(Tone::Dim, "this machine")) } };
-        let about = html! { (capitalized(&text::about(machine, console.now))) };
+        let about = html! { (capitalize(&text::describe_machine(machine, console.now))) };
         row(
             tile(Icon::Machine, if machine.is_this { Tone::Good } else { Tone::Dim }),
             title,
@@ -124,7 +124,7 @@ fn merging(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup
             button name="act" value="merge-machines" { "Keep the changes of both" }
         }
     };
-    notice(Tone::Notice, &text::unmerged(&list.page), body)
+    notice(Tone::Notice, &text::describe_unmerged_settings(&list.page), body)
 }
 
 fn adding(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
@@ -180,7 +180,7 @@ fn removing(
                 p {
                     "It will no longer open the club's services. "
                     @if machine.seals { "This machine will make changes final for you. " }
-                    (text::KEY_STAYS) ". If it is lost or stolen, " a href="key#replace" { "replace your key" } " too."
+                    (text::KEY_STAYS_WARNING) ". If it is lost or stolen, " a href="key#replace" { "replace your key" } " too."
                 }
                 form method="post" action="do" {
                     (hidden("page", &list.page_id.to_string())) (hidden("node", &node)) (hidden("name", &machine.name)) (form.marker())

@@ -12,7 +12,7 @@ use super::{
     Console, Fields, OwnKey, View,
     form::Form,
     founding, history, invite,
-    markup::{Tone, bare, clean, counted, link, sentence},
+    markup::{Tone, bare, sanitize, counted, link, sentence},
     pages, participants,
     proposals::{self, hidden},
     ui::{self, Icon, icon},
@@ -24,7 +24,7 @@ use crate::{
     },
     client::{ClientError, Result, propose::plan::is_claimed_page},
     page::name::{Name, Owner},
-    text::{people::Describe, spelling::spelt},
+    text::{people::DisplayWithNames, spelling::to_unicode_name},
 };
 
 /// The most names that are shown (choice: a few screens).
@@ -84,14 +84,14 @@ impl OpenPage {
     /// The heading of a view that changes the page.
     fn subheading(&self, title: &str, lead: &str) -> Markup {
         html! {
-            (ui::back_link(&self.link(""), &spelt(self.title())))
-            (ui::page_header(title, html! { (clean(lead)) }, html! {}))
+            (ui::back_link(&self.link(""), &to_unicode_name(self.title())))
+            (ui::page_header(title, html! { (sanitize(lead)) }, html! {}))
         }
     }
 
     /// The ending of a name in this page, such as `.ourclub`.
     fn suffix(&self) -> String {
-        if self.name.is_root() { String::new() } else { format!(".{}", spelt(self.title())) }
+        if self.name.is_root() { String::new() } else { format!(".{}", to_unicode_name(self.title())) }
     }
 }
 
@@ -111,7 +111,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let mut report =
         page.ok_or_else(|| ClientError::refused("the daemon sent no overview: restart it"))?;
     if let Some(freshness) = freshness {
-        report.freshness = freshness.named(console.people);
+        report.freshness = freshness.to_string_with_names(console.people);
     }
     let name = Name::parse(&report.summary.name).map_err(ClientError::refused)?;
     let seats = console.seats_on(&report.summary);
@@ -159,7 +159,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
             }
         },
     };
-    Ok(View::new(clean(&spelt(page.title())), html! { (head(console, &page, show)) (content) }))
+    Ok(View::new(sanitize(&to_unicode_name(page.title())), html! { (head(console, &page, show)) (content) }))
 }
 
 fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
@@ -196,8 +196,8 @@ fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
             .dismissible(&format!("{title} {}", page.id()), ui::notice(Tone::Dim, title, details))
     };
     html! {
-        (ui::page_header(&spelt(page.title()), lead, actions))
-        (ui::tabs(&spelt(page.title()), &tabs))
+        (ui::page_header(&to_unicode_name(page.title()), lead, actions))
+        (ui::tabs(&to_unicode_name(page.title()), &tabs))
         @if !page.report.fresh { (notice("This machine may not have the newest changes", &page.report.freshness)) }
         @if let Some((state, details)) = pages::copy_state(summary) { (notice(state, &details)) }
     }

@@ -94,7 +94,7 @@ pub(super) fn copy_state(page: &PageSummary) -> Option<(&'static str, String)> {
         kept: None,
         ..page.clone()
     };
-    let details = remarks::of(&plain);
+    let details = remarks::format_page_remarks(&plain);
     let state = if page.damaged.is_some() {
         "This machine cannot read its copy"
     } else if page.forked.is_some() {
@@ -116,7 +116,7 @@ fn names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
 
 /// The name of a page for people.
 pub(super) fn title(page: &PageSummary) -> String {
-    if page.name == "." { "The root page".to_owned() } else { crate::text::bare(&page.name) }
+    if page.name == "." { "The root page".to_owned() } else { crate::text::display_domain(&page.name) }
 }
 
 pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
@@ -199,7 +199,7 @@ fn light_group(copies: &[&LightCopyReport]) -> Markup {
         return html! {};
     }
     let row = |page: &PageSummary| {
-        let remarks = remarks::of(page);
+        let remarks = remarks::format_page_remarks(page);
         let tile = match page.forked {
             Some(_) => ui::tile(Icon::Error, Tone::Bad),
             None => ui::tile(Icon::Page, Tone::Dim),

@@ -117,7 +117,7 @@ fn people(console: &Console<'_>, page: &PageMachines, network: &Network) -> Mark
         @if more > 0 { p .dim .small { "and " (number(more)) " more" } }
         (machines::seal(console, &page.seal))
     };
-    card(&crate::text::bare(&page.page), all, body)
+    card(&crate::text::display_domain(&page.page), all, body)
 }
 
 fn connections(console: &Console<'_>, peers: &PeerList, network: &Network) -> Markup {

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     api::{problem::Problem, public_names::PublicNamesProblem},
     limits::PORTAL_DEFAULT,
-    text::capitalized,
+    text::capitalize,
     time::lasted,
 };
 
@@ -20,7 +20,7 @@ pub(super) fn take_from(console: &Console<'_>, problems: &mut Vec<Problem>) -> M
     problems.retain(|problem| {
         notice = match problem.as_public_names() {
             Some(PublicNamesProblem::MayBePortal) => offer(console),
-            Some(PublicNamesProblem::PortalMode(mode)) => reminder(console, &mode.fact()),
+            Some(PublicNamesProblem::PortalMode(mode)) => reminder(console, &mode.describe()),
             _ => return true,
         };
         false
@@ -43,7 +43,7 @@ fn offer(console: &Console<'_>) -> Markup {
 
 fn reminder(console: &Console<'_>, fact: &str) -> Markup {
     let body = html! {
-        p { (capitalized(fact)) ". Open any http:// address in a new tab, and log in." }
+        p { (capitalize(fact)) ". Open any http:// address in a new tab, and log in." }
         (button(console, "portal-off", "I have logged in: protect names again"))
         (command(&["portal", "--off"]))
     };

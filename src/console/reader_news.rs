@@ -17,7 +17,7 @@ use crate::{
     },
     client::Client,
     text::{
-        links::{outdated_link, parent_of},
+        links::{describe_outdated_link, format_parent_name},
         reader_news::headline,
     },
 };
@@ -64,8 +64,8 @@ fn link_notice(console: &mut Console<'_>, link: &OutdatedLink) -> Markup {
     let form = console.form(&format!("ask-parent-{name}"));
 
     let body = html! {
-        p { (plain(&outdated_link(link, "").fact)) ". Its readers get the old records." }
-        p { "If no other member has asked " (plain(&parent_of(&link.name))) " for the new link yet, you can." }
+        p { (plain(&describe_outdated_link(link, "").fact)) ". Its readers get the old records." }
+        p { "If no other member has asked " (plain(&format_parent_name(&link.name))) " for the new link yet, you can." }
         form .stack method="post" action="do" {
             (form.marker()) (hidden("page", &name)) (form.signature(&seats))
             div .buttons { button .secondary name="act" value="ask-parent" { "Ask for the new link" } }

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use super::{
     Console, Fields, OwnKey, View, founding, invite,
-    markup::{Tone, clean, domain, link, plain},
+    markup::{Tone, sanitize, domain, link, plain},
     proposals::hidden,
     ui::{self, command},
     welcome,
@@ -15,7 +15,7 @@ use crate::{
     api::{machines::MemberMachines, old_key::OldKeyProblem},
     client::{Result, signing::fetch_draft_unchecked},
     governance::petition::is_namesake,
-    text::capitalized,
+    text::capitalize,
     util::collect::CollectTree as _,
 };
 
@@ -96,7 +96,7 @@ fn code_forms(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
 fn theft_question(n: usize, holder: &str, label: &str) -> Markup {
     let field = format!("stolen-{n}");
     html! {
-        div role="group" aria-label=(clean(label)) {
+        div role="group" aria-label=(sanitize(label)) {
             (hidden(&format!("holder-{n}"), holder))
             label .check { input type="radio" name=(field) value="no"; span { "I still have " (plain(label)) } }
             label .check { input type="radio" name=(field) value="yes"; span { (plain(label)) " was stolen" } }
@@ -129,9 +129,9 @@ fn resume_form(console: &Console<'_>, keys: &[OwnKey], left: &[OldKeyProblem]) -
 
     html! {
         form .stack method="post" action="do" {
-            ul { @for problem in left { li { (plain(&capitalized(&problem.advice().fact))) "." } } }
+            ul { @for problem in left { li { (plain(&capitalize(&problem.advice().fact))) "." } } }
             @for (n, selector) in undecided.enumerate() { (theft_question(n, selector, selector)) }
-            @for (n, page) in (questions..).zip(unsearched) { (light_copy_question(n, &crate::text::bare(page))) }
+            @for (n, page) in (questions..).zip(unsearched) { (light_copy_question(n, &crate::text::display_domain(page))) }
             (form.marker()) (form.signature(keys))
             div .buttons { button .secondary name="act" value="resume-replacement" { "Continue the replacement" } }
             (command(&["key", "replace", "--resume"]))
@@ -243,7 +243,7 @@ pub(crate) fn namesake_view(console: &mut Console<'_>, page: &str, name: &str) -
     let main = html! {
         (ui::page_header("Is this you?", lead, html! {}))
         form .card .start-form method="post" action="do" {
-            (form.marker()) (hidden("act", "lost-key")) (hidden("line", &line)) (hidden("name", &clean(name)))
+            (form.marker()) (hidden("act", "lost-key")) (hidden("line", &line)) (hidden("name", &sanitize(name)))
             p { "With your recovery code, you are back at once. Without it, the other members vote on a new key for you." }
             (form.signature(console.keys.unwrap_or_default()))
             div .buttons {

@@ -42,12 +42,12 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let seats = console.seats(id);
     let form = console.form("requests");
     let voice = Voice::of(console);
-    let lead = html! { @if !petitions.is_empty() { (counted(petitions.len(), "request")) " (" (request::counts(&petitions)) ")" } };
+    let lead = html! { @if !petitions.is_empty() { (counted(petitions.len(), "request")) " (" (request::format_mark_counts(&petitions)) ")" } };
     let is_checked = |request: &Petition| {
         let is_kept = || form.has("request", &request.id.to_string());
         if form.is_refused() { is_kept() } else { filter.includes_in_decision(request, true) }
     };
-    let title = format!("Requests to {}", crate::text::bare(&page));
+    let title = format!("Requests to {}", crate::text::display_domain(&page));
     let main = html! {
         (back_link("inbox", "Votes"))
         (page_header(&title, lead, html! {}))
@@ -77,7 +77,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         }
         (command(&["requests", bare(&page)]))
     };
-    Ok(View::new(super::markup::clean(&title), main))
+    Ok(View::new(super::markup::sanitize(&title), main))
 }
 
 fn filters(page: &str, filter: &RequestFilter) -> Markup {
@@ -124,7 +124,7 @@ fn row(
                 div .row-details {
                     @if !request.message.is_empty() { blockquote { (plain(&request.message)) } }
                     @if let Some(review) = review { (details(voice, review)) }
-                    @if !is_routine || !request.checked_links.is_empty() { (contents::notes(voice, &request::notes(request), true)) }
+                    @if !is_routine || !request.checked_links.is_empty() { (contents::notes(voice, &request::build_request_notes(request), true)) }
                 }
             }
             div .row-end { code { (request.id.short()) } (mark_badge(request)) }

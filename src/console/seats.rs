@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     api::seats::{DepartureForecast, SeatLoanProblem},
-    text::{advice::Advice, bare, member_batch, seats as text},
+    text::{advice::Advice, display_domain, member_batch, seats as text},
 };
 
 /// The fields at which a form is refused before a departure, with and without vanished members.
@@ -40,11 +40,11 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> P
     }
 
     let people = console.people;
-    let club = bare(&overview.page);
+    let club = display_domain(&overview.page);
     let line = |tone, line: String| advice(tone, &Advice::from(line));
     let warnings = html! {
-        @for node in &overview.concentrated { (line(Tone::Notice, text::powerful(node, &overview.page, people))) }
-        @for node in &overview.powerful { (line(Tone::Dim, text::powerful(node, &overview.page, people))) }
+        @for node in &overview.concentrated { (line(Tone::Notice, text::describe_powerful_node(node, &overview.page, people))) }
+        @for node in &overview.powerful { (line(Tone::Dim, text::describe_powerful_node(node, &overview.page, people))) }
     };
     let sign_here = |own: &OwnKey| {
         html! {
@@ -55,9 +55,9 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> P
         }
     };
     let own_seat = html! {
-        @if let Some(borrowed) = text::borrowed_here(&overview) { (lines(&borrowed)) }
+        @if let Some(borrowed) = text::describe_borrowed_seats(&overview) { (lines(&borrowed)) }
         @for loan in &overview.own {
-            (lines(&text::own_loan(loan, &overview, people)))
+            (lines(&text::describe_own_loan(loan, &overview, people)))
             @if let Some(own) = keys.iter().find(|own| own.public == loan.lender) {
                 form .cluster method="post" action="do" {
                     (hidden("page", page)) (signature(std::slice::from_ref(own)))
@@ -74,7 +74,7 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> P
     let before_leaving = html! {
         @for departure in &departures {
             (super::ui::fold("Before you leave or lend in turn", html! {
-                (lines(&text::departure(departure, people).to_string()))
+                (lines(&text::describe_departure(departure, people).to_string()))
                 p { "If you lend in turn, the lent votes pass on, but the lent seats stay on your machine." }
                 @if !departure.vanished.is_empty() {
                     form .cluster method="post" action="do" { (hidden("page", page)) (signature(keys)) (vanished_button()) }

@@ -26,13 +26,13 @@ pub(crate) fn notices(console: &mut Console<'_>) -> Markup {
         @for own in &setbacks {
             @let signer: Vec<OwnKey> = keys.iter().filter(|key| key.public.raw() == own.change.author).cloned().collect();
             (console.dismissible(&format!("{} {:?}", own.change.id, own.setback), notice(if own.can_retry() { Tone::Notice } else { Tone::Dim }, "", html! {
-                p { (voice.texts(&own_proposal::setback(own))) }
-                (body(voice, &own_proposal::card(own)))
+                p { (voice.texts(&own_proposal::describe_setback(own))) }
+                (body(voice, &own_proposal::build_review(own)))
                 @if own.is_retry_useful() {
                     form method="post" action="do" {
                         (hidden("id", &own.change.id.to_string())) (hidden("back", "inbox")) (signature(&signer))
                         button .secondary name="act" value="retry" {
-                            (own_proposal::retry_action(own))
+                            (own_proposal::retry_button_label(own))
                         }
                     }
                 }
@@ -53,5 +53,5 @@ fn objection(console: &Console<'_>, ObjectedProposal { page_id, review, .. }: &O
         p { a href=(card) { "Correct it, or take it back" } }
     };
     let subject = format!("objections {} {objections}", review.id);
-    console.dismissible(&subject, notice(Tone::Notice, own_proposal::OBJECTION, contents))
+    console.dismissible(&subject, notice(Tone::Notice, own_proposal::OBJECTION_HEADING, contents))
 }

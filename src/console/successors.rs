@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     form::Input,
-    markup::{Tone, bare, clean, counted, link, plain, time},
+    markup::{Tone, bare, sanitize, counted, link, plain, time},
     proposals::hidden,
     ui::{self, command},
 };
@@ -16,7 +16,7 @@ use crate::{
     },
     client::Client,
     page::outside_use::OutsideUse,
-    text::successors::{Card, CardLine, CardWriter},
+    text::successors::{SuccessorCard, CardLine, CardWriter},
     time::Timestamp,
 };
 
@@ -113,7 +113,7 @@ pub(super) fn cards(console: &Console<'_>, succession: &Succession) -> Markup {
         @if successors.count > 0 {
             div .successors .cards[successors.count > 1] {
                 @for successor in &successors.first {
-                    (card(&writer(console).card(succession, successor), decision_form(console, succession, successor)))
+                    (card(&writer(console).build_card(succession, successor), decision_form(console, succession, successor)))
                 }
             }
         }
@@ -121,7 +121,7 @@ pub(super) fn cards(console: &Console<'_>, succession: &Succession) -> Markup {
     }
 }
 
-fn card(card: &Card, form: Markup) -> Markup {
+fn card(card: &SuccessorCard, form: Markup) -> Markup {
     let body = html! {
         @for line in &card.lines {
             @match line {
@@ -216,7 +216,7 @@ fn missed_changes(console: &mut Console<'_>, succession: &Succession) -> Markup 
             }
         }
     };
-    card(&writer(console).missed_changes(&succession.name, &changes), buttons)
+    card(&writer(console).build_missed_changes_card(&succession.name, &changes), buttons)
 }
 
 fn missed_removals(console: &Console<'_>, succession: &Succession) -> Markup {
@@ -237,7 +237,7 @@ fn missed_removals(console: &Console<'_>, succession: &Succession) -> Markup {
             button .secondary name="act" value="dismiss-missed" { "Dismiss the old page's changes" }
         }
     };
-    card(&writer(console).missed_removals(succession), buttons)
+    card(&writer(console).build_missed_removals_card(succession), buttons)
 }
 
 fn renew_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
@@ -268,7 +268,7 @@ fn renew_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Mar
                             label .check {
                                 input type="checkbox" name="without" value=(member.key) checked[form.has("without", &member.key)];
                                 span {
-                                    (clean(&console.people.name(&member.key)))
+                                    (sanitize(&console.people.name(&member.key)))
                                     @if let Some(seen) = member.last_met { span .dim { ", last seen " (time(Timestamp(seen), console.now)) } }
                                 }
                             }

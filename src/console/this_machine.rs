@@ -15,8 +15,8 @@ use crate::{
     },
     os::platform::Platform,
     text::{
-        capitalized,
-        problem::{details, headline, worst},
+        capitalize,
+        problem::{listed_problems, headline, find_worst_problem},
     },
     util::plural::joined,
 };
@@ -42,13 +42,13 @@ pub(crate) fn trouble(console: &Console<'_>, report: &NodeStatus) -> Markup {
         !console.joins.is_empty()
             && matches!(problem.kind, ProblemKind::PageMissing { is_out_of_space: false, .. })
     };
-    let error = worst(&report.problems).filter(|problem| {
+    let error = find_worst_problem(&report.problems).filter(|problem| {
         report.daemon.is_some() && problem.severity == Severity::Error && !is_awaited(problem)
     });
     html! {
         @if let Some(error) = error {
             (ui::notice(Tone::Bad, "Something is wrong on this machine", html! {
-                p { (sentence(&capitalized(headline(error).text))) ". " a href="#machine" { "Show the details" } }
+                p { (sentence(&capitalize(headline(error).text))) ". " a href="#machine" { "Show the details" } }
             }))
         }
     }
@@ -65,7 +65,7 @@ fn urgent<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem>
                     Some(InternalProblem::Absences { .. } | InternalProblem::SilentVoters { .. })
                 ))
     };
-    let asking = details(&report.problems).filter(|problem| {
+    let asking = listed_problems(&report.problems).filter(|problem| {
         notices::tone(problem) == Tone::Notice
             && !notices::is_dismissed(console, problem)
             && !has_own_notice(problem)
@@ -81,7 +81,7 @@ pub(crate) fn warnings(console: &Console<'_>, report: &NodeStatus) -> Markup {
 /// The card at the end of the home view. `example` is a name of the user's page.
 pub(crate) fn card(console: &Console<'_>, report: &NodeStatus, example: Option<&str>) -> Markup {
     let urgent = urgent(console, report);
-    let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = details(&report.problems)
+    let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = listed_problems(&report.problems)
         .filter(|problem| !urgent.contains(problem))
         .partition(|problem| notices::is_dismissed(console, problem));
     let state = match report.daemon {
@@ -123,7 +123,7 @@ fn programs(machine: &Machine, example: Option<&str>) -> Markup {
         }
         @if !machine.root_line.is_empty() {
             @let summary = match example {
-                Some(host) => format!("Make https://{} work in every program", crate::text::bare(host)),
+                Some(host) => format!("Make https://{} work in every program", crate::text::display_domain(host)),
                 None => "Let every program use djdns".to_owned(),
             };
             (ui::fold(&summary, html! { div .stack { (line) } }))

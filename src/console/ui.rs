@@ -21,7 +21,7 @@
 use maud::{Markup, html};
 
 pub(crate) use super::icon::{Icon, icon};
-use super::markup::{Tone, clean, plain, typed_line};
+use super::markup::{Tone, sanitize, plain, typed_line};
 
 /// The heading of a view, a sentence below it, and the view's main buttons. Both may be empty.
 pub(crate) fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {
@@ -44,9 +44,9 @@ pub(crate) fn back_link(href: &str, text: &str) -> Markup {
 /// Links to the parts of a view: address, text, and whether the part is shown.
 pub(crate) fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Markup {
     html! {
-        nav .tabs aria-label=(clean(label)) {
+        nav .tabs aria-label=(sanitize(label)) {
             @for (href, text, is_current) in tabs {
-                a href=(href) aria-current=[is_current.then_some("page")] { (clean(text)) }
+                a href=(href) aria-current=[is_current.then_some("page")] { (sanitize(text)) }
             }
         }
     }
@@ -101,7 +101,7 @@ pub(crate) fn avatar(name: &str) -> Markup {
 
 /// A coloured dot with words, such as "On".
 pub(crate) fn status(tone: Tone, words: &str) -> Markup {
-    html! { span class={ "status " (tone) } { (clean(words)) } }
+    html! { span class={ "status " (tone) } { (sanitize(words)) } }
 }
 
 /// A message in a box: a success, a warning ([`Tone::Notice`]), an error, or information ([`Tone::Dim`]).
@@ -130,8 +130,8 @@ pub(crate) fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Mark
     html! {
         div .empty {
             (tile(symbol, Tone::Dim))
-            p .empty-title { (clean(title)) }
-            @if !text.is_empty() { p { (clean(text)) } }
+            p .empty-title { (sanitize(title)) }
+            @if !text.is_empty() { p { (sanitize(text)) } }
             @if !next.0.is_empty() { div .buttons { (next) } }
         }
     }
@@ -143,26 +143,26 @@ pub(crate) fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Mark
 pub(crate) fn field(label: &str, control: Markup, hint: &str, error: &str) -> Markup {
     html! {
         label .field .invalid[!error.is_empty()] {
-            span .label { (clean(label)) }
+            span .label { (sanitize(label)) }
             (control)
             @if !error.is_empty() { span .error role="alert" { (super::markup::sentence(error)) } }
-            @if !hint.is_empty() { span .hint { (clean(hint)) } }
+            @if !hint.is_empty() { span .hint { (sanitize(hint)) } }
         }
     }
 }
 
 /// Content that is hidden until its summary is clicked. Live updates keep it open.
 pub(crate) fn fold(summary: &str, body: Markup) -> Markup {
-    html! { details .fold { summary { (clean(summary)) } div { (body) } } }
+    html! { details .fold { summary { (sanitize(summary)) } div { (body) } } }
 }
 
 /// Text with a Copy button. `what` names it for screen readers, such as "the invitation".
 pub(crate) fn copy_box(what: &str, text: &str) -> Markup {
     html! {
         div .copy-box {
-            code { (clean(text)) }
+            code { (sanitize(text)) }
             button .secondary .small .needs-script type="button" data-copy {
-                (icon(Icon::Copy)) span { "Copy" } span .visually-hidden { " " (clean(what)) }
+                (icon(Icon::Copy)) span { "Copy" } span .visually-hidden { " " (sanitize(what)) }
             }
         }
     }
@@ -180,7 +180,7 @@ pub(crate) fn command_toggle(line: &str) -> Markup {
 
 /// A bar that shows how much is done.
 pub(crate) fn progress(label: &str, done: u64, total: u64) -> Markup {
-    html! { progress aria-label=(clean(label)) value=(done.min(total)) max=(total.max(1)) {} }
+    html! { progress aria-label=(sanitize(label)) value=(done.min(total)) max=(total.max(1)) {} }
 }
 
 /// A turning ring, for something that is in progress. The text next to it must say what.
@@ -190,7 +190,7 @@ pub(crate) fn spinner() -> Markup {
 
 /// A large number with its label, for a `.stats` row.
 pub(crate) fn stat(label: &str, value: &str) -> Markup {
-    html! { div .stat { span .figure { (clean(value)) } span .dim { (clean(label)) } } }
+    html! { div .stat { span .figure { (sanitize(value)) } span .dim { (sanitize(label)) } } }
 }
 
 /// The command that does the same as the adjacent part of the page, behind a toggle.

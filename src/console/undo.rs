@@ -8,7 +8,7 @@ use super::{
     proposals::{Voice, body, hidden, viewers},
     ui::{self, Icon, command, icon},
 };
-use crate::{api::sentence::ChangeReview, client::Result, text::undo::NO_PROPOSAL};
+use crate::{api::sentence::ChangeReview, client::Result, text::undo::NO_PROPOSAL_MESSAGE};
 
 const TITLE: &str = "Undo your latest proposal";
 
@@ -21,7 +21,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         let text = "Proposals that you have taken back do not count.";
         return Ok(View::new(
             TITLE,
-            html! { (header) (ui::empty(Icon::Undo, NO_PROPOSAL, text, html! {})) },
+            html! { (header) (ui::empty(Icon::Undo, NO_PROPOSAL_MESSAGE, text, html! {})) },
         ));
     };
     let is_author = |own: &&OwnKey| own.public.raw() == undo.proposal.author;

@@ -12,8 +12,8 @@ use crate::{
     client::Result,
     os::platform::Platform,
     text::{
-        capitalized,
-        uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST, ROOT_FIRST},
+        capitalize,
+        uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST_ADVICE, NEEDS_ADMIN_MESSAGE},
     },
 };
 
@@ -58,7 +58,7 @@ fn content(console: &Console<'_>, installation: &Installation) -> Markup {
     html! {
         @if !installation.clubs.is_empty() {
             (ui::notice(Tone::Notice, "You are still a member", html! {
-                p { (LEAVE_FIRST) }
+                p { (LEAVE_FIRST_ADVICE) }
                 div .buttons {
                     @for (club, id) in &installation.clubs {
                         a .button .secondary href=(link("page", &[("id", id), ("show", "people")])) { (icon(Icon::Leave)) "Leave " (plain(club)) }
@@ -70,7 +70,7 @@ fn content(console: &Console<'_>, installation: &Installation) -> Markup {
         @if !optional.is_empty() { (ui::card("This stays, unless you delete it below", html! {}, rows(&optional))) }
         @if installation.needs_root_first() {
             (ui::notice(Tone::Notice, "An administrator has to begin", html! {
-                p { (ROOT_FIRST) " Paste this line into " (terminal) ", and then reload this page." }
+                p { (NEEDS_ADMIN_MESSAGE) " Paste this line into " (terminal) ", and then reload this page." }
                 (ui::copy_box("the line for the terminal", &installation.root_command()))
             }))
         } @else {
@@ -90,7 +90,7 @@ fn rows(items: &[&InstalledItem]) -> Markup {
     html! {
         ul .rows {
             @for item in items {
-                @let title = if item.kind == InstalledItemKind::Nameserver { item.title().to_owned() } else { capitalized(item.title()) };
+                @let title = if item.kind == InstalledItemKind::Nameserver { item.title().to_owned() } else { capitalize(item.title()) };
                 (ui::row(html! {}, html! { (title) }, html! {
                     @if let Some(path) = &item.path { code { (plain(&path.to_string_lossy())) } }
                     @if let Some(remedy) = item.remedy() { p { "You have to do this yourself. " (sentence(&remedy)) } }

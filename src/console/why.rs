@@ -14,7 +14,7 @@ use crate::{
     client::Result,
     hooks::Features,
     page::{name::Name, record::RecordType},
-    text::{bare, people::Describe},
+    text::{display_domain, people::DisplayWithNames},
     time::lasted,
 };
 
@@ -51,7 +51,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let types = html! {
         select name="type" aria-invalid=[invalid(type_error)] {
             @for rtype in TYPES { option selected[rtype == chosen] { (rtype) } }
-            @if !TYPES.contains(&chosen) { option selected { (super::markup::clean(chosen)) } }
+            @if !TYPES.contains(&chosen) { option selected { (super::markup::sanitize(chosen)) } }
         }
     };
     let main = html! {
@@ -113,7 +113,7 @@ fn answers(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
         AnswerStatus::Unknown => (Tone::Dim, "unknown", ""),
     };
     let body = html! {
-        @if let Some(target) = resolved.missing_target() {
+        @if let Some(target) = resolved.missing_alias_target() {
             (notice(Tone::Notice, "This alias leads nowhere", html! { p { (plain(&target)) " does not exist." } }))
         }
         @if is_found {
@@ -124,7 +124,7 @@ fn answers(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
                     tbody {
                         @for row in &resolved.records {
                             tr {
-                                td .data { (plain(&bare(&row.name))) }
+                                td .data { (plain(&display_domain(&row.name))) }
                                 td { span .badge .dim { (row.rtype) } }
                                 td .data { code { (plain(&row.data)) } }
                                 td .number .dim { (lasted(row.ttl.into())) }
@@ -140,9 +140,9 @@ fn answers(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
                 rcode => { "The query failed (" (rcode) ")." },
             } }
         }
-        (command(&["resolve", &bare(&resolved.name), &resolved.rtype.to_string(), "--trace"]))
+        (command(&["resolve", &display_domain(&resolved.name), &resolved.rtype.to_string(), "--trace"]))
     };
-    card(&bare(&resolved.name), badge(tone, state), body)
+    card(&display_domain(&resolved.name), badge(tone, state), body)
 }
 
 /// Who has set or removed the name, and why.
@@ -180,20 +180,20 @@ fn path(console: &Console<'_>, resolved: &LookupResult, explanation: &NameExplan
         }
         @for step in &resolved.pages {
             @if let Some(why) = &step.stale {
-                (notice(Tone::Dim, &format!("{} may be out of date", page_name(step)), fold("Details", html! { p { (sentence(&why.named(console.people))) } })))
+                (notice(Tone::Dim, &format!("{} may be out of date", page_name(step)), fold("Details", html! { p { (sentence(&why.to_string_with_names(console.people))) } })))
             }
         }
         @if !is_settled && !reasons.0.is_empty() { div .stack { (reasons) } }
         @if is_settled || !proofs.0.is_empty() {
             (fold("Technical details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
         }
-        (command(&["explain", &bare(&explanation.name)]))
+        (command(&["explain", &display_domain(&explanation.name)]))
     };
     card("Where the answer comes from", html! {}, body)
 }
 
 fn page_name(step: &LookupPathPage) -> String {
-    if step.name.is_root() { "The root page".to_owned() } else { bare(&step.name) }
+    if step.name.is_root() { "The root page".to_owned() } else { display_domain(&step.name) }
 }
 
 fn page_row(step: &LookupPathPage, above: Option<&LookupPathPage>) -> Markup {
@@ -263,7 +263,7 @@ fn request_form(console: &Console<'_>, explanation: &NameExplanation, seats: &[O
         field(label, control, "", error.unwrap_or_default())
     };
     let body = html! {
-        p .dim { "The members of " (plain(&bare(&page.name))) " decide." }
+        p .dim { "The members of " (plain(&display_domain(&page.name))) " decide." }
         @if !keys.is_empty() {
             form method="post" action="do" {
                 (form.marker()) (hidden("page", &page.page.to_string())) (hidden("owner", owner)) (hidden("type", "A"))
@@ -275,7 +275,7 @@ fn request_form(console: &Console<'_>, explanation: &NameExplanation, seats: &[O
                 button name="act" value=(act) { (label) }
             }
         }
-        (command(&[verb, &bare(&page.name), "set", owner, "A", "ADDRESS"]))
+        (command(&[verb, &display_domain(&page.name), "set", owner, "A", "ADDRESS"]))
     };
     card("Do you want this name?", html! {}, body)
 }

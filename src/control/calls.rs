@@ -200,7 +200,7 @@ declare_calls! {
 declare_calls! {
     stage(genesis: Option<Rdata>, entries: Vec<Rdata>, said: Vec<(u8, Rdata)>) -> ()
         = Request::Stage { genesis, entries, said }, Answer::Staged => ();
-    import_staged() -> Carried = Request::Carry, Answer::PageData(data) => data.into_carried()?;
+    import_staged() -> Carried = Request::Carry, Answer::PageData(data) => data.into_import_report()?;
     found_staged() -> PageSummary = Request::Found, Answer::PageData(data) => data.into_committed()?;
     /// Replies with `None` if the page is stored here.
     trust(name: Name, page: Id) -> Option<Joining>
@@ -213,7 +213,7 @@ declare_calls! {
     keep_history(page: &str, is_whole: Option<bool>) -> bool
         = Request::KeepHistory { page: page.into(), is_whole }, Answer::KeepsHistory(is_whole) => is_whole;
     choose_seal(page: &str, seal: &str) -> Chosen
-        = Request::Choose { page: page.into(), seal: seal.into() }, Answer::PageData(data) => data.into_chosen()?;
+        = Request::Choose { page: page.into(), seal: seal.into() }, Answer::PageData(data) => data.into_fork_choice()?;
     /// Replies whether the node had been waiting.
     confirm_page(page: &str) -> bool = Request::Confirm { page: page.into() }, Answer::Confirmed(waited) => waited;
     forget(page: &str, untrust: bool) -> Forgotten
@@ -242,30 +242,30 @@ declare_calls! {
         = Request::OpenAlready { page: page.into(), changes }, Answer::OpenAlready(open) => open;
     admissions(page: &str) -> OpenAdmissions = Request::Admissions { page: page.into() }, Answer::Admissions(open) => open;
     withdraw_request(withdrawals: Vec<Rdata>) -> Petition
-        = Request::Internal(InternalRequest::Withdraw(withdrawals)), Answer::Decisions(ProposalAnswer::Petition(one, _)) => one.described();
+        = Request::Internal(InternalRequest::Withdraw(withdrawals)), Answer::Decisions(ProposalAnswer::Petition(one, _)) => one.with_text_fields();
     send_petition_on_arrival(petition: Rdata) -> () = Request::AskOnArrival { petition }, Answer::Staged => ();
 }
 
 declare_calls! {
     within Request::Decisions, Answer::Decisions;
     proposals(page: &str, all: bool, after: usize) -> ProposalList
-        = ProposalRequest::List { page: page.into(), all, after }, ProposalAnswer::List(list) => list.described();
+        = ProposalRequest::List { page: page.into(), all, after }, ProposalAnswer::List(list) => list.with_text_fields();
     proposal(page: &str, prefix: &str) -> ProposalList
-        = ProposalRequest::Find { page: page.into(), prefix: prefix.into() }, ProposalAnswer::Found(list) => list.described();
+        = ProposalRequest::Find { page: page.into(), prefix: prefix.into() }, ProposalAnswer::Found(list) => list.with_text_fields();
     batch(page: &str, prefix: &str) -> ProposalList
-        = ProposalRequest::Batch { page: page.into(), prefix: prefix.into() }, ProposalAnswer::Found(list) => list.described();
-    inbox(key: RawKey) -> Inbox = ProposalRequest::Inbox { key }, ProposalAnswer::Inbox(inbox) => inbox.described();
-    send_petition(petition: Rdata) -> Petition = ProposalRequest::Ask { petition }, ProposalAnswer::Petition(one, _) => one.described();
-    refuse_petition(refusal: Rdata) -> Petition = ProposalRequest::Refuse { refusal }, ProposalAnswer::Petition(one, _) => one.described();
+        = ProposalRequest::Batch { page: page.into(), prefix: prefix.into() }, ProposalAnswer::Found(list) => list.with_text_fields();
+    inbox(key: RawKey) -> Inbox = ProposalRequest::Inbox { key }, ProposalAnswer::Inbox(inbox) => inbox.with_text_fields();
+    send_petition(petition: Rdata) -> Petition = ProposalRequest::Ask { petition }, ProposalAnswer::Petition(one, _) => one.with_text_fields();
+    refuse_petition(refusal: Rdata) -> Petition = ProposalRequest::Refuse { refusal }, ProposalAnswer::Petition(one, _) => one.with_text_fields();
     /// Replies with the petition, and the statement of its author.
     petition(prefix: &str) -> (Petition, Rdata)
-        = ProposalRequest::Petition { prefix: prefix.into() }, ProposalAnswer::Petition(one, signed) => (one.described(), signed);
+        = ProposalRequest::Petition { prefix: prefix.into() }, ProposalAnswer::Petition(one, signed) => (one.with_text_fields(), signed);
     petitions(page: &str, all: bool) -> PetitionList
-        = ProposalRequest::Petitions { page: page.into(), all }, ProposalAnswer::Petitions(list) => list.described();
+        = ProposalRequest::Petitions { page: page.into(), all }, ProposalAnswer::Petitions(list) => list.with_text_fields();
     draft_request(page: &str, author: RawKey, owners: Vec<Owner>) -> RequestDraft
         = ProposalRequest::DraftRequest { page: page.into(), author, owners }, ProposalAnswer::RequestDraft(draft) => draft;
     fetch_for_request(name: Name, page: Id) -> Option<crate::api::page::JoinProgress> = ProposalRequest::FetchForRequest { name, page }, ProposalAnswer::Fetched(joining) => joining;
-    own_petitions() -> Vec<Petition> = ProposalRequest::OwnPetitions, ProposalAnswer::Petitions(list) => list.described().petitions;
+    own_petitions() -> Vec<Petition> = ProposalRequest::OwnPetitions, ProposalAnswer::Petitions(list) => list.with_text_fields().petitions;
 }
 
 // News for members.

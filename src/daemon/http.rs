@@ -30,8 +30,8 @@ use crate::{
     limits::METRICS_PAGES_MAX,
     node::Node,
     text::{
-        people::{Describe, People},
-        problem::{details, summary},
+        people::{DisplayWithNames, DisplayNames},
+        problem::{listed_problems, summarize_health},
     },
     time::Timestamp,
 };
@@ -109,11 +109,11 @@ impl StatusProvider for StatusSource {
             (key, name)
         };
         let people =
-            People::new(keys::list_key_names(&self.node).into_iter().map(with_key)).with_whole_keys();
-        let words = [summary(&report.problems)]
+            DisplayNames::new(keys::list_key_names(&self.node).into_iter().map(with_key)).with_full_keys();
+        let words = [summarize_health(&report.problems)]
             .into_iter()
-            .chain(details(&report.problems).map(|problem| problem.named(&people)))
-            .map(|sentence| crate::text::plain_text::one_line(&sentence))
+            .chain(listed_problems(&report.problems).map(|problem| problem.to_string_with_names(&people)))
+            .map(|sentence| crate::text::plain_text::join_lines(&sentence))
             .collect();
         Health { serves: report.resolves, words }
     }

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     api::problem::{Problem, ProblemKind},
     limits::{OUTPUT_FLUSH_TIME, OUTPUT_QUEUE_BYTES_MAX, SERVICE_LOG_BYTES_MAX},
-    text::plain_text::one_line,
+    text::plain_text::join_lines,
 };
 
 static QUEUE: OnceLock<OutputQueue> = OnceLock::new();
@@ -46,7 +46,7 @@ impl Write for LogOutput {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // Each write is one event. A second line would have no time or level, and be a separate entry in the journal.
         let has_lines = bytes.trim_ascii_end().contains(&b'\n');
-        let joined = has_lines.then(|| one_line(&String::from_utf8_lossy(bytes)) + "\n");
+        let joined = has_lines.then(|| join_lines(&String::from_utf8_lossy(bytes)) + "\n");
         write_lines(joined.as_ref().map_or(bytes, String::as_bytes));
         Ok(bytes.len())
     }

@@ -26,7 +26,7 @@ use crate::{
     http::Http,
     os::{platform::Platform, port_owner, privileges, service_manager},
     peers::sockets::PeerSockets,
-    text::problem::at_start,
+    text::problem::format_for_startup,
 };
 
 /// All bound sockets, with notices about those that could not be bound.
@@ -116,7 +116,7 @@ impl BoundSockets {
     /// Prints the notices.
     pub(super) fn print_notices(&self, options: &ServeOptions) {
         for problem in &self.problems {
-            log_output::write_line(&format!("djdns: {}", at_start(problem)));
+            log_output::write_line(&format!("djdns: {}", format_for_startup(problem)));
         }
         for absent in options.dns.iter().filter(|address| !is_present(address.ip())) {
             log_output::write_line(&format!(

@@ -28,14 +28,14 @@ pub(crate) struct Toolbox {
 pub(crate) struct Tool {
     pub(crate) name: &'static str,
     pub(crate) description: &'static str,
-    pub(crate) effect: Effect,
-    pub(crate) parameters: &'static [Parameter],
-    pub(crate) run: fn(&mut Call) -> Result<Value>,
+    pub(crate) effect: ToolEffect,
+    pub(crate) parameters: &'static [ToolParameter],
+    pub(crate) run: fn(&mut ToolCall) -> Result<Value>,
 }
 
 /// The effect of a tool. An assistant decides by this whether to ask its user first.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub(crate) enum ToolEffect {
     Reads,
     /// It sends something to other people, or changes the state of messages and tasks.
     Acts,
@@ -46,14 +46,14 @@ pub(crate) enum Effect {
 }
 
 /// An argument of a tool.
-pub(crate) struct Parameter {
+pub(crate) struct ToolParameter {
     name: &'static str,
-    kind: Kind,
+    kind: ToolParameterType,
     is_required: bool,
     description: &'static str,
 }
 
-pub(crate) enum Kind {
+pub(crate) enum ToolParameterType {
     Text,
     OneOf(&'static [&'static str]),
     /// A whole number from 0 to this maximum.
@@ -61,24 +61,24 @@ pub(crate) enum Kind {
     Flag,
 }
 
-pub(crate) const fn required(
+pub(crate) const fn required_parameter(
     name: &'static str,
-    kind: Kind,
+    kind: ToolParameterType,
     description: &'static str,
-) -> Parameter {
-    Parameter { name, kind, is_required: true, description }
+) -> ToolParameter {
+    ToolParameter { name, kind, is_required: true, description }
 }
 
-pub(crate) const fn optional(
+pub(crate) const fn optional_parameter(
     name: &'static str,
-    kind: Kind,
+    kind: ToolParameterType,
     description: &'static str,
-) -> Parameter {
-    Parameter { name, kind, is_required: false, description }
+) -> ToolParameter {
+    ToolParameter { name, kind, is_required: false, description }
 }
 
 /// One call of a tool, with checked arguments.
-pub(crate) struct Call<'a> {
+pub(crate) struct ToolCall<'a> {
     pub(crate) client: Client,
     pub(crate) toolbox: &'a Toolbox,
     arguments: &'a Map<String, Value>,
@@ -86,29 +86,29 @@ pub(crate) struct Call<'a> {
     pub(crate) may_wait: &'a dyn Fn() -> bool,
 }
 
-impl<'a> Call<'a> {
-    pub(crate) fn text(&self, name: &str) -> Option<&'a str> {
+impl<'a> ToolCall<'a> {
+    pub(crate) fn text_argument(&self, name: &str) -> Option<&'a str> {
         self.arguments.get(name)?.as_str()
     }
 
     /// An argument that the tool requires.
-    pub(crate) fn given(&self, name: &str) -> &'a str {
-        self.text(name).unwrap_or_default()
+    pub(crate) fn required_argument(&self, name: &str) -> &'a str {
+        self.text_argument(name).unwrap_or_default()
     }
 
-    pub(crate) fn number(&self, name: &str) -> Option<u64> {
+    pub(crate) fn number_argument(&self, name: &str) -> Option<u64> {
         self.arguments.get(name)?.as_u64()
     }
 
-    pub(crate) fn flag(&self, name: &str) -> bool {
+    pub(crate) fn flag_argument(&self, name: &str) -> bool {
         self.arguments.get(name).is_some_and(|value| *value == true)
     }
 }
 
 /// Collects the client's warnings for the result.
-struct Notes(Arc<Mutex<Vec<String>>>);
+struct WarningCollector(Arc<Mutex<Vec<String>>>);
 
-impl Ui for Notes {
+impl Ui for WarningCollector {
     fn note(&self, message: &str) {
         lock(&self.0).push(message.to_owned());
     }
@@ -118,34 +118,34 @@ impl Toolbox {
     fn tools(&self) -> impl Iterator<Item = &'static Tool> {
         let may_propose = self.proposer.is_some();
         let all = pages::TOOLS.iter().chain(Features::TOOLS.iter().copied().flatten());
-        all.filter(move |tool| may_propose || tool.effect != Effect::Proposes)
+        all.filter(move |tool| may_propose || tool.effect != ToolEffect::Proposes)
     }
 
     /// The descriptions for `tools/list`.
-    pub(super) fn list(&self) -> Value {
+    pub(super) fn describe_tools(&self) -> Value {
         self.tools().map(Tool::describe).collect()
     }
 
     /// Calls a tool. Returns `None` if there is no such tool.
-    pub(super) fn call(
+    pub(super) fn call_tool(
         &self,
         name: &str,
         arguments: &Map<String, Value>,
         may_wait: &dyn Fn() -> bool,
     ) -> Option<std::result::Result<Value, String>> {
         let tool = self.tools().find(|tool| tool.name == name)?;
-        let arguments = &tool.normalize(arguments.clone());
+        let arguments = &tool.normalize_arguments(arguments.clone());
         let notes: Arc<Mutex<Vec<String>>> = Arc::default();
         // Without a daemon a client locks the data directory, so it lives for one call.
-        let client = Client::new(self.options.clone()).with_ui(Notes(notes.clone()));
-        let mut call = Call { client, toolbox: self, arguments, may_wait };
-        let result = tool.check(arguments).and_then(|()| (tool.run)(&mut call));
+        let client = Client::new(self.options.clone()).with_ui(WarningCollector(notes.clone()));
+        let mut call = ToolCall { client, toolbox: self, arguments, may_wait };
+        let result = tool.validate_arguments(arguments).and_then(|()| (tool.run)(&mut call));
         let notes = lock(&notes).clone();
-        Some(result.map_err(|error| visible(&error.to_string())).map(|mut value| {
+        Some(result.map_err(|error| reveal_hidden_chars(&error.to_string())).map(|mut value| {
             if !notes.is_empty() {
                 value["warnings"] = json!({ "untrusted": notes });
             }
-            make_visible(&mut value);
+            reveal_hidden_chars_in_json(&mut value);
             value
         }))
     }
@@ -153,12 +153,12 @@ impl Toolbox {
 
 impl Tool {
     fn describe(&self) -> Value {
-        let property = |parameter: &Parameter| {
+        let property = |parameter: &ToolParameter| {
             let mut schema = match parameter.kind {
-                Kind::Text => json!({ "type": "string" }),
-                Kind::OneOf(words) => json!({ "type": "string", "enum": words }),
-                Kind::Number(most) => json!({ "type": "integer", "minimum": 0, "maximum": most }),
-                Kind::Flag => json!({ "type": "boolean" }),
+                ToolParameterType::Text => json!({ "type": "string" }),
+                ToolParameterType::OneOf(words) => json!({ "type": "string", "enum": words }),
+                ToolParameterType::Number(most) => json!({ "type": "integer", "minimum": 0, "maximum": most }),
+                ToolParameterType::Flag => json!({ "type": "boolean" }),
             };
             schema["description"] = parameter.description.into();
             (parameter.name.to_owned(), schema)
@@ -175,25 +175,25 @@ impl Tool {
                 "additionalProperties": false,
             },
             "annotations": {
-                "readOnlyHint": self.effect == Effect::Reads,
-                "destructiveHint": self.effect == Effect::Destroys,
+                "readOnlyHint": self.effect == ToolEffect::Reads,
+                "destructiveHint": self.effect == ToolEffect::Destroys,
                 "openWorldHint": true,
             },
         })
     }
 
     /// Reads arguments as assistants write them: `""` for an omitted argument, and `0.0` or `"0"` for an integer.
-    fn normalize(&self, mut arguments: Map<String, Value>) -> Map<String, Value> {
-        for Parameter { name, kind, is_required, .. } in self.parameters {
+    fn normalize_arguments(&self, mut arguments: Map<String, Value>) -> Map<String, Value> {
+        for ToolParameter { name, kind, is_required, .. } in self.parameters {
             let Some(value) = arguments.get_mut(*name) else { continue };
             let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             let meant = match kind {
                 _ if text.is_empty() && !is_required => Some(Value::Null),
-                Kind::Number(_) => {
+                ToolParameterType::Number(_) => {
                     text.strip_suffix(".0").unwrap_or(&text).parse::<u64>().ok().map(Value::from)
                 }
-                Kind::Flag => text.parse::<bool>().ok().map(Value::from),
-                Kind::Text | Kind::OneOf(_) => None,
+                ToolParameterType::Flag => text.parse::<bool>().ok().map(Value::from),
+                ToolParameterType::Text | ToolParameterType::OneOf(_) => None,
             };
             if let Some(meant) = meant {
                 *value = meant;
@@ -203,7 +203,7 @@ impl Tool {
     }
 
     /// Checks arguments against the schema of [`Tool::describe`]. `null` counts as left out.
-    fn check(&self, arguments: &Map<String, Value>) -> Result<()> {
+    fn validate_arguments(&self, arguments: &Map<String, Value>) -> Result<()> {
         let names: Vec<&str> = self.parameters.iter().map(|parameter| parameter.name).collect();
         if let Some(name) = arguments.keys().find(|name| !names.contains(&name.as_str())) {
             let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
@@ -212,18 +212,18 @@ impl Tool {
                 self.name
             )));
         }
-        for Parameter { name, kind, is_required, .. } in self.parameters {
+        for ToolParameter { name, kind, is_required, .. } in self.parameters {
             let value = arguments.get(*name).unwrap_or(&Value::Null);
             let expected = match kind {
                 _ if value.is_null() && !is_required => continue,
-                Kind::Text if !value.is_string() => "a string".to_owned(),
-                Kind::OneOf(words) if !words.iter().any(|word| value == word) => {
+                ToolParameterType::Text if !value.is_string() => "a string".to_owned(),
+                ToolParameterType::OneOf(words) if !words.iter().any(|word| value == word) => {
                     format!("one of {}", words.join(", "))
                 }
-                Kind::Number(most) if value.as_u64().is_none_or(|number| number > *most) => {
+                ToolParameterType::Number(most) if value.as_u64().is_none_or(|number| number > *most) => {
                     format!("a whole number from 0 to {most}")
                 }
-                Kind::Flag if !value.is_boolean() => "true or false".to_owned(),
+                ToolParameterType::Flag if !value.is_boolean() => "true or false".to_owned(),
                 _ => continue,
             };
             return Err(ClientError::invalid(format!("the argument `{name}` must be {expected}")));
@@ -232,18 +232,18 @@ impl Tool {
     }
 }
 
-fn make_visible(value: &mut Value) {
+fn reveal_hidden_chars_in_json(value: &mut Value) {
     match value {
-        Value::String(text) => *text = visible(text),
-        Value::Array(values) => values.iter_mut().for_each(make_visible),
-        Value::Object(fields) => fields.values_mut().for_each(make_visible),
+        Value::String(text) => *text = reveal_hidden_chars(text),
+        Value::Array(values) => values.iter_mut().for_each(reveal_hidden_chars_in_json),
+        Value::Object(fields) => fields.values_mut().for_each(reveal_hidden_chars_in_json),
         _ => {}
     }
 }
 
 /// Replaces the characters that an assistant would read but its user cannot see: controls, bidi marks, zero-width spaces
 /// and operators, Unicode tags and the supplementary variation selectors. Scripts and emoji need the joiners.
-fn visible(text: &str) -> String {
+fn reveal_hidden_chars(text: &str) -> String {
     let is_hidden = |c: char| {
         c.is_control() && !matches!(c, '\n' | '\r' | '\t')
             || is_bidi_control(c)

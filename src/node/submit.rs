@@ -24,7 +24,7 @@ use crate::{
     key::PublicKey,
     limits::SOFT_CHAIN_MAX,
     store::Record,
-    text::people::People,
+    text::people::DisplayNames,
 };
 
 pub(crate) type SubmitResult = Result<(), SubmitError>;
@@ -36,7 +36,7 @@ impl Node {
     /// # Errors
     /// [`Failure`], with no statement admitted.
     pub fn submit(&self, statements: &[Statement]) -> Result<(), Failure> {
-        self.try_submit(statements)?.map_err(|error| error.failure(&People::unnamed()))
+        self.try_submit(statements)?.map_err(|error| error.to_failure(&DisplayNames::unnamed()))
     }
 
     /// [`Node::submit`], which keeps a refusal as data if it may name a person.

@@ -21,7 +21,7 @@ pub use figures::{Flood, Spread};
 use network::{Network, STARTS};
 use page::{HOSTS, Stage};
 
-use crate::text::simulation::repeat_scale;
+use crate::text::simulation::scale_replay_command;
 
 /// The smallest and the largest number of nodes (choice: the hosts with some others, and what 8 GB hold).
 pub const NODES_MIN: usize = 20;
@@ -110,7 +110,7 @@ pub(crate) fn run_in_full(nodes: usize, seed: u64) -> Result<FullReport, String>
         costs,
         eclipse: eclipse?,
         sybil: sybil?,
-        again: repeat_scale(nodes, seed),
+        again: scale_replay_command(nodes, seed),
     };
     Ok(FullReport { report, loads })
 }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use serde::Deserialize;
 
-use crate::text::simulation::no_scenario;
+use crate::text::simulation::describe_unknown_scenario;
 
 /// The embedded scenarios: names and texts.
 pub const EMBEDDED: [(&str, &str); 25] = [
@@ -277,7 +277,7 @@ pub enum ScenarioRefusal {
     Toml { name: String, error: Box<toml::de::Error> },
     #[error("the scenario {name}: there is no {what} `{word}`")]
     Unknown { name: String, what: &'static str, word: String },
-    #[error("{}", no_scenario(.0))]
+    #[error("{}", describe_unknown_scenario(.0))]
     NoSuch(String),
 }
 

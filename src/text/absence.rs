@@ -4,10 +4,10 @@ use std::{fmt::Display, time::Duration};
 
 use super::{
     advice::Advice,
-    bare, page_title,
-    people::People,
-    sentence::number,
-    shell_word::{typed, typed_page},
+    display_domain, display_page_name,
+    people::DisplayNames,
+    sentence::format_number,
+    shell_word::{shell_quote, quote_page_name},
 };
 use crate::{
     api::{
@@ -31,7 +31,7 @@ const WHO_IS_KEPT: &str = "Loans do not carry over, so that keeps only the membe
     When the others return, djdns shows them how to join again";
 
 /// The word that means a member in a command: her name, or the first letters of her key if that name is unclear.
-pub(crate) fn member_word(key: &PublicKey, people: &People) -> String {
+pub(crate) fn member_command_argument(key: &PublicKey, people: &DisplayNames) -> String {
     let name = people.person(key);
     let is_unclear = name.starts_with('-') || name.ends_with(&format!(" ({})", key.stub()));
 
@@ -43,50 +43,50 @@ fn fits_line(command: &str) -> bool {
 }
 
 /// The command that proposes to remove these members.
-pub(crate) fn removal_command(page: &Name, members: &[PublicKey], people: &People) -> String {
-    let words = members.iter().map(|key| typed(member_word(key, people)));
-    format!("djdns people {} remove {}", typed_page(page), joined(words, " "))
+pub(crate) fn removal_command(page: &Name, members: &[PublicKey], people: &DisplayNames) -> String {
+    let words = members.iter().map(|key| shell_quote(member_command_argument(key, people)));
+    format!("djdns people {} remove {}", quote_page_name(page), joined(words, " "))
 }
 
 /// The command that proposes to remove these vanished members. It names them if they fit on a line.
 pub(crate) fn absent_removal_command(
     page: &Name,
     members: &[PublicKey],
-    people: &People,
+    people: &DisplayNames,
 ) -> String {
     let command = removal_command(page, members, people);
     if members.len() == 1 || fits_line(&command) {
         return command;
     }
-    format!("djdns people {} prune", typed_page(page))
+    format!("djdns people {} prune", quote_page_name(page))
 }
 
 /// The command that renews a page without these absent members. It names them if they are few.
-pub(crate) fn renewal_command(page: &Name, without: &[PublicKey], people: &People) -> String {
+pub(crate) fn renewal_command(page: &Name, without: &[PublicKey], people: &DisplayNames) -> String {
     if without.len() > RENEWAL_NAMES_MAX {
         return active_renewal_command(page);
     }
 
     let options =
-        without.iter().map(|key| format!(" --without {}", typed(member_word(key, people))));
-    format!("djdns page renew {}{}", typed_page(page), options.collect::<String>())
+        without.iter().map(|key| format!(" --without {}", shell_quote(member_command_argument(key, people))));
+    format!("djdns page renew {}{}", quote_page_name(page), options.collect::<String>())
 }
 
 /// The command that renews a page with the members who can sign and vote.
 pub(crate) fn active_renewal_command(page: impl Display) -> String {
-    format!("djdns page renew {} {ONLY_ACTIVE}", typed_page(page))
+    format!("djdns page renew {} {ONLY_ACTIVE}", quote_page_name(page))
 }
 
 /// Names the first of `count` members.
 fn first_members(named: impl Iterator<Item = String>, count: usize) -> String {
     let mut list = joined(named.take(LOAN_NAMES_MAX), ", ");
     if let more @ 1.. = count.saturating_sub(LOAN_NAMES_MAX) {
-        list += &format!(" and {} more", number(more));
+        list += &format!(" and {} more", format_number(more));
     }
     list
 }
 
-fn absent_list(absent: &[(PublicKey, Duration)], people: &People) -> String {
+fn absent_list(absent: &[(PublicKey, Duration)], people: &DisplayNames) -> String {
     let named = absent.iter().map(|(key, time)| {
         format!("{} (not seen for {})", people.person(key), lasted(time.as_secs()))
     });
@@ -94,14 +94,14 @@ fn absent_list(absent: &[(PublicKey, Duration)], people: &People) -> String {
 }
 
 /// Who is away, and what that means for the page.
-pub(crate) fn fact(
+pub(crate) fn describe_absences(
     page: &Name,
     risk: LockRisk,
     absent: &[(PublicKey, Duration)],
-    people: &People,
+    people: &DisplayNames,
 ) -> String {
     let absent_list = absent_list(absent, people);
-    let page = bare(page);
+    let page = display_domain(page);
 
     match risk {
         LockRisk::Growing => format!(
@@ -117,7 +117,7 @@ pub(crate) fn fact(
 }
 
 /// The remedy of a page that is locked, or is not yet. `command` is in backquotes.
-pub(crate) fn remedy(is_locked: bool, command: &str) -> String {
+pub(crate) fn describe_remedy(is_locked: bool, command: &str) -> String {
     if is_locked {
         let step = format!(
             "If they are permanently gone, renew the page with the remaining members: {command}"
@@ -129,49 +129,49 @@ pub(crate) fn remedy(is_locked: bool, command: &str) -> String {
 }
 
 impl LockWarning {
-    pub(crate) fn advice(&self, page: &Name, people: &People) -> Advice {
+    pub(crate) fn advice(&self, page: &Name, people: &DisplayNames) -> Advice {
         let step = match &self.step {
             _ if self.is_early => "Ask them to switch on a machine, or to lend their vote and seat. Keep this machine on, so that it hears them".to_owned(),
             LockRemedy::Remove(members) => {
-                remedy(false, &format!("`{}`", absent_removal_command(page, members, people)))
+                describe_remedy(false, &format!("`{}`", absent_removal_command(page, members, people)))
             }
             LockRemedy::Renew(_) if self.lenders_needed > 0 => {
-                remedy(true, &format!("`{}`", active_renewal_command(page)))
+                describe_remedy(true, &format!("`{}`", active_renewal_command(page)))
             }
             LockRemedy::Renew(without) => {
-                remedy(true, &format!("`{}`", renewal_command(page, without, people)))
+                describe_remedy(true, &format!("`{}`", renewal_command(page, without, people)))
             }
             LockRemedy::Vote => format!(
                 "Their removal is proposed. To see its votes: `djdns proposals {}`",
-                typed_page(page)
+                quote_page_name(page)
             ),
             LockRemedy::ReplaceMachines => format!(
                 "A member whose machine is lost for good runs `djdns host {} --old-node-lost` on another machine",
-                typed_page(page)
+                quote_page_name(page)
             ),
         };
 
-        let seats = if self.has_unlent_seats { UNLENT_SEATS } else { "" };
+        let seats = if self.has_unlent_seats { UNLENT_SEATS_NOTE } else { "" };
         let stranded = if self.stranded_seats > 0 { STRANDED_SEATS } else { "" };
 
         Advice::new(self.fact(page, people), seats.to_owned()).then(&step).then(stranded)
     }
 
-    fn fact(&self, page: &Name, people: &People) -> String {
+    fn fact(&self, page: &Name, people: &DisplayNames) -> String {
         if !self.has_margin {
-            return fact(page, self.risk, &self.absent, people);
+            return describe_absences(page, self.risk, &self.absent, people);
         }
         format!(
             "no machine has signed for {} in {} for a month. Away: {}",
             counted(self.stranded_seats, "lent seat"),
-            bare(page),
+            display_domain(page),
             absent_list(&self.absent, people)
         )
     }
 }
 
 impl SilentVoters {
-    pub(crate) fn advice(&self, page: &Name, people: &People) -> Advice {
+    pub(crate) fn advice(&self, page: &Name, people: &DisplayNames) -> Advice {
         let describe = |voter: &SilentVoter| {
             format!("{} ({})", people.person(&voter.key), percent(voter.share_bp))
         };
@@ -179,12 +179,12 @@ impl SilentVoters {
         let fact = if self.is_locked {
             format!(
                 "the members of {} can no longer be changed without the votes of {names}",
-                bare(page)
+                display_domain(page)
             )
         } else {
             format!(
                 "changes of the members of {} may fail without the votes of {names}",
-                bare(page)
+                display_domain(page)
             )
         };
 
@@ -206,7 +206,7 @@ impl SilentVoters {
     }
 
     /// Names as many members as fit on a line, because `prune` removes no one for not voting.
-    fn removal(&self, page: &Name, people: &People) -> String {
+    fn removal(&self, page: &Name, people: &DisplayNames) -> String {
         let mut removed: Vec<PublicKey> = self.strongest.iter().map(|voter| voter.key).collect();
         while removed.len() > 1 && !fits_line(&removal_command(page, &removed, people)) {
             removed.pop();
@@ -232,11 +232,11 @@ impl SilentVoters {
 
 pub(crate) const STRANDED_SEATS: &str = "If that machine is broken, its owner keeps the lent seats by restoring its backup with `restore --same-node`";
 
-pub(crate) const UNLENT_SEATS: &str =
+pub(crate) const UNLENT_SEATS_NOTE: &str =
     "A member who has lent only the vote, and not the seat, is still needed to make changes final";
 
 /// Warns a lender if `min_voters` needs every participant. A lent vote adds power but no voter (G1).
-pub(crate) fn all_must_vote(page: &PageReport) -> Option<String> {
+pub(crate) fn warn_if_all_must_vote(page: &PageReport) -> Option<String> {
     let members = page.summary.participants;
     let needs_all =
         |(name, value): &(String, u32)| name == "min_voters" && *value as usize >= members;
@@ -247,7 +247,7 @@ pub(crate) fn all_must_vote(page: &PageReport) -> Option<String> {
     Some(format!(
         "every proposal on {} still needs your own vote\n\
          A proposal needs {members} members who vote themselves. Add a member before you go away",
-        page_title(&page.summary.name)
+        display_page_name(&page.summary.name)
     ))
 }
 
@@ -260,7 +260,7 @@ mod tests {
     fn a_command_has_only_clear_names() {
         let keys = [1, 2, 3, 4].map(|n| SecretKey::from_seed(&[n; 32]).public());
         let names = ["dan".to_owned(), format!("ben ({})", keys[1].stub()), "--all".to_owned()];
-        let people = People::new(keys.iter().map(ToString::to_string).zip(names));
+        let people = DisplayNames::new(keys.iter().map(ToString::to_string).zip(names));
 
         let command = removal_command(&Name::parse("club").unwrap(), &keys, &people);
         let [_, ben, option, unnamed] = keys.map(|key| key.stub());
@@ -285,7 +285,7 @@ mod tests {
                 stranded_seats: 0,
                 has_margin: false,
             };
-            warning.advice(&Name::parse("club").unwrap(), &People::default())
+            warning.advice(&Name::parse("club").unwrap(), &DisplayNames::default())
         };
 
         let removal = advice(LockRemedy::Remove(keys.clone()), 0);
@@ -311,7 +311,7 @@ mod tests {
             is_locked: true,
         };
 
-        let advice = voters.advice(&Name::parse("club").unwrap(), &People::default());
+        let advice = voters.advice(&Name::parse("club").unwrap(), &DisplayNames::default());
         let commands: Vec<&str> = advice.remedy.split('`').skip(1).step_by(2).collect();
         let [removal, renewal] = commands[..] else { panic!("{advice}") };
         assert!(removal.starts_with("djdns people club remove ") && fits_line(removal));

@@ -7,11 +7,11 @@ use crate::{
 };
 
 /// Why a name outside the pages has no answer while the daemon is stopped.
-pub(crate) const NO_DAEMON: &str = "no page has this name, and only a running daemon queries upstream resolvers\n\
+pub(crate) const NO_DAEMON_MESSAGE: &str = "no page has this name, and only a running daemon queries upstream resolvers\n\
                                     `djdns status` says how to start it";
 
 /// What the overrides or the hosts file say about a name.
-pub(crate) fn local_entry(name: &Name, entry: &LocalEntry) -> String {
+pub(crate) fn describe_local_entry(name: &Name, entry: &LocalEntry) -> String {
     let file =
         if entry.is_override { "[overrides] in the configuration" } else { "the hosts file" };
     let place = match entry.owner == *name {
@@ -38,7 +38,7 @@ pub(crate) fn local_entry(name: &Name, entry: &LocalEntry) -> String {
 }
 
 /// The resolvers for a name of the home.
-pub(crate) fn home_network(resolvers: &[String]) -> String {
+pub(crate) fn describe_home_resolvers(resolvers: &[String]) -> String {
     format!(
         "the name belongs to the home, so queries go to this network's resolver: {}\n\
          Its answers are not validated",
@@ -47,7 +47,7 @@ pub(crate) fn home_network(resolvers: &[String]) -> String {
 }
 
 /// The prefixes of the addresses that DNS64 makes, and the resolver that has named them.
-pub(crate) fn dns64(prefixes: &[String], from: Option<&str>) -> String {
+pub(crate) fn describe_dns64(prefixes: &[String], from: Option<&str>) -> String {
     format!(
         "there is no IPv4 route, and the name has no IPv6 address, so DNS64 answers queries for AAAA\n\
          The addresses are in the NAT64 prefix {} (from {})",
@@ -57,7 +57,7 @@ pub(crate) fn dns64(prefixes: &[String], from: Option<&str>) -> String {
 }
 
 /// The upstream resolver or cache that has answered.
-pub(crate) fn origin(step: &ForwardTrace) -> String {
+pub(crate) fn describe_origin(step: &ForwardTrace) -> String {
     let upstream = step.by.as_ref().map_or("an upstream resolver", |(upstream, _)| upstream);
     let ago = step.by.as_ref().map_or_else(String::new, |(_, age)| format!(", {age} s ago"));
     match step.origin {
@@ -70,7 +70,7 @@ pub(crate) fn origin(step: &ForwardTrace) -> String {
 }
 
 /// The result of a query, its origin and its extended errors, each on one line.
-pub(crate) fn query_result(lookup: &LookupResult) -> String {
+pub(crate) fn describe_query_result(lookup: &LookupResult) -> String {
     let data: Vec<&str> = lookup.records.iter().map(|record| record.data.as_str()).collect();
     let colon = if data.is_empty() { "" } else { ": " };
     let result =
@@ -79,7 +79,7 @@ pub(crate) fn query_result(lookup: &LookupResult) -> String {
     // The extended error of a failure has the exact cause.
     let answered = lookup.forwarded.as_ref().filter(|step| step.origin != AnswerOrigin::Failed);
     let mut lines = vec![result];
-    lines.extend(answered.map(origin));
+    lines.extend(answered.map(describe_origin));
     lines.extend(lookup.note_texts());
     lines.join("\n")
 }

@@ -2,7 +2,7 @@
 
 use super::{
     advice::{Advice, advice},
-    shell_word::{typed, typed_page},
+    shell_word::{shell_quote, quote_page_name},
 };
 use crate::{
     api::carry_over::{PageBoundItem, CarryOverReport, PageReplacement},
@@ -16,44 +16,44 @@ use crate::{
 };
 
 /// The items that one message names (choice: a screen).
-const NAMED_MAX: usize = 20;
+const LISTED_ITEMS_MAX: usize = 20;
 
 /// What has moved, or `None` if nothing has.
-pub(crate) fn moved(carried: &CarryOverReport) -> Option<String> {
+pub(crate) fn describe_moved_items(carried: &CarryOverReport) -> Option<String> {
     let CarryOverReport { pages, moved, .. } = carried;
     let new_noun = |binding: &PageBoundItem| match binding {
         PageBoundItem::Share { name } => {
-            noun(&PageBoundItem::Share { name: pages.map_to_new_name(name).unwrap_or_else(|| name.clone()) })
+            describe_bound_item(&PageBoundItem::Share { name: pages.map_to_new_name(name).unwrap_or_else(|| name.clone()) })
         }
-        other => noun(other),
+        other => describe_bound_item(other),
     };
 
-    let list = list(moved.iter().map(new_noun).collect());
+    let list = format_item_list(moved.iter().map(new_noun).collect());
     (!moved.is_empty())
-        .then(|| format!("moved to the new page of {}:\n{list}", typed_page(&pages.new.name)))
+        .then(|| format!("moved to the new page of {}:\n{list}", quote_page_name(&pages.new.name)))
 }
 
 /// What still belongs to the old page. `command` moves what the daemon can move.
-pub(crate) fn left(pages: &PageReplacement, left: &[PageBoundItem], command: Option<&str>) -> Advice {
-    let line = |binding: &PageBoundItem| match step(pages, binding) {
+pub(crate) fn describe_leftover_items(pages: &PageReplacement, left: &[PageBoundItem], command: Option<&str>) -> Advice {
+    let line = |binding: &PageBoundItem| match describe_manual_step(pages, binding) {
         Some(step) if command.is_none() || !binding.is_movable() => {
-            format!("{}: {step}", noun(binding))
+            format!("{}: {step}", describe_bound_item(binding))
         }
-        _ => noun(binding),
+        _ => describe_bound_item(binding),
     };
-    let list = list(left.iter().map(line).collect());
+    let list = format_item_list(left.iter().map(line).collect());
     let ending = command.filter(|_| left.iter().any(PageBoundItem::is_movable)).map(|command| {
         format!("\nTo move that, and admit only the members of the page in use: {command}")
     });
 
     advice!(
-        "some settings of this machine still belong to the replaced page of {}", typed_page(&pages.old.name);
+        "some settings of this machine still belong to the replaced page of {}", quote_page_name(&pages.old.name);
         "{list}{}", ending.unwrap_or_default()
     )
 }
 
 /// Says that this machine seals a successor in place of the member's earlier sealing machine.
-pub(crate) fn sealer_replaced(page: Id, sealer: &PublicKey) -> String {
+pub(crate) fn describe_sealer_replaced(page: Id, sealer: &PublicKey) -> String {
     format!(
         "this machine seals the new page for you, because your sealing machine does not have it yet\n\
          Once that machine has the page, hand over with `djdns host {} --node {sealer}`",
@@ -62,7 +62,7 @@ pub(crate) fn sealer_replaced(page: Id, sealer: &PublicKey) -> String {
 }
 
 /// What a renaming leaves to people.
-pub(crate) fn renaming(old: &Name, new: &Name, leftovers: &[(Leftover, Owner)]) -> String {
+pub(crate) fn describe_renaming_leftovers(old: &Name, new: &Name, leftovers: &[(Leftover, Owner)]) -> String {
     let line = |(kind, owner): &(Leftover, Owner)| {
         let at =
             |page: &Name| owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_host());
@@ -85,20 +85,20 @@ pub(crate) fn renaming(old: &Name, new: &Name, leftovers: &[(Leftover, Owner)]) 
 
     format!(
         "some names of {} do not move by themselves:\n{}",
-        typed_page(old),
-        list(leftovers.iter().map(line).collect())
+        quote_page_name(old),
+        format_item_list(leftovers.iter().map(line).collect())
     )
 }
 
 /// A binding as a noun.
-pub(crate) fn noun(binding: &PageBoundItem) -> String {
+pub(crate) fn describe_bound_item(binding: &PageBoundItem) -> String {
     match binding {
-        PageBoundItem::Share { name } => format!("the service {}", typed_page(name)),
-        PageBoundItem::Agent { name } => format!("the agent {}", typed(name)),
+        PageBoundItem::Share { name } => format!("the service {}", quote_page_name(name)),
+        PageBoundItem::Agent { name } => format!("the agent {}", shell_quote(name)),
         PageBoundItem::Sites => "the sites that were published here".to_owned(),
         PageBoundItem::MusicCopies => "the copies of music".to_owned(),
         PageBoundItem::FollowSettings => "the follow settings".to_owned(),
-        PageBoundItem::ClaimedName { name } => format!("the claimed name {}", typed_page(name)),
+        PageBoundItem::ClaimedName { name } => format!("the claimed name {}", quote_page_name(name)),
         PageBoundItem::GatewaySetting => "the public gateway".to_owned(),
         PageBoundItem::TransferSetting => "the zone transfers".to_owned(),
         PageBoundItem::Requests { count } => counted(*count, "undecided request"),
@@ -106,18 +106,18 @@ pub(crate) fn noun(binding: &PageBoundItem) -> String {
 }
 
 /// What the user does about a binding that has not moved.
-fn step(pages: &PageReplacement, binding: &PageBoundItem) -> Option<String> {
+fn describe_manual_step(pages: &PageReplacement, binding: &PageBoundItem) -> Option<String> {
     let old = pages.old.name.to_host();
     let new = pages.new.name.to_host();
 
     match binding {
         PageBoundItem::Share { name } => Some(format!(
             "its new name is in use or too long. End it with `djdns unshare {} --no-propose`",
-            typed_page(name)
+            quote_page_name(name)
         )),
         PageBoundItem::ClaimedName { name } => Some(format!(
             "run `djdns name claim {}`, and make new update secrets",
-            typed_page(&pages.map_to_new_name(name)?)
+            quote_page_name(&pages.map_to_new_name(name)?)
         )),
         PageBoundItem::GatewaySetting if pages.is_renaming() => {
             Some(format!("replace {old} with {new} in `pages` of [gateway] in the configuration"))
@@ -135,9 +135,9 @@ fn step(pages: &PageReplacement, binding: &PageBoundItem) -> Option<String> {
 }
 
 /// One line for each item, up to a limit.
-fn list(mut items: Vec<String>) -> String {
-    if items.len() > NAMED_MAX {
-        let more = items.split_off(NAMED_MAX).len();
+fn format_item_list(mut items: Vec<String>) -> String {
+    if items.len() > LISTED_ITEMS_MAX {
+        let more = items.split_off(LISTED_ITEMS_MAX).len();
         items.push(format!("{more} more"));
     }
 

@@ -13,12 +13,12 @@ pub(crate) mod summary;
 pub(crate) mod undo;
 pub(crate) mod undone_work;
 
-pub(crate) use roster::second_member;
+pub(crate) use roster::warn_of_duplicate_name;
 
 use super::{
-    bare_ascii,
+    display_domain_ascii,
     hooks::TextHooks,
-    sentence::{count, number, words},
+    sentence::{format_number_with_noun, format_number, words},
 };
 use crate::{
     api::{
@@ -37,24 +37,24 @@ use crate::{
 
 pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
     let mut description = match &change.content {
-        ChangeContent::Operations(operations) => of_operations(change, operations),
-        ChangeContent::Counted(operations) => ChangeDescription::of(make_changes(*operations)),
+        ChangeContent::Operations(operations) => describe_operations(change, operations),
+        ChangeContent::Counted(operations) => ChangeDescription::of(change_count_clause(*operations)),
         ChangeContent::Join { thresholds, taken_name } => {
-            roster::of_join(change, thresholds.as_ref(), taken_name.as_deref())
+            roster::describe_join_request(change, thresholds.as_ref(), taken_name.as_deref())
         }
-        ChangeContent::Rejoin { lost } => roster::of_rejoin(change, *lost),
+        ChangeContent::Rejoin { lost } => roster::describe_rejoin_request(change, *lost),
         ChangeContent::Ballot { votes, choice, target, reason } => {
-            of_ballot(*votes, *choice, target.as_deref(), reason)
+            describe_ballot(*votes, *choice, target.as_deref(), reason)
         }
-        ChangeContent::Presence { before, after } => of_presence(before.as_deref(), after),
+        ChangeContent::Presence { before, after } => describe_presence(before.as_deref(), after),
         ChangeContent::PresenceUpdate => {
             ChangeDescription::of(Clause::act("update", "the settings for hosting and lending".into()))
         }
     };
     if let Some(withdrawal) = change.withdrawal {
-        description.notes.insert(0, of_withdrawal(change, withdrawal));
+        description.notes.insert(0, describe_withdrawal(change, withdrawal));
     }
-    description.notes.extend(change.links.iter().flat_map(super::links::notes));
+    description.notes.extend(change.links.iter().flat_map(super::links::build_link_notes));
     for remark in &change.remarks {
         add_remark(&change.page.name, remark, &mut description);
     }
@@ -67,20 +67,20 @@ pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
             ", which loses its address."
         ]);
     }
-    for work in undone_work::by_author(&change.page.name, &change.undoes) {
+    for work in undone_work::describe_by_author(&change.page.name, &change.undoes) {
         description.warn(words!["This undoes ", work, "."]);
     }
     requests::describe(&change.page.name, &change.requests, &mut description);
     if change.more_in_seal > 0 {
-        let more = count(change.more_in_seal, "more change");
+        let more = format_number_with_noun(change.more_in_seal, "more change");
         description.note(format!("{more} became final at the same time."));
     }
     description
 }
 
 /// Says that the author no longer wants her proposal, and who does.
-fn of_withdrawal(change: &ChangeDetails, withdrawal: WithdrawalKind) -> DescriptionNote {
-    let author = SentencePart::Person(key_text(change.author));
+fn describe_withdrawal(change: &ChangeDetails, withdrawal: WithdrawalKind) -> DescriptionNote {
+    let author = SentencePart::Person(format_key(change.author));
     let deed = match withdrawal {
         WithdrawalKind::TakenBack => "took it back",
         WithdrawalKind::Replaced => "replaced it by a later change",
@@ -89,7 +89,7 @@ fn of_withdrawal(change: &ChangeDetails, withdrawal: WithdrawalKind) -> Descript
 
     match change.votes.as_ref().map(|votes| &votes.agreed).filter(|agreed| !agreed.is_empty()) {
         Some(agreed) => DescriptionNote {
-            text: words![text, ", but ", agreed.text("and"), " approved it."],
+            text: words![text, ", but ", agreed.format_names("and"), " approved it."],
             is_warning: change.tense == ChangeTense::Wants,
         },
         None => DescriptionNote { text: text.and("."), is_warning: false },
@@ -128,11 +128,11 @@ fn add_remark(page: &Name, remark: &VoterWarning, description: &mut ChangeDescri
     }
 }
 
-fn make_changes(changes: usize) -> Clause {
-    Clause::act("make", count(changes, "change").into())
+fn change_count_clause(changes: usize) -> Clause {
+    Clause::act("make", format_number_with_noun(changes, "change").into())
 }
 
-fn of_operations(change: &ChangeDetails, operations: &OperationsSummary) -> ChangeDescription {
+fn describe_operations(change: &ChangeDetails, operations: &OperationsSummary) -> ChangeDescription {
     let OperationsSummary { count: total, listed, unlisted, unknown, foreign, .. } = operations;
     let is_whole = unlisted.is_empty() && *unknown == 0;
     if is_whole && let Some(mut description) = members::describe(change, listed) {
@@ -143,20 +143,20 @@ fn of_operations(change: &ChangeDetails, operations: &OperationsSummary) -> Chan
     let (mut description, others) = renames::describe(&change.page, listed);
     for effect in others {
         let part = match effect {
-            OperationEffect::Entry(effect) => requests::of_owner_record(&change.page.name, &effect.entry)
+            OperationEffect::Entry(effect) => requests::describe_owner_change(&change.page.name, &effect.entry)
                 .unwrap_or_else(|| records::describe(&change.page, effect)),
-            OperationEffect::Link(link) => roster::of_link(&change.page, link),
+            OperationEffect::Link(link) => roster::describe_link_change(&change.page, link),
             OperationEffect::Roster(effect) => roster::describe(change, effect),
         };
         description.summary.clone_from(&part.summary);
         description.extend(part);
     }
-    let of_features = Features::describe(&change.page.name, operations);
+    let of_features = Features::describe_operations(&change.page.name, operations);
     let feature_summary = of_features.summary.clone();
     description.extend(of_features);
 
     if let Some((gravest, _)) = unlisted.first() {
-        let list = RichText::list(unlisted.iter().map(|(kind, n)| counted(*kind, *n).into()), 0, "and");
+        let list = RichText::list(unlisted.iter().map(|(kind, n)| format_effect_count(*kind, *n).into()), 0, "and");
         let text = words!["Not listed here: ", list, "."];
         if *gravest < EffectKind::Addition {
             description.warn(text);
@@ -167,7 +167,7 @@ fn of_operations(change: &ChangeDetails, operations: &OperationsSummary) -> Chan
     if *unknown > 0 {
         description.warn(format!(
             "This machine has not received {} of the changes, so it cannot show them. A vote counts for them too.",
-            number(*unknown)
+            format_number(*unknown)
         ));
     }
     warn_of_foreign_changes(change, *foreign, &mut description);
@@ -176,11 +176,11 @@ fn of_operations(change: &ChangeDetails, operations: &OperationsSummary) -> Chan
         (1, [OperationEffect::Link(_) | OperationEffect::Roster(_)]) => description.summary.take(),
         (_, []) if *unknown == 0 => feature_summary,
         (1, [OperationEffect::Entry(effect)]) if description.clauses.len() > 2 => {
-            let name = name(&change.page.name, &effect.entry.owner);
-            let changes = count(description.clauses.len(), "change");
+            let name = domain_name_part(&change.page.name, &effect.entry.owner);
+            let changes = format_number_with_noun(description.clauses.len(), "change");
             Some(Clause::act("make", words![changes, " to ", name]))
         }
-        _ => is_partial.then(|| make_changes(*total)),
+        _ => is_partial.then(|| change_count_clause(*total)),
     };
     description
 }
@@ -192,27 +192,27 @@ fn warn_of_foreign_changes(change: &ChangeDetails, foreign: usize, description: 
     }
 
     description.warn(words![
-        format!("{} in this batch came from other members, not from ", count(foreign, "change")),
-        SentencePart::Person(key_text(change.author)),
+        format!("{} in this batch came from other members, not from ", format_number_with_noun(foreign, "change")),
+        SentencePart::Person(format_key(change.author)),
         ". A vote on the batch counts only for its author's changes."
     ]);
 }
 
-fn counted(kind: EffectKind, n: usize) -> String {
+fn format_effect_count(kind: EffectKind, n: usize) -> String {
     match kind {
-        EffectKind::Governance => count(n, "change") + " of members, rules or links",
-        EffectKind::Delegation => count(n, "change") + " of who controls a name",
-        EffectKind::Wildcard => count(n, "wildcard"),
-        EffectKind::Removal => count(n, "removed name"),
-        EffectKind::Replacement => count(n, "changed name"),
-        EffectKind::Publication => count(n, "new name") + " with a site, service or agent",
-        EffectKind::Addition => count(n, "new name"),
-        EffectKind::Ownership => count(n, "record") + " of who owns these names",
+        EffectKind::Governance => format_number_with_noun(n, "change") + " of members, rules or links",
+        EffectKind::Delegation => format_number_with_noun(n, "change") + " of who controls a name",
+        EffectKind::Wildcard => format_number_with_noun(n, "wildcard"),
+        EffectKind::Removal => format_number_with_noun(n, "removed name"),
+        EffectKind::Replacement => format_number_with_noun(n, "changed name"),
+        EffectKind::Publication => format_number_with_noun(n, "new name") + " with a site, service or agent",
+        EffectKind::Addition => format_number_with_noun(n, "new name"),
+        EffectKind::Ownership => format_number_with_noun(n, "record") + " of who owns these names",
     }
 }
 
 /// "ann approved ben's proposal to …".
-fn of_ballot(
+fn describe_ballot(
     votes: usize,
     choice: Option<Choice>,
     target: Option<&ChangeDetails>,
@@ -220,9 +220,9 @@ fn of_ballot(
 ) -> ChangeDescription {
     let proposals = match target {
         Some(target) => {
-            words![SentencePart::Possessive(key_text(target.author)), " proposal ", describe(target).aim()]
+            words![SentencePart::Possessive(format_key(target.author)), " proposal ", describe(target).aim()]
         }
-        None => words![count(votes, "proposal")],
+        None => words![format_number_with_noun(votes, "proposal")],
     };
     let mut description = ChangeDescription::of(match choice {
         Some(Choice::Approve) => Clause::act("approve", proposals),
@@ -231,13 +231,13 @@ fn of_ballot(
         None => Clause::act("vote", words!["on ", proposals]),
     });
     if !reason.is_empty() {
-        description.note(words!["Reason: ", quoted(reason)]);
+        description.note(words!["Reason: ", quote_user_text(reason)]);
     }
     description
 }
 
 /// The changes of a participant's machine and lending.
-fn of_presence(before: Option<&Presence>, after: &Presence) -> ChangeDescription {
+fn describe_presence(before: Option<&Presence>, after: &Presence) -> ChangeDescription {
     let mut description = ChangeDescription::default();
     let (had_node, lent) = before.map_or((None, &[][..]), |before| (before.node(), &before.away));
     description.clauses.extend(match (had_node, after.node()) {
@@ -267,31 +267,31 @@ fn of_presence(before: Option<&Presence>, after: &Presence) -> ChangeDescription
 }
 
 /// A key as `did:key:…`, or why it is invalid.
-pub(crate) fn key_text(key: RawKey) -> String {
+pub(crate) fn format_key(key: RawKey) -> String {
     PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.to_string())
 }
 
 /// The short form of a key, or why it is invalid.
-fn key_stub(key: RawKey) -> String {
+fn abbreviate_key(key: RawKey) -> String {
     PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| key.stub())
 }
 
 /// A whole domain name without the final dot. International labels stay in their `xn--` form, which has no look-alikes.
 pub(crate) fn full_name(page: &Name, owner: &Owner) -> String {
-    bare_ascii(owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string()))
+    display_domain_ascii(owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_string()))
 }
 
-pub(crate) fn name(page: &Name, owner: &Owner) -> SentencePart {
+pub(crate) fn domain_name_part(page: &Name, owner: &Owner) -> SentencePart {
     SentencePart::Name(full_name(page, owner))
 }
 
 /// A user's text. If it is too long, the sentence says that it is cut.
-pub(crate) fn quoted(text: &str) -> RichText {
+pub(crate) fn quote_user_text(text: &str) -> RichText {
     match text.char_indices().nth(REVIEW_TEXT_CHARS_MAX) {
         None => SentencePart::Quoted(text.to_owned()).into(),
         Some((at, _)) => words![
             SentencePart::Quoted(format!("{}…", &text[..at])),
-            format!(" (cut here, {} in all)", count(text.chars().count(), "character")),
+            format!(" (cut here, {} in all)", format_number_with_noun(text.chars().count(), "character")),
         ],
     }
 }

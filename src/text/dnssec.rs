@@ -4,7 +4,7 @@ use super::advice::{Advice, advice};
 use crate::{api::lookup::DnssecVerdict, page::name::Name, util::plural::texts};
 
 /// The verdict on a name, and then a line for each zone on the way.
-pub(super) fn chain(verdict: &DnssecVerdict, zones: &[(Name, Vec<u16>)]) -> String {
+pub(super) fn describe_validation_chain(verdict: &DnssecVerdict, zones: &[(Name, Vec<u16>)]) -> String {
     let verdict = match verdict {
         DnssecVerdict::Secure => "secure, so the answer has the AD flag".to_owned(),
         DnssecVerdict::Insecure => "insecure, so the answer has no AD flag".to_owned(),
@@ -37,14 +37,14 @@ pub(super) fn chain(verdict: &DnssecVerdict, zones: &[(Name, Vec<u16>)]) -> Stri
     format!("DNSSEC: {verdict}{}", zones.iter().enumerate().map(link).collect::<String>())
 }
 
-pub(super) fn stripped(upstream: &str, source: &str) -> Advice {
+pub(super) fn describe_stripped_signatures(upstream: &str, source: &str) -> Advice {
     advice!(
         "{upstream} strips DNSSEC signatures, so its answers cannot be validated";
         "Name another resolver in `upstreams` (now from {source}), or set `dnssec = false`"
     )
 }
 
-pub(super) fn root_rejected(cause: &str, is_of_dates: bool) -> Advice {
+pub(super) fn describe_root_failure(cause: &str, is_of_dates: bool) -> Advice {
     let advice = if is_of_dates {
         "Check this machine's clock. Names of time servers still resolve"
     } else {

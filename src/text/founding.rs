@@ -1,6 +1,6 @@
 //! The notices before and during the founding of a page.
 
-use super::{advice::Advice, bare, page_title, shell_word::typed_page};
+use super::{advice::Advice, display_domain, display_page_name, shell_word::quote_page_name};
 use crate::{
     api::{admissions::find_founder, report::PageReport},
     page::{
@@ -20,7 +20,7 @@ pub(crate) fn founding_notice(
 ) -> Option<String> {
     let (founder, friends) = find_founder(page)?;
     let founder = name(founder);
-    let page_name = typed_page(&page.summary.name);
+    let page_name = quote_page_name(&page.summary.name);
     let admitted = page.summary.participants - 1;
     let without_node = page.roster.iter().filter(|seat| seat.node.is_none());
     let without_node: Vec<String> = without_node.map(|seat| name(&seat.key)).collect();
@@ -40,12 +40,12 @@ pub(crate) fn founding_notice(
     let rule = if is_open { "decides alone" } else { "still has the deciding vote" };
     Some(format!(
         "{} is being founded, and {founder} {rule}. {next}",
-        page_title(&page.summary.name)
+        display_page_name(&page.summary.name)
     ))
 }
 
 /// The warning before a page is founded whose sites can have no https. `None` for other names, and for reverse zones.
-pub(crate) fn no_https(name: &Name) -> Option<Advice> {
+pub(crate) fn warn_if_https_impossible(name: &Name) -> Option<Advice> {
     let top = name.labels().next_back()?;
     let is_reverse = top == b"arpa" && name.labels().all(|label| label != b"home");
 
@@ -54,7 +54,7 @@ pub(crate) fn no_https(name: &Name) -> Option<Advice> {
         return None;
     }
 
-    let page = bare(name);
+    let page = display_domain(name);
     let cause = match OutsideUse::of(name) {
         Some(usage) => format!("{page} {}, so djdns makes no certificates for it", usage.fact()),
         None => "Browsers accept no certificate for a name with this ending".to_owned(),

@@ -2,9 +2,9 @@
 
 use super::{
     advice::{Advice, advice},
-    people::People,
-    sentence::{number, words},
-    shell_word::{typed, typed_page},
+    people::DisplayNames,
+    sentence::{format_number, words},
+    shell_word::{shell_quote, quote_page_name},
 };
 use crate::{
     api::{
@@ -19,25 +19,25 @@ use crate::{
 const GRANTS_NAMED_MAX: usize = 12;
 
 /// A grant as a noun, on one line.
-pub(crate) fn describe(grant: &AccessGrant, people: &People) -> String {
-    noun(grant).line(people.reader())
+pub(crate) fn describe(grant: &AccessGrant, people: &DisplayNames) -> String {
+    describe_granted_right(grant).line(people.reader())
 }
 
 /// A grant in the list of one person, whose key is `member`.
-pub(crate) fn held(grant: &AccessGrant, member: &str) -> RichText {
+pub(crate) fn describe_member_grant(grant: &AccessGrant, member: &str) -> RichText {
     let other = grant.people.first().map(ToString::to_string).filter(|key| key != member);
 
     match (&grant.right, other) {
         (GrantedRight::Machine { .. }, Some(other)) => {
-            words![noun(grant), ", which ", SentencePart::Person(other), " lists too"]
+            words![describe_granted_right(grant), ", which ", SentencePart::Person(other), " lists too"]
         }
-        _ if grant.is_sure => noun(grant),
-        _ => words![noun(grant), " (unsure whose it is)"],
+        _ if grant.is_sure => describe_granted_right(grant),
+        _ => words![describe_granted_right(grant), " (unsure whose it is)"],
     }
 }
 
 /// The word for a kind of grant in JSON.
-pub(crate) fn kind(right: &GrantedRight) -> &'static str {
+pub(crate) fn right_label(right: &GrantedRight) -> &'static str {
     match right {
         GrantedRight::Vote { .. } => "vote",
         GrantedRight::Machine { .. } => "machine",
@@ -55,13 +55,13 @@ pub(crate) fn kind(right: &GrantedRight) -> &'static str {
     }
 }
 
-fn noun(grant: &AccessGrant) -> RichText {
-    let host = |name: &Name| SentencePart::Name(typed_page(name));
+fn describe_granted_right(grant: &AccessGrant) -> RichText {
+    let host = |name: &Name| SentencePart::Name(quote_page_name(name));
     let page = grant.page.as_ref().map(|page| words![" in ", host(&page.name)]).unwrap_or_default();
 
     match &grant.right {
         GrantedRight::Vote { power: 1 } => words!["a vote", page],
-        GrantedRight::Vote { power } => words![format!("{} votes", number(*power as usize)), page],
+        GrantedRight::Vote { power } => words![format!("{} votes", format_number(*power as usize)), page],
         GrantedRight::Machine { name, is_sealing } => {
             let machine = if *is_sealing { "the sealing machine " } else { "the machine " };
             let name = match (name, grant.holder) {
@@ -99,12 +99,12 @@ fn noun(grant: &AccessGrant) -> RichText {
 }
 
 /// Tells the voters on a removal what the member would keep.
-pub(crate) fn note_lasting(member: String, lasting: &[AccessGrant], description: &mut ChangeDescription) {
+pub(crate) fn add_surviving_grants_note(member: String, lasting: &[AccessGrant], description: &mut ChangeDescription) {
     if lasting.is_empty() {
         return;
     }
 
-    let named = lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| held(grant, &member));
+    let named = lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| describe_member_grant(grant, &member));
     let list = RichText::list(named, lasting.len().saturating_sub(GRANTS_NAMED_MAX), "and");
     description.warn(words![
         "This does not end what ",
@@ -116,7 +116,7 @@ pub(crate) fn note_lasting(member: String, lasting: &[AccessGrant], description:
 }
 
 /// Tells the voters on a removal that the list of what the member would keep may be incomplete.
-pub(crate) fn note_skipped_page(member: String, description: &mut ChangeDescription) {
+pub(crate) fn add_skipped_page_note(member: String, description: &mut ChangeDescription) {
     description.warn(words![
         "Very large pages were not searched for what ",
         SentencePart::Person(member),
@@ -125,14 +125,14 @@ pub(crate) fn note_skipped_page(member: String, description: &mut ChangeDescript
 }
 
 /// How the user ends a grant of this machine.
-fn closing(grant: &AccessGrant) -> String {
+fn suggest_local_revocation(grant: &AccessGrant) -> String {
     match &grant.right {
         GrantedRight::PublicService { name } | GrantedRight::Gateway { service: name, .. } => {
-            format!("`djdns unshare {} --no-propose`", typed_page(name))
+            format!("`djdns unshare {} --no-propose`", quote_page_name(name))
         }
-        GrantedRight::Secret { id, .. } => format!("`djdns name revoke {}`", typed(id)),
+        GrantedRight::Secret { id, .. } => format!("`djdns name revoke {}`", shell_quote(id)),
         GrantedRight::AgentTasks { agent } => {
-            format!("`djdns agent restrict {} --only-from KEY`", typed(agent))
+            format!("`djdns agent restrict {} --only-from KEY`", shell_quote(agent))
         }
         GrantedRight::Pass { .. } => "the use of a newer pass".to_owned(),
         GrantedRight::PlayerPassword => "deleting `player-password` in the data directory".to_owned(),
@@ -140,55 +140,55 @@ fn closing(grant: &AccessGrant) -> String {
     }
 }
 
-fn lines(grants: &[AccessGrant], max: usize, line: &dyn Fn(&AccessGrant) -> String) -> String {
+fn format_grant_list(grants: &[AccessGrant], max: usize, line: &dyn Fn(&AccessGrant) -> String) -> String {
     let mut lines: Vec<String> =
         grants.iter().take(max).map(|grant| format!("* {}", line(grant))).collect();
     if grants.len() > max {
-        lines.push(format!("* {} more", number(grants.len() - max)));
+        lines.push(format!("* {} more", format_number(grants.len() - max)));
     }
     lines.join("\n")
 }
 
 impl GrantProblem {
     /// `command` is that of the problem's remedy.
-    pub(crate) fn advice(&self, command: &str, people: &People) -> Advice {
+    pub(crate) fn advice(&self, command: &str, people: &DisplayNames) -> Advice {
         match self {
             GrantProblem::Left(RemovedMemberGrants { page, member, grants }) => {
-                let line = |grant: &AccessGrant| held(grant, &member.to_string()).line(people.reader());
+                let line = |grant: &AccessGrant| describe_member_grant(grant, &member.to_string()).line(people.reader());
                 advice!(
-                    "{} is no longer a member of {}, but still holds:", people.brief(member), typed_page(page);
+                    "{} is no longer a member of {}, but still holds:", people.brief_name(member), quote_page_name(page);
                     "{}\nTo end that: {command}\nThis notice ends {LEFTOVER_GRANTS_DAYS} days after the removal",
-                    lines(grants, GRANTS_NAMED_MAX, &line)
+                    format_grant_list(grants, GRANTS_NAMED_MAX, &line)
                 )
             }
             GrantProblem::GatewayClosed { service, domain, member } => advice!(
-                "{} refuses the gateway {}, which is no longer a member's machine", typed_page(service), typed_page(domain);
+                "{} refuses the gateway {}, which is no longer a member's machine", quote_page_name(service), quote_page_name(domain);
                 "It was {}'s machine. To go on without it: {command}\n\
                  After that, --gateway admits a gateway again. `djdns gateway` on that machine shows its key",
-                people.brief(member)
+                people.brief_name(member)
             ),
             GrantProblem::Reopened(grants) => {
                 let line = |grant: &AccessGrant| {
-                    format!("{}: ends by {}", describe(grant, people), closing(grant))
+                    format!("{}: ends by {}", describe(grant, people), suggest_local_revocation(grant))
                 };
                 advice!(
                     "a restore opens again what you closed after the backup. These are open:";
                     "{}\nIf they should all be open, confirm that with {command}",
-                    lines(grants, usize::MAX, &line)
+                    format_grant_list(grants, usize::MAX, &line)
                 )
             }
             GrantProblem::OldMachineListed { page, machine } => advice!(
-                "the machine of the restored backup still opens the services of {}", typed_page(page);
+                "the machine of the restored backup still opens the services of {}", quote_page_name(page);
                 "If you no longer have it: `djdns machines remove {} {}`\n\
-                 If you keep it: `djdns repair --dismiss`", typed(machine), typed_page(page)
+                 If you keep it: `djdns repair --dismiss`", shell_quote(machine), quote_page_name(page)
             ),
             GrantProblem::GatewayMoved { domain, node } => advice!(
-                "the gateway {} has a new key, and services admit only its old key", typed_page(domain);
+                "the gateway {} has a new key, and services admit only its old key", quote_page_name(domain);
                 "Ask their owners to share them again with --gateway {}={node}\n\
                  Then run `djdns repair --dismiss`", domain.to_host()
             ),
             GrantProblem::AgentsCopied(agents) => {
-                let names: Vec<_> = agents.iter().map(typed_page).collect();
+                let names: Vec<_> = agents.iter().map(quote_page_name).collect();
                 advice!(
                     "the machine of the restored backup may still receive the messages of your agents";
                     "Both machines have the keys of {}, and each message reaches only one machine\n\

@@ -3,7 +3,7 @@
 //! **These texts are a format.** The hash chain of `djdns audit` covers them, so rewording a text makes `audit --check` reject
 //! every earlier export.
 
-use super::{people::People, proposal::choice};
+use super::{people::DisplayNames, proposal::choice_label};
 use crate::{
     api::history::{HistoryRowContents, HistoryRow, SealEffect},
     governance::presence::Presence,
@@ -12,21 +12,21 @@ use crate::{
 };
 
 impl HistoryRow {
-    pub fn summary(&self, people: &People) -> String {
+    pub fn summary(&self, people: &DisplayNames) -> String {
         match (&self.contents, &self.seal) {
             (HistoryRowContents::Seal { .. }, Some(seal)) => format!(
                 "height {}: {}; signed for {}{}",
                 seal.height,
                 self.contents.summary(people),
                 counted(seal.signed.signers.len(), "seat"),
-                contradiction(seal, people).unwrap_or_default()
+                describe_conflicting_seal(seal, people).unwrap_or_default()
             ),
             _ => self.contents.summary(people),
         }
     }
 
     /// [`HistoryRow::summary`] for the audit log, whose format has to keep "1 participants".
-    pub fn audited(&self, people: &People) -> String {
+    pub fn audited(&self, people: &DisplayNames) -> String {
         match &self.contents {
             HistoryRowContents::Founding { name, participants } => {
                 format!("height 0: {name} with {participants} participants")
@@ -37,7 +37,7 @@ impl HistoryRow {
 }
 
 impl HistoryRowContents {
-    pub fn summary(&self, people: &People) -> String {
+    pub fn summary(&self, people: &DisplayNames) -> String {
         use HistoryRowContents::*;
         match self {
             Founding { name, participants } => {
@@ -51,17 +51,17 @@ impl HistoryRowContents {
             Operation { subject, records } => format!("{}: {records}", subject.named(people)),
             Ballot { rows, reason } => {
                 let votes =
-                    rows.iter().map(|(id, vote)| format!("{} {}", choice(*vote), id.short()));
+                    rows.iter().map(|(id, vote)| format!("{} {}", choice_label(*vote), id.short()));
                 let votes = votes.collect::<Vec<_>>().join(", ");
                 if reason.is_empty() { votes } else { format!("{votes}: {reason:?}") }
             }
             Batch { operations } => format!("{operations} operations"),
-            Presence(presence) => settings(presence, people),
+            Presence(presence) => describe_presence(presence, people),
             SealedPresence(presence) => {
                 format!(
                     "{}: {}",
-                    people.unchecked(presence.participant),
-                    settings(presence, people)
+                    people.name_for_raw_key(presence.participant),
+                    describe_presence(presence, people)
                 )
             }
             Seal { operations: 0, presences: 0 } => "no changes".to_owned(),
@@ -76,11 +76,11 @@ impl HistoryRowContents {
 }
 
 /// Compares a contradicting seal with the seal that is served.
-fn contradiction(SealEffect { signed, contradicts, .. }: &SealEffect, people: &People) -> Option<String> {
+fn describe_conflicting_seal(SealEffect { signed, contradicts, .. }: &SealEffect, people: &DisplayNames) -> Option<String> {
     let (seal, others) = contradicts.as_ref()?;
     let both = signed.signers.iter().filter(|key| others.signers.contains(key)).count();
     let nodes = signed.nodes.iter().filter(|node| others.nodes.contains(node));
-    let nodes: Vec<String> = nodes.map(|node| people.brief(node)).collect();
+    let nodes: Vec<String> = nodes.map(|node| people.brief_name(node)).collect();
     let by = match &nodes[..] {
         [] => String::new(),
         [node] => format!(", by the node key {node}"),
@@ -92,8 +92,8 @@ fn contradiction(SealEffect { signed, contradicts, .. }: &SealEffect, people: &P
 }
 
 /// The node and the lent power of a participant.
-fn settings(presence: &Presence, people: &People) -> String {
-    let node = match presence.node.first().map(|node| people.unchecked(*node)) {
+fn describe_presence(presence: &Presence, people: &DisplayNames) -> String {
+    let node = match presence.node.first().map(|node| people.name_for_raw_key(*node)) {
         Some(node) if presence.replaces_lost_node() => {
             format!("sealing node {node}, at once in place of a lost one")
         }
@@ -104,7 +104,7 @@ fn settings(presence: &Presence, people: &People) -> String {
     let lent = presence
         .away
         .iter()
-        .map(|(key, bp)| format!("{} to {}", percent(*bp), people.unchecked(*key)));
+        .map(|(key, bp)| format!("{} to {}", percent(*bp), people.name_for_raw_key(*key)));
     let lent: Vec<String> = lent.collect();
     let until = match presence.until {
         0 => String::new(),
@@ -121,11 +121,11 @@ mod tests {
     #[test]
     fn keys_are_named_and_reasons_stay_text() {
         let [ann, node] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
-        let people = People::new([(ann.to_string(), "ann".to_owned())]);
+        let people = DisplayNames::new([(ann.to_string(), "ann".to_owned())]);
         let presence = Presence { node: vec![node.raw()], ..Presence::new(ann.raw(), 1) };
         let sealed = HistoryRowContents::SealedPresence(Box::new(presence));
         assert_eq!(sealed.summary(&people), format!("ann: sealing node {}", node.stub()));
-        assert_eq!(sealed.summary(&People::unnamed()), format!("{ann}: sealing node {node}"));
+        assert_eq!(sealed.summary(&DisplayNames::unnamed()), format!("{ann}: sealing node {node}"));
         let ballot = HistoryRowContents::Ballot { rows: Vec::new(), reason: format!("ask {ann} first") };
         assert!(ballot.summary(&people).contains(&ann.to_string()));
     }

@@ -11,14 +11,14 @@ use crate::{
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait TextHooks {
     /// What the loss of each file means.
-    const LOSSES: &[Consequences];
+    const FILE_LOSS_CONSEQUENCES: &[FileLossConsequences];
 
     /// Describes what features have added to a batch, such as albums.
-    fn describe(page: &Name, operations: &OperationsSummary) -> ChangeDescription;
+    fn describe_operations(page: &Name, operations: &OperationsSummary) -> ChangeDescription;
 
     /// The lines that the command line prints below the notes of a review.
-    fn details(review: &ChangeReview) -> Vec<RichText>;
+    fn review_detail_lines(review: &ChangeReview) -> Vec<RichText>;
 }
 
 /// Names of declared files, each with the consequence of their loss.
-pub(crate) type Consequences = &'static [(&'static [&'static str], &'static str)];
+pub(crate) type FileLossConsequences = &'static [(&'static [&'static str], &'static str)];

@@ -1,6 +1,6 @@
 //! Says what an incremental bundle has changed, and where the next file should go (S10).
 
-use super::{bare_ascii, page_title, people::People, shell_word::typed_page};
+use super::{display_domain_ascii, display_page_name, people::DisplayNames, shell_word::quote_page_name};
 use crate::{
     api::increment::{OwnSealVote, PendingSeal, IncrementAdditions, SealedChanges, NotSigningReason, IncrementReport},
     governance::route::{BundleTask, RouteStop},
@@ -8,10 +8,10 @@ use crate::{
 };
 
 /// What has happened on this machine, one fact on each line.
-pub(crate) fn changes(report: &IncrementReport) -> Vec<String> {
+pub(crate) fn describe_changes(report: &IncrementReport) -> Vec<String> {
     let mut lines = Vec::new();
-    lines.extend(report.received.map(|received| news(report, received)));
-    lines.extend(report.sealed.as_ref().map(|sealed| final_changes(sealed, report.height)));
+    lines.extend(report.received.map(|received| describe_additions(report, received)));
+    lines.extend(report.sealed.as_ref().map(|sealed| describe_sealed_changes(sealed, report.height)));
 
     lines.extend(report.signed.map(|vote| match vote {
         OwnSealVote::Seal => "this machine has signed the next seal".to_owned(),
@@ -26,8 +26,8 @@ pub(crate) fn changes(report: &IncrementReport) -> Vec<String> {
     lines
 }
 
-fn news(report: &IncrementReport, received: IncrementAdditions) -> String {
-    let page = page_title(&report.name);
+fn describe_additions(report: &IncrementReport, received: IncrementAdditions) -> String {
+    let page = display_page_name(&report.name);
     let counts = [
         (received.seals, "seal"),
         (received.statements, "statement"),
@@ -50,8 +50,8 @@ fn news(report: &IncrementReport, received: IncrementAdditions) -> String {
     }
 }
 
-fn final_changes(sealed: &SealedChanges, height: u64) -> String {
-    let mut parts: Vec<String> = sealed.names.iter().map(bare_ascii).collect();
+fn describe_sealed_changes(sealed: &SealedChanges, height: u64) -> String {
+    let mut parts: Vec<String> = sealed.names.iter().map(display_domain_ascii).collect();
     if sealed.more_names > 0 {
         parts.push(counted(sealed.more_names, "more name"));
     }
@@ -66,8 +66,8 @@ fn final_changes(sealed: &SealedChanges, height: u64) -> String {
 }
 
 /// Why this machine has not signed, and what helps.
-pub(crate) fn silence(report: &IncrementReport) -> Option<String> {
-    let page = page_title(&report.name);
+pub(crate) fn explain_not_signing(report: &IncrementReport) -> Option<String> {
+    let page = display_page_name(&report.name);
     let explanation = match report.silence.as_ref()? {
         NotSigningReason::HeldBack(problem) => return Some(problem.to_string()),
         NotSigningReason::Restored => format!(
@@ -75,7 +75,7 @@ pub(crate) fn silence(report: &IncrementReport) -> Option<String> {
              It signs again once djdns runs here and connects to other machines of {page}\n\
              If that is impossible and the old machine is gone, import the whole page into a new data directory, \
              and run `djdns host {} --old-node-lost` there",
-            selector(report)
+            page_selector(report)
         ),
         NotSigningReason::MayBeCopy => format!(
             "Windows cannot show whether its data is an old copy, which may lack what it has signed\n\
@@ -86,7 +86,7 @@ pub(crate) fn silence(report: &IncrementReport) -> Option<String> {
 }
 
 /// Whose machine the file should visit next, and its substitutes.
-pub(crate) fn next_stops(report: &IncrementReport, people: &People) -> Vec<String> {
+pub(crate) fn describe_next_recipients(report: &IncrementReport, people: &DisplayNames) -> Vec<String> {
     let Some((RouteStop { member, errand }, substitutes)) = report.route.stops.split_first() else {
         return vec!["No other machine needs a file now".to_owned()];
     };
@@ -94,7 +94,7 @@ pub(crate) fn next_stops(report: &IncrementReport, people: &People) -> Vec<Strin
     let purpose = match errand {
         BundleTask::Propose => "to propose the seal".to_owned(),
         BundleTask::Sign => "to sign the seal".to_owned(),
-        BundleTask::Host => format!("to run `djdns host {}` there", selector(report)),
+        BundleTask::Host => format!("to run `djdns host {}` there", page_selector(report)),
         BundleTask::Vote => "for a vote".to_owned(),
         BundleTask::CatchUp => "which lacks the newest seal".to_owned(),
         BundleTask::PassOn => "to continue the seal".to_owned(),
@@ -114,9 +114,9 @@ pub(crate) fn next_stops(report: &IncrementReport, people: &People) -> Vec<Strin
 
 /// The command that writes the next file, without its destination.
 pub(crate) fn export_command(report: &IncrementReport) -> String {
-    format!("djdns page export {} --since {}", selector(report), report.route.since)
+    format!("djdns page export {} --since {}", page_selector(report), report.route.since)
 }
 
-fn selector(report: &IncrementReport) -> String {
-    if report.is_named { typed_page(&report.name) } else { report.page.short() }
+fn page_selector(report: &IncrementReport) -> String {
+    if report.is_named { quote_page_name(&report.name) } else { report.page.short() }
 }

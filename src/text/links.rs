@@ -2,9 +2,9 @@
 
 use super::{
     advice::Advice,
-    bare, bare_ascii, page_title,
+    display_domain, display_domain_ascii, display_page_name,
     sentence::words,
-    shell_word::{typed, typed_page},
+    shell_word::{shell_quote, quote_page_name},
 };
 use crate::{
     api::{
@@ -18,16 +18,16 @@ use crate::{
 };
 
 /// Says whether this machine has checked a link, and who endorses it in place of the present link.
-pub(crate) fn notes(link: &CheckedLink) -> impl Iterator<Item = DescriptionNote> {
+pub(crate) fn build_link_notes(link: &CheckedLink) -> impl Iterator<Item = DescriptionNote> {
     let replaced = link.replaces.as_deref();
-    let endorsements = replaced.map(|replaced| super::reader_news::link_note(replaced, link.page));
+    let endorsements = replaced.map(|replaced| super::reader_news::describe_link_endorsers(replaced, link.page));
 
-    let check = link.seal.map_or_else(|| check_note(link), |change| seal_note(link, change));
+    let check = link.seal.map_or_else(|| describe_link_check(link), |change| describe_seal_change(link, change));
     [check].into_iter().chain(endorsements)
 }
 
-fn seal_note(link: &CheckedLink, change: KnownSealChange) -> DescriptionNote {
-    let name = SentencePart::Name(bare_ascii(&link.name));
+fn describe_seal_change(link: &CheckedLink, change: KnownSealChange) -> DescriptionNote {
+    let name = SentencePart::Name(display_domain_ascii(&link.name));
     let text = match change {
         KnownSealChange::Proved => words![
             "This machine has proved the new known seal of ",
@@ -54,8 +54,8 @@ fn seal_note(link: &CheckedLink, change: KnownSealChange) -> DescriptionNote {
     DescriptionNote { text, is_warning: change.is_risky() }
 }
 
-fn check_note(link: &CheckedLink) -> DescriptionNote {
-    let name = SentencePart::Name(bare_ascii(&link.name));
+fn describe_link_check(link: &CheckedLink) -> DescriptionNote {
+    let name = SentencePart::Name(display_domain_ascii(&link.name));
     let text = match &link.check {
         LinkCheck::Passed => {
             words!["This machine has checked the link: the page exists, and is named ", name, "."]
@@ -66,7 +66,7 @@ fn check_note(link: &CheckedLink) -> DescriptionNote {
             "."
         ],
         LinkCheck::Failed(LinkDefect::OtherName(actual)) => {
-            let actual = SentencePart::Name(bare_ascii(actual));
+            let actual = SentencePart::Name(display_domain_ascii(actual));
             words!["The link cannot work: the page is named ", actual, ", not ", name, "."]
         }
         LinkCheck::Failed(LinkDefect::Demonstration) => {
@@ -78,12 +78,12 @@ fn check_note(link: &CheckedLink) -> DescriptionNote {
 }
 
 /// Says what another page has decided about the reader's page or name.
-pub(super) fn name_event(club: &ClubNews, name: &Name, event: NameEvent) -> String {
-    let parent = parent_of(name);
-    let page = page_title(&club.page);
-    let history = format!("`djdns page history {}` lists the changes.", typed_page(&club.page));
+pub(super) fn describe_name_event(club: &ClubNews, name: &Name, event: NameEvent) -> String {
+    let parent = format_parent_name(name);
+    let page = display_page_name(&club.page);
+    let history = format!("`djdns page history {}` lists the changes.", quote_page_name(&club.page));
     let only_direct = "Your names now resolve only on machines that trust your page directly.";
-    let shown = bare(name);
+    let shown = display_domain(name);
 
     match event {
         NameEvent::Linked => {
@@ -109,8 +109,8 @@ pub(super) fn name_event(club: &ClubNews, name: &Name, event: NameEvent) -> Stri
 }
 
 /// The name of the page above a name, for a sentence.
-pub(crate) fn parent_of(name: &Name) -> String {
-    page_title(name.parent().unwrap_or_else(Name::root))
+pub(crate) fn format_parent_name(name: &Name) -> String {
+    display_page_name(name.parent().unwrap_or_else(Name::root))
 }
 
 /// The command that asks the parent page to link a page. `verb` is `propose` or `request`.
@@ -118,12 +118,12 @@ pub(crate) fn link_command(verb: &str, name: &Name, page: Id) -> String {
     let parent = name.parent().unwrap_or_else(Name::root);
     let label = name.relative_to(&parent).unwrap_or_default();
 
-    format!("djdns {verb} {} link {} {page}", typed_page(parent), typed(label))
+    format!("djdns {verb} {} link {} {page}", quote_page_name(parent), shell_quote(label))
 }
 
 /// Says how the parent of the page `name` was asked for the new link.
-pub(crate) fn link_asked(name: &Name, id: Id, is_proposed: bool) -> String {
-    let parent = parent_of(name);
+pub(crate) fn describe_link_requested(name: &Name, id: Id, is_proposed: bool) -> String {
+    let parent = format_parent_name(name);
     if is_proposed {
         format!("the new link is proposed in {parent} as operation {id}")
     } else {
@@ -132,12 +132,12 @@ pub(crate) fn link_asked(name: &Name, id: Id, is_proposed: bool) -> String {
 }
 
 /// Says that a newer known seal was requested without a command for it.
-pub(crate) fn seal_asked(name: &Name, request: Id) -> String {
+pub(crate) fn describe_seal_requested(name: &Name, request: Id) -> String {
     format!(
         "{} is asked for a newer known seal of {}, which protects new readers\n\
          See `djdns request status {}`",
-        parent_of(name),
-        bare(name),
+        format_parent_name(name),
+        display_domain(name),
         request.short()
     )
 }
@@ -147,15 +147,15 @@ pub(crate) fn new_seal_question(name: &Name) -> String {
     format!(
         "The link to {} needs a newer known seal, which protects new readers.\n\
          Propose it in {}, with your vote?",
-        bare(name),
-        parent_of(name)
+        display_domain(name),
+        format_parent_name(name)
     )
 }
 
 /// The problem of a member whose parent page has not followed.
-pub(crate) fn outdated_link(link: &OutdatedLink, command: &str) -> Advice {
-    let parent = parent_of(&link.name);
-    let fact = format!("{parent} still links the old page of {}", bare(&link.name));
+pub(crate) fn describe_outdated_link(link: &OutdatedLink, command: &str) -> Advice {
+    let parent = format_parent_name(&link.name);
+    let fact = format!("{parent} still links the old page of {}", display_domain(&link.name));
     let remedy = if link.is_asked {
         format!("The members of {parent} have been asked for the new link")
     } else {

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::shell_word::typed;
+use super::shell_word::shell_quote;
 use crate::{
     api::{
         lookup::{AnswerStatus, NameExplanation, LookupResult, AnswerNote, LinkProofResult, AnswerReason, ResponseCode, LookupPathPage},
@@ -10,10 +10,10 @@ use crate::{
         proposal::Proposal,
     },
     page::record::RecordType,
-    text::people::{Describe, People},
+    text::people::{DisplayWithNames, DisplayNames},
 };
 
-const FAR_WILDCARD: &str = "the answer comes from a wildcard further up. A light copy cannot tell whether other names hide that wildcard";
+const FAR_WILDCARD_NOTE: &str = "the answer comes from a wildcard further up. A light copy cannot tell whether other names hide that wildcard";
 
 /// The mnemonic.
 impl Display for ResponseCode {
@@ -29,7 +29,7 @@ impl Display for ResponseCode {
 
 impl AnswerStatus {
     /// The protocol's word, as JSON has it.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn protocol_label(self) -> &'static str {
         match self {
             AnswerStatus::Final => "sealed",
             AnswerStatus::NotFinal => "soft",
@@ -51,14 +51,14 @@ impl LookupResult {
     }
 
     /// The name at the end of the aliases, if it does not exist.
-    pub(crate) fn missing_target(&self) -> Option<String> {
+    pub(crate) fn missing_alias_target(&self) -> Option<String> {
         let last = self.records.last().filter(|record| record.rtype == RecordType::CNAME)?;
-        (self.code == ResponseCode::NxDomain).then(|| super::bare(&last.data))
+        (self.code == ResponseCode::NxDomain).then(|| super::display_domain(&last.data))
     }
 
-    /// [`AnswerStatus::word`] for a query, which upstream resolvers have answered already.
+    /// [`AnswerStatus::protocol_label`] for a query, which upstream resolvers have answered already.
     pub fn status_word(&self) -> &'static str {
-        if self.status == AnswerStatus::OutsidePages { "forwarded" } else { self.status.word() }
+        if self.status == AnswerStatus::OutsidePages { "forwarded" } else { self.status.protocol_label() }
     }
 
     pub fn note_texts(&self) -> Vec<String> {
@@ -67,7 +67,7 @@ impl LookupResult {
                 AnswerNote::Extended(text) => text.as_str(),
                 AnswerNote::NoPage => "no page has this name",
                 AnswerNote::MayBeAbsent => "a light copy cannot tell whether there are names below it",
-                AnswerNote::FarWildcard => FAR_WILDCARD,
+                AnswerNote::FarWildcard => FAR_WILDCARD_NOTE,
                 AnswerNote::Offline => "`--offline` does not query upstream resolvers",
                 AnswerNote::NoDaemon => {
                     "only a running daemon queries upstream resolvers (`djdns serve`)"
@@ -103,7 +103,7 @@ impl LookupPathPage {
 
 impl NameExplanation {
     /// A sentence for each reason.
-    pub fn sentences(&self, people: &People) -> Vec<String> {
+    pub fn sentences(&self, people: &DisplayNames) -> Vec<String> {
         let is_hidden = matches!(
             self.reasons.first(),
             Some(AnswerReason::Problem(problem))
@@ -111,23 +111,23 @@ impl NameExplanation {
         );
         self.reasons
             .iter()
-            .filter_map(|reason| sentence(reason, &self.operations, is_hidden, people))
+            .filter_map(|reason| describe_reason(reason, &self.operations, is_hidden, people))
             .collect()
     }
 }
 
-pub(crate) fn sentence(
+pub(crate) fn describe_reason(
     reason: &AnswerReason,
     operations: &[Proposal],
     is_hidden: bool,
-    people: &People,
+    people: &DisplayNames,
 ) -> Option<String> {
     Some(match reason {
         AnswerReason::Unlinked { page, id } => format!(
             "the page {page} ({0}) is stored here, but no page links to it\n\
              Use it on this machine with `djdns page join {1} {0}`",
             id.short(),
-            typed(page)
+            shell_quote(page)
         ),
         AnswerReason::Upstreams { upstreams, from } => format!(
             "{}queries go to the upstream resolvers: {} (from {from})\n\
@@ -139,7 +139,7 @@ pub(crate) fn sentence(
             "{} in the newest seal of {page}\n\
              This is a light copy, which has no open proposals. `djdns page follow {} --whole` fetches them",
             if *has_records { "the answer is final" } else { "there are no records for this name" },
-            typed(page)
+            shell_quote(page)
         ),
         AnswerReason::Delegated { zone, servers, response } => {
             let servers: Vec<String> = servers.iter().map(ToString::to_string).collect();
@@ -151,9 +151,9 @@ pub(crate) fn sentence(
             "the name server {server} also answers for {name}, which is outside its zone\n\
              Such records are ignored"
         ),
-        AnswerReason::FarWildcard => FAR_WILDCARD.to_owned(),
+        AnswerReason::FarWildcard => FAR_WILDCARD_NOTE.to_owned(),
         AnswerReason::Extended(text) => text.clone(),
-        AnswerReason::Dnssec { verdict, zones } => super::dnssec::chain(verdict, zones),
+        AnswerReason::Dnssec { verdict, zones } => super::dnssec::describe_validation_chain(verdict, zones),
         AnswerReason::Inherited { page, owner } => {
             let what = if owner.is_wildcard() { "wildcard" } else { "delegation or DNAME at" };
             format!("the {what} `{owner}` of {page} provides the answer for this name")
@@ -189,15 +189,15 @@ pub(crate) fn sentence(
                 id.short(),
                 subject.named(people),
                 state.as_str(),
-                cause.named(people)
+                cause.to_string_with_names(people)
             )
         }
         AnswerReason::Stale { page, reason } => {
-            format!("{page} may be out of date: {}", reason.named(people))
+            format!("{page} may be out of date: {}", reason.to_string_with_names(people))
         }
         AnswerReason::LinkNotFinal { page } => {
             format!("the link from {page} to the next page is not final yet")
         }
-        AnswerReason::Problem(problem) => problem.named(people),
+        AnswerReason::Problem(problem) => problem.to_string_with_names(people),
     })
 }

@@ -1,6 +1,6 @@
 //! Sentences about a member's machines.
 
-use super::shell_word::typed_page;
+use super::shell_word::quote_page_name;
 use crate::{
     api::machines::{MemberMachine, MemberMachines, RemovedMachine},
     page::name::Name,
@@ -8,11 +8,11 @@ use crate::{
 };
 
 /// The limit of a removal.
-pub(crate) const KEY_STAYS: &str =
+pub(crate) const KEY_STAYS_WARNING: &str =
     "Your key is not revoked: anyone who has that machine can still vote as you";
 
 /// The role and the age of a machine, as in "makes changes final for you, added 3 days ago".
-pub(crate) fn about(machine: &MemberMachine, now: Timestamp) -> String {
+pub(crate) fn describe_machine(machine: &MemberMachine, now: Timestamp) -> String {
     let role =
         if machine.seals { "makes changes final for you" } else { "votes and opens services" };
     match machine.added {
@@ -22,7 +22,7 @@ pub(crate) fn about(machine: &MemberMachine, now: Timestamp) -> String {
 }
 
 /// The result of adding this machine.
-pub(crate) fn added(list: &MemberMachines) -> String {
+pub(crate) fn describe_added_machine(list: &MemberMachines) -> String {
     let name = list.this_machine().map_or("", |machine| &machine.name);
     let role = match list.machines.iter().find(|machine| machine.seals) {
         Some(sealing) if sealing.is_this => ", and makes changes final for you".to_owned(),
@@ -31,15 +31,15 @@ pub(crate) fn added(list: &MemberMachines) -> String {
     };
     format!(
         "this is your machine {name} in {}\nIt votes and opens the club's services{role}",
-        typed_page(&list.page)
+        quote_page_name(&list.page)
     )
 }
 
 /// The result of removing a machine from one club.
-pub(crate) fn removed(removal: &RemovedMachine, is_lost: bool) -> String {
+pub(crate) fn describe_removed_machine(removal: &RemovedMachine, is_lost: bool) -> String {
     let name = &removal.machine.name;
     let headline =
-        format!("you removed {name} from your machines in {}", typed_page(&removal.remaining.page));
+        format!("you removed {name} from your machines in {}", quote_page_name(&removal.remaining.page));
     if !removal.machine.seals {
         headline
     } else if is_lost {
@@ -52,9 +52,9 @@ pub(crate) fn removed(removal: &RemovedMachine, is_lost: bool) -> String {
 }
 
 /// What this machine has done in a further page, after the user called a machine lost.
-pub(crate) fn replaced(removal: &RemovedMachine) -> String {
+pub(crate) fn describe_replaced_machine(removal: &RemovedMachine) -> String {
     let name = &removal.machine.name;
-    let page = typed_page(&removal.remaining.page);
+    let page = quote_page_name(&removal.remaining.page);
     if removal.machine.seals {
         format!(
             "this machine now makes changes of {page} final, in place of your lost machine {name}"
@@ -65,6 +65,6 @@ pub(crate) fn replaced(removal: &RemovedMachine) -> String {
 }
 
 /// Settings that wait for the passphrase of a key.
-pub(crate) fn unmerged(page: &Name) -> String {
-    format!("your machines changed your settings in {} while they were apart", typed_page(page))
+pub(crate) fn describe_unmerged_settings(page: &Name) -> String {
+    format!("your machines changed your settings in {} while they were apart", quote_page_name(page))
 }

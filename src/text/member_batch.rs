@@ -2,9 +2,9 @@
 
 use super::{
     advice::{Advice, advice},
-    people::People,
-    sentence::{count, number},
-    shell_word::typed_page,
+    people::DisplayNames,
+    sentence::{format_number_with_noun, format_number},
+    shell_word::quote_page_name,
 };
 use crate::{
     api::{
@@ -36,10 +36,10 @@ pub(crate) fn duration(changes: usize, seal_interval: u32) -> Option<String> {
 
     let seconds = changes as u64 * u64::from(seal_interval);
     let time = match seconds {
-        HOUR..HOURS_COUNTED_MAX => count((seconds / HOUR) as usize, "hour"),
+        HOUR..HOURS_COUNTED_MAX => format_number_with_noun((seconds / HOUR) as usize, "hour"),
         _ => lasted(seconds),
     };
-    Some(format!("These {} changes take at least {time}. {URGENT_REMOVAL}", number(changes)))
+    Some(format!("These {} changes take at least {time}. {URGENT_REMOVAL}", format_number(changes)))
 }
 
 /// A review for an overview, in which thousands of names would bury all else.
@@ -51,21 +51,21 @@ pub(crate) fn without_long_list(review: &ChangeReview, page: &str) -> ChangeRevi
     let people = words.filter(|word| matches!(word, SentencePart::Person(_))).count();
     if people > ABSENT_REMOVED_MAX && description.summary.is_some() {
         description.clauses.clear();
-        description.note(format!("`djdns proposals {}` names all of them.", typed_page(page)));
+        description.note(format!("`djdns proposals {}` names all of them.", quote_page_name(page)));
     }
     review
 }
 
 /// Counts and names vanished members: `2 vanished members: dan, eve`.
-fn vanished(members: &[PublicKey], people: &People) -> String {
-    let names = joined(members.iter().map(|key| people.brief(key)), ", ");
-    format!("{}: {names}", count(members.len(), "vanished member"))
+fn vanished(members: &[PublicKey], people: &DisplayNames) -> String {
+    let names = joined(members.iter().map(|key| people.brief_name(key)), ", ");
+    format!("{}: {names}", format_number_with_noun(members.len(), "vanished member"))
 }
 
 pub(crate) fn removal_question(
     members: &[PublicKey],
     seal_interval: u32,
-    people: &People,
+    people: &DisplayNames,
 ) -> String {
     let duration = duration(members.len(), seal_interval).map(|duration| duration + "\n");
     let duration = duration.unwrap_or_default();
@@ -75,13 +75,13 @@ pub(crate) fn removal_question(
 pub(crate) const NONE_VANISHED: &str = "no member has vanished";
 
 /// The result of the proposal to remove vanished members. `open` of these removals were proposed before.
-pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &People) -> String {
+pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &DisplayNames) -> String {
     let whom = match members.len() {
         0 => {
             return "the proposed removals of vanished members have your vote".to_owned();
         }
         1..=ABSENT_REMOVED_MAX => vanished(members, people),
-        many => count(many, "vanished member"),
+        many => format_number_with_noun(many, "vanished member"),
     };
 
     match open {
@@ -89,7 +89,7 @@ pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &Peo
         _ if open == members.len() => format!("you approved the proposed removal of {whom}"),
         _ => format!(
             "you proposed to remove {whom}\n{} of these removals {} open already, and got your vote",
-            number(open),
+            format_number(open),
             agree(open, "was", "were")
         ),
     }
@@ -97,7 +97,7 @@ pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &Peo
 
 /// Says that a batch has no room for some people. With `more_slots`, the author's slots are the reason.
 pub(crate) fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) -> Advice {
-    let who = format!("{} more {} to wait", number(people), agree(people, "has", "have"));
+    let who = format!("{} more {} to wait", format_number(people), agree(people, "has", "have"));
     let again = "Do this again when these changes are final";
 
     match more_slots {
@@ -106,7 +106,7 @@ pub(crate) fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) 
             "{again}. For larger batches, propose more slots at that time: {more_slots}"
         ),
         None => advice!(
-            "one vote covers at most {} people, so {who}", number(ROSTER_BATCH_MAX);
+            "one vote covers at most {} people, so {who}", format_number(ROSTER_BATCH_MAX);
             "{again}"
         ),
     }
@@ -115,7 +115,7 @@ pub(crate) fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) 
 /// Says that the author's earlier removals take all of her slots.
 pub(crate) fn waiting_for_slots(people: usize) -> Advice {
     advice!(
-        "your open proposals take all of your slots, so {} more {} to wait", number(people), agree(people, "has", "have");
+        "your open proposals take all of your slots, so {} more {} to wait", format_number(people), agree(people, "has", "have");
         "Do this again when these proposals are final"
     )
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::{
     advice::{Advice, advice},
-    shell_word::typed,
+    shell_word::shell_quote,
 };
 use crate::api::missing_key::MissingKey;
 
@@ -24,12 +24,12 @@ pub(crate) fn advice(missing: &MissingKey) -> Advice {
 }
 
 /// Why an earlier backup stays. `key` is the name of a key that only that backup has.
-pub(crate) fn backup_kept(kept: &Path, written: &Path, key: &str, is_here: bool) -> String {
+pub(crate) fn explain_retained_backup(kept: &Path, written: &Path, key: &str, is_here: bool) -> String {
     let remedy = match is_here {
         true => "Add --keys, or choose another file".to_owned(),
         false => format!(
             "If the key is yours, get it back: `djdns repair --from {}`. Otherwise choose another file",
-            typed(kept.display())
+            shell_quote(kept.display())
         ),
     };
     format!(

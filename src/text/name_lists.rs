@@ -3,23 +3,23 @@
 use std::path::Path;
 
 use super::{
-    bare,
-    shell_word::{typed, typed_page},
+    display_domain,
+    shell_word::{shell_quote, quote_page_name},
 };
 use crate::{
     page::name::Name,
     util::plural::{agree, counted},
 };
 
-pub(crate) const FORMATS: &str = "djdns reads zone files, hosts files, and the local names of Pi-hole, dnsmasq and Unbound\n\
+pub(crate) const SUPPORTED_FORMATS_HINT: &str = "djdns reads zone files, hosts files, and the local names of Pi-hole, dnsmasq and Unbound\n\
      The simplest format has an IP address and a name on each line, such as `192.168.1.20 nas`";
 
-pub(crate) fn unknown_format(file: &Path) -> String {
-    format!("{} is in a format that djdns does not read\n{FORMATS}", file.display())
+pub(crate) fn describe_unknown_format(file: &Path) -> String {
+    format!("{} is in a format that djdns does not read\n{SUPPORTED_FORMATS_HINT}", file.display())
 }
 
 /// For a list of names where only a zone file works.
-pub(crate) fn needs_zone_file(file: &Path, format: &str, page: &Name) -> String {
+pub(crate) fn explain_zone_file_required(file: &Path, format: &str, page: &Name) -> String {
     format!(
         "{} is {format}, but this command reads only zone files\nA member of the page can add its names with `{}`",
         file.display(),
@@ -28,7 +28,7 @@ pub(crate) fn needs_zone_file(file: &Path, format: &str, page: &Name) -> String 
 }
 
 /// For a configuration in which the options that djdns reads give no name.
-pub(crate) fn without_names(file: &Path, format: &str, options: &str, unread: &[&str]) -> String {
+pub(crate) fn describe_no_names_found(file: &Path, format: &str, options: &str, unread: &[&str]) -> String {
     let mut text = format!(
         "{} is {format} without local names\ndjdns reads {options}, and ignores blocked names",
         file.display()
@@ -39,30 +39,30 @@ pub(crate) fn without_names(file: &Path, format: &str, options: &str, unread: &[
     text
 }
 
-pub(crate) fn unread_options(options: &[&str]) -> String {
+pub(crate) fn describe_ignored_options(options: &[&str]) -> String {
     format!("names from these options are not read: {}", options.join(", "))
 }
 
-pub(crate) fn ending_question(ending: &Name, count: usize, before: &Name, after: &Name) -> String {
+pub(crate) fn suffix_prompt(ending: &Name, count: usize, before: &Name, after: &Name) -> String {
     format!(
         "{} {} in the public domain {}\nReplace this ending, so that {} becomes {}?",
         counted(count, "name"),
         agree(count, "ends", "end"),
-        bare(ending),
-        bare(before),
-        bare(after)
+        display_domain(ending),
+        display_domain(before),
+        display_domain(after)
     )
 }
 
-pub(crate) fn ending_remedy(ending: &Name, page: &Name, file: &Path) -> String {
+pub(crate) fn suggest_suffix_option(ending: &Name, page: &Name, file: &Path) -> String {
     format!(
         "To replace their ending with {}: `{} --ending {}`",
-        bare(page),
+        display_domain(page),
         import_command(page, file),
-        typed_page(ending)
+        quote_page_name(ending)
     )
 }
 
 fn import_command(page: &Name, file: &Path) -> String {
-    format!("djdns names {} import {}", typed_page(page), typed(file.display()))
+    format!("djdns names {} import {}", quote_page_name(page), shell_quote(file.display()))
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::{
-    bare, bare_ascii,
+    display_domain, display_domain_ascii,
     change::own_proposal,
     links,
-    sentence::{Reader, count, words},
-    shell_word::typed_page,
+    sentence::{ReaderContext, format_number_with_noun, words},
+    shell_word::quote_page_name,
 };
 use crate::{
     api::{
@@ -17,7 +17,7 @@ use crate::{
         review::VoteSummary,
         sentence::{ChangeReview, RichText, SentencePart},
     },
-    text::contested_key::contested_key,
+    text::contested_key::describe_contested_key,
     util::plural::agree,
 };
 
@@ -41,24 +41,24 @@ pub(crate) struct Notice {
 
 impl Notice {
     /// The notice about one item. The reader's `own` key is the author of `review` if that is one of the user's keys.
-    pub(crate) fn of(
+    pub(crate) fn from_news_item(
         club: &ClubNews,
         item: &NewsItem,
         review: Option<&ChangeReview>,
-        reader: Reader<'_>,
+        reader: ReaderContext<'_>,
     ) -> Notice {
         let is_machine = matches!(item.kind, NewsKind::MachineNeeded { .. });
         Notice {
             kind: item.kind.topic(),
-            club: Some(bare_ascii(&club.page)),
+            club: Some(display_domain_ascii(&club.page)),
             id: (!is_machine).then(|| item.id.to_string()),
-            text: sentences(club, item, review, reader).line(reader),
+            text: describe_news_item(club, item, review, reader).line(reader),
             link: None,
         }
     }
 
     /// One notice in place of many.
-    pub(crate) fn summary(items: &[(&ClubNews, &NewsItem)]) -> Notice {
+    pub(crate) fn summarize_items(items: &[(&ClubNews, &NewsItem)]) -> Notice {
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, item) in items {
             *counts.entry(item.kind.topic()).or_default() += 1;
@@ -115,18 +115,18 @@ impl Notice {
         ];
         let sentences = phrases.into_iter().filter_map(|(topic, noun, singular, plural)| {
             let number = *counts.get(topic)?;
-            Some(format!("{} {}. ", count(number, noun), agree(number, singular, plural)))
+            Some(format!("{} {}. ", format_number_with_noun(number, noun), agree(number, singular, plural)))
         });
         let first = items.first().map(|(club, _)| *club);
         let only =
             first.filter(|first| items.iter().all(|(club, _)| club.page_id == first.page_id));
         let text = sentences.collect::<String>() + "See more with `djdns open`.";
-        let club = only.map(|club| bare_ascii(&club.page));
+        let club = only.map(|club| display_domain_ascii(&club.page));
         Notice { kind: "summary", club, id: None, text, link: None }
     }
 
     /// The notice that shows whether an address works.
-    pub(crate) fn test() -> Notice {
+    pub(crate) fn test_notice() -> Notice {
         let text = "Notices from djdns will arrive here.".to_owned();
         Notice { kind: "test", club: None, id: None, text, link: None }
     }
@@ -142,24 +142,24 @@ impl Notice {
     }
 
     /// The body after the club's name.
-    pub(crate) fn line(&self) -> String {
+    pub(crate) fn to_line(&self) -> String {
         self.club
             .as_ref()
-            .map_or_else(|| self.body(), |club| format!("{}: {}", bare(club), self.body()))
+            .map_or_else(|| self.body(), |club| format!("{}: {}", display_domain(club), self.body()))
     }
 
     pub(crate) fn title(&self) -> String {
         self.club
             .as_ref()
-            .map_or_else(|| "djdns".to_owned(), |club| format!("djdns: {}", bare(club)))
+            .map_or_else(|| "djdns".to_owned(), |club| format!("djdns: {}", display_domain(club)))
     }
 }
 
-fn sentences(
+fn describe_news_item(
     club: &ClubNews,
     item: &NewsItem,
     review: Option<&ChangeReview>,
-    reader: Reader<'_>,
+    reader: ReaderContext<'_>,
 ) -> RichText {
     let cut = |text: RichText| {
         let line = text.line(reader);
@@ -175,17 +175,17 @@ fn sentences(
     let proposal = match review {
         Some(review) => {
             let aim = cut(review.description.aim());
-            words![review.noun(), aim]
+            words![review.noun_phrase(), aim]
         }
         None => "A proposal".into(),
     };
     let votes = review.and_then(|review| review.votes.as_ref());
-    let objections = || votes.map(|votes| cut(votes.objections())).unwrap_or_default();
+    let objections = || votes.map(|votes| cut(votes.describe_objections())).unwrap_or_default();
     let undo_hint = || {
         if !review.is_some_and(ChangeReview::changes_names) {
             return String::new();
         }
-        let page = typed_page(&club.page);
+        let page = quote_page_name(&club.page);
         format!(" To undo it: `djdns propose {page} revert {}`", item.id.short())
     };
     match &item.kind {
@@ -193,7 +193,7 @@ fn sentences(
             with_summary("A vote waits, and your vote decides")
         }
         NewsKind::Vote => with_summary("A vote waits"),
-        NewsKind::Flow(event) => event.text(&club.page, reader.people).into(),
+        NewsKind::Flow(event) => event.notice_text(&club.page, reader.people).into(),
         NewsKind::Request => with_summary("A request waits"),
         NewsKind::Join { name } if name.is_empty() => "A person asks to join.".into(),
         NewsKind::Join { name } => words![SentencePart::Quoted(name.clone()), " asks to join."],
@@ -217,15 +217,15 @@ fn sentences(
                 end
             ]
         }
-        NewsKind::Name { name, event } => links::name_event(club, name, *event).into(),
-        NewsKind::ReaderNews(news) => super::reader_news::notice(news).into(),
+        NewsKind::Name { name, event } => links::describe_name_event(club, name, *event).into(),
+        NewsKind::ReaderNews(news) => super::reader_news::notice_text(news).into(),
         NewsKind::Membership(event) => match event {
             MembershipEvent::Admitted { has_machine: true } => {
                 "You were admitted as a member.".into()
             }
             MembershipEvent::Admitted { has_machine: false } => format!(
                 "You were admitted as a member. To finish joining, run `djdns host {}`.",
-                typed_page(&club.page)
+                quote_page_name(&club.page)
             )
             .into(),
             MembershipEvent::KeyAccepted { has_machine: true } => {
@@ -233,7 +233,7 @@ fn sentences(
             }
             MembershipEvent::KeyAccepted { has_machine: false } => format!(
                 "Your new key has replaced your old key. To finish that, run `djdns host {}`.",
-                typed_page(&club.page)
+                quote_page_name(&club.page)
             )
             .into(),
             MembershipEvent::Removed => {
@@ -243,7 +243,7 @@ fn sentences(
                 "Another key has replaced your key. `djdns inbox` shows who proposed that.".into()
             }
         },
-        NewsKind::Renewal(event) => super::successors::event(*event).into(),
+        NewsKind::Renewal(event) => super::successors::describe_event(*event).into(),
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
         NewsKind::Overridden => words![
             proposal,
@@ -251,12 +251,12 @@ fn sentences(
             undo_hint()
         ],
         NewsKind::Setback(own) => {
-            let card = own_proposal::card(own);
+            let card = own_proposal::build_review(own);
             let outlook = card.votes.iter().flat_map(VoteSummary::outlook);
-            let sentences = own_proposal::setback(own).into_iter().chain(outlook).take(3);
+            let sentences = own_proposal::describe_setback(own).into_iter().chain(outlook).take(3);
 
             let sentences = Vec::from_iter(sentences.map(cut)).join(" ");
-            let remedy = own_proposal::remedy(own).map(|remedy| format!(" {remedy}"));
+            let remedy = own_proposal::suggest_remedy(own).map(|remedy| format!(" {remedy}"));
             words![sentences, objections(), remedy.unwrap_or_default()]
         }
         NewsKind::Objection { voter, reason, .. } => {
@@ -277,12 +277,12 @@ fn sentences(
             words![proposal, " has an objection from ", voter, why]
         }
         NewsKind::Objections { voters } => {
-            let objections = count(*voters, "objection");
+            let objections = format_number_with_noun(*voters, "objection");
             let reasons = format!("`djdns inbox {}` shows reasons.", item.id.short());
             words![proposal, format!(" has {objections}. {reasons}")]
         }
         NewsKind::ContestedKey { member } => {
-            let advice = contested_key(&club.page, member, reader.people);
+            let advice = describe_contested_key(&club.page, member, reader.people);
             format!("Alarm: {}. {}.", advice.fact, advice.remedy).into()
         }
         NewsKind::Decided { result, is_partial, is_of_others, .. } => {
@@ -315,7 +315,7 @@ fn sentences(
                     words![needed, "Switch on the machine that does this for you."]
                 }
                 Some(OwnSealingMachine::Unnamed) => {
-                    words![needed, format!("Run `djdns host {}`.", typed_page(&club.page))]
+                    words![needed, format!("Run `djdns host {}`.", quote_page_name(&club.page))]
                 }
             }
         }

@@ -27,7 +27,7 @@ pub fn beside(page: &PageSummary, beside: &Alongside) -> String {
         let behind = if seal.here { "" } else { "behind: " };
         return format!("{behind}{}", seal.words());
     }
-    let nodes = answering(beside);
+    let nodes = describe_peer_responses(beside);
     match (beside.fetched_thousandths, beside.best_height) {
         (Some(thousandths), _) => format!("being fetched, {}", progress_percent(thousandths)),
         _ if beside.peers == 0 => "no connected peer follows this page".to_owned(),
@@ -48,9 +48,9 @@ pub fn beside(page: &PageSummary, beside: &Alongside) -> String {
 }
 
 /// The number of peers that respond, that are silent, and that have another history.
-fn answering(beside: &Alongside) -> String {
+fn describe_peer_responses(beside: &Alongside) -> String {
     let left_out = beside.silent.saturating_add(beside.elsewhere);
-    let nodes = match (beside.peers.saturating_sub(left_out), elsewhere(beside)) {
+    let nodes = match (beside.peers.saturating_sub(left_out), describe_diverged_peers(beside)) {
         (0, Some(others)) => others,
         (nodes, Some(others)) => format!("{}; {others}", counted(nodes, "peer")),
         (nodes, None) => counted(nodes, "peer"),
@@ -62,7 +62,7 @@ fn answering(beside: &Alongside) -> String {
 }
 
 /// The number of peers with another history of the page, if there are any.
-fn elsewhere(beside: &Alongside) -> Option<String> {
+fn describe_diverged_peers(beside: &Alongside) -> Option<String> {
     let peers = beside.elsewhere;
     (peers > 0).then(|| {
         format!("{} {} another history", counted(peers, "peer"), agree(peers, "has", "have"))
@@ -91,7 +91,7 @@ pub fn kept(kept: Kept) -> String {
 }
 
 /// All remarks about a page in a list, or an empty string. A page that is too large has its own remark.
-pub(crate) fn of(page: &PageSummary) -> String {
+pub(crate) fn format_page_remarks(page: &PageSummary) -> String {
     if let Some(damage) = &page.damaged {
         return format!("damaged {damage}");
     }
@@ -125,7 +125,7 @@ mod tests {
             let page = PageSummary { height: 7, alongside: Some(others.clone()), ..page() };
             assert_eq!(beside(&page, &others), expect);
             let remark = if peers == 0 || in_step { "" } else { expect };
-            assert_eq!(of(&page), remark);
+            assert_eq!(format_page_remarks(&page), remark);
         };
         check(0, 0, false, None, "no connected peer follows this page");
         check(2, 0, true, Some(7), "in sync with 2 peers");
@@ -146,7 +146,7 @@ mod tests {
                 ..Alongside::default()
             };
             let page = PageSummary { height: 7, alongside: Some(others.clone()), ..page() };
-            assert_eq!((beside(&page, &others).as_str(), of(&page).as_str()), (says, says));
+            assert_eq!((beside(&page, &others).as_str(), format_page_remarks(&page).as_str()), (says, says));
         };
         let one = "1 peer has another history";
         check(1, 0, 1, false, one);

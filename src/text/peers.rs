@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::bare;
+use super::display_domain;
 use crate::{
     api::{
         peers::{
@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Says that no peer is connected, and how peers are found.
-pub(crate) fn no_peers(network: &NetworkStatus) -> String {
+pub(crate) fn describe_no_peers(network: &NetworkStatus) -> String {
     let lan = if network.is_on_lan {
         "Peers on this network are found automatically"
     } else {
@@ -30,7 +30,7 @@ pub(crate) fn no_peers(network: &NetworkStatus) -> String {
 
 impl NetworkStatus {
     /// The report of the connections that take these routes.
-    pub(crate) fn connections(&self, routes: Vec<PeerRoute>) -> ConnectionsReport {
+    pub(crate) fn to_connections_report(&self, routes: Vec<PeerRoute>) -> ConnectionsReport {
         let outside = self.reachability;
         let reachability = connections::ReachabilityReport {
             address: outside.address.map(|address| address.to_string()),
@@ -47,7 +47,7 @@ impl PeerSummary {
     pub fn line(&self) -> String {
         let peers = counted(self.connected, "peer");
         match (self.connected, self.pages) {
-            (0, _) => no_peers(&self.network),
+            (0, _) => describe_no_peers(&self.network),
             (_, 0) => format!("connected to {peers}, without a page in common"),
             (_, all) if all == self.pages_in_step => format!("in sync with {peers}"),
             (_, all) => {
@@ -100,9 +100,9 @@ impl PeerSummary {
         {
             let listed = |pages: &[String], what: &str| match pages {
                 [] => String::new(),
-                [one] => format!(", that it {what} {}", bare(one)),
+                [one] => format!(", that it {what} {}", display_domain(one)),
                 [one, rest @ ..] => {
-                    format!(", that it {what} {} and {} more", bare(one), rest.len())
+                    format!(", that it {what} {} and {} more", display_domain(one), rest.len())
                 }
             };
             let has = listed(announced, "has");

@@ -14,21 +14,21 @@ use crate::{
 };
 
 /// `Display` for data that has keys of people or machines.
-pub(crate) trait Describe {
-    fn describe(&self, f: &mut Formatter<'_>, people: &People) -> fmt::Result;
+pub(crate) trait DisplayWithNames {
+    fn fmt_with_names(&self, f: &mut Formatter<'_>, people: &DisplayNames) -> fmt::Result;
 
     /// The text, with the reader's names for the keys.
-    fn named(&self, people: &People) -> String {
-        fmt::from_fn(|f| self.describe(f, people)).to_string()
+    fn to_string_with_names(&self, people: &DisplayNames) -> String {
+        fmt::from_fn(|f| self.fmt_with_names(f, people)).to_string()
     }
 }
 
-/// Implements `Display` as [`Describe`] without names.
+/// Implements `Display` as [`DisplayWithNames`] without names.
 macro_rules! display_unnamed {
     ($($type:ty),+) => {$(
         impl std::fmt::Display for $type {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                self.describe(f, &$crate::text::people::People::unnamed())
+                self.fmt_with_names(f, &$crate::text::people::DisplayNames::unnamed())
             }
         }
     )+};
@@ -37,17 +37,17 @@ pub(crate) use display_unnamed;
 
 /// Names by key.
 #[derive(Clone, Debug, Default)]
-pub struct People {
+pub struct DisplayNames {
     names: HashMap<String, String>,
     /// Whether a key without a name is shown in full.
     has_whole_keys: bool,
 }
 
-impl People {
+impl DisplayNames {
     /// The names of keys, each `did:key:…`. Of several names of a key the first counts.
-    pub fn new(names: impl IntoIterator<Item = (String, String)>) -> People {
+    pub fn new(names: impl IntoIterator<Item = (String, String)>) -> DisplayNames {
         let names = names.into_iter();
-        let mut people = People::default();
+        let mut people = DisplayNames::default();
         people.names.reserve(names.size_hint().1.unwrap_or(0));
 
         for (key, name) in names {
@@ -57,29 +57,29 @@ impl People {
     }
 
     /// For logs, JSON and released reports, which have no names.
-    pub(crate) fn unnamed() -> People {
-        People::default().with_whole_keys()
+    pub(crate) fn unnamed() -> DisplayNames {
+        DisplayNames::default().with_full_keys()
     }
 
     /// Shows each key without a name in full.
-    pub(crate) fn with_whole_keys(self) -> People {
-        People { has_whole_keys: true, ..self }
+    pub(crate) fn with_full_keys(self) -> DisplayNames {
+        DisplayNames { has_whole_keys: true, ..self }
     }
 
     /// For a reader who knows only the names that people give themselves.
-    pub(crate) fn chosen(names: impl Iterator<Item = (String, String)>) -> People {
+    pub(crate) fn from_chosen_names(names: impl Iterator<Item = (String, String)>) -> DisplayNames {
         let with_key = |(key, name): (String, String)| {
             let name = format!("{name} ({})", abbreviate_key(&key));
             (key, name)
         };
-        People::new(names.map(with_key)).shortened()
+        DisplayNames::new(names.map(with_key)).shortened()
     }
 
     /// Removes the first letters of the key from each name that cannot be mistaken for another name.
     ///
     /// A name that a person has chosen comes as `ben (z6MkAbcd…)`, because several people can choose the same name.
     #[must_use]
-    pub fn shortened(mut self) -> People {
+    pub fn shortened(mut self) -> DisplayNames {
         // Among thousands, a reader cannot know every namesake. A daemon before 0.8 also cuts its list here.
         if self.names.len() >= PEOPLE_TOLD_MAX {
             return self;
@@ -112,7 +112,7 @@ impl People {
     }
 
     /// Adds names for replaced keys. Such a name is marked, because a thief may have signed with that key.
-    pub(crate) fn with_replaced(&self, replaced: &[ReplacedKey]) -> Cow<'_, People> {
+    pub(crate) fn with_replaced_keys(&self, replaced: &[ReplacedKey]) -> Cow<'_, DisplayNames> {
         let mut people = Cow::Borrowed(self);
         for key in replaced {
             if self.known(&key.old).is_none()
@@ -130,17 +130,17 @@ impl People {
         self.names.get(key).cloned().unwrap_or_else(unnamed)
     }
 
-    /// [`People::name`] of an unchecked key, or why the key is invalid.
-    pub(crate) fn unchecked(&self, key: RawKey) -> String {
+    /// [`DisplayNames::name`] of an unchecked key, or why the key is invalid.
+    pub(crate) fn name_for_raw_key(&self, key: RawKey) -> String {
         PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| self.person(&key))
     }
 
     /// The name of a key, for a sentence that never has a whole key.
-    pub(crate) fn brief(&self, key: &PublicKey) -> String {
+    pub(crate) fn brief_name(&self, key: &PublicKey) -> String {
         self.known(&key.to_string()).map_or_else(|| key.stub(), str::to_owned)
     }
 
-    /// [`People::name`] of a checked key.
+    /// [`DisplayNames::name`] of a checked key.
     pub fn person(&self, key: &PublicKey) -> String {
         self.name(&key.to_string())
     }
@@ -169,7 +169,7 @@ mod tests {
             .iter()
             .zip(names)
             .map(|(key, name)| (key.to_string(), format!("{name} ({})", key.stub())));
-        let people = People::new(rows).shortened();
+        let people = DisplayNames::new(rows).shortened();
         assert_eq!(people.person(&keys[0]), "ben");
         for key in &keys[1..] {
             assert!(people.name(&key.to_string()).contains(&key.stub()));
@@ -179,10 +179,10 @@ mod tests {
     #[test]
     fn a_key_without_a_name_is_cut_or_whole() {
         let [ann, ben] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
-        let people = People::new([(ann.to_string(), "ann".to_owned())]);
-        let whole = people.clone().with_whole_keys();
+        let people = DisplayNames::new([(ann.to_string(), "ann".to_owned())]);
+        let whole = people.clone().with_full_keys();
         assert_eq!([whole.person(&ann), whole.person(&ben)], ["ann".to_owned(), ben.to_string()]);
-        assert_eq!(whole.brief(&ben), ben.stub());
+        assert_eq!(whole.brief_name(&ben), ben.stub());
         assert_eq!(
             people.names(&[ann.to_string(), ben.to_string()]),
             format!("ann, {}", ben.stub())

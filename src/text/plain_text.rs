@@ -1,7 +1,7 @@
 //! Makes messages and other people's text safe and readable in a terminal.
 
 /// Replaces control characters, which could steer the terminal or reverse the surrounding text.
-pub(crate) fn clean(text: &str) -> String {
+pub(crate) fn sanitize(text: &str) -> String {
     let steers = |c: char| c.is_control() && c != '\n' || is_bidi_control(c);
     text.chars().map(|c| if steers(c) { '\u{fffd}' } else { c }).collect()
 }
@@ -12,7 +12,7 @@ pub(crate) fn is_bidi_control(c: char) -> bool {
 }
 
 /// Joins the lines of a message as sentences, for a table cell or a log.
-pub(crate) fn one_line(message: &str) -> String {
+pub(crate) fn join_lines(message: &str) -> String {
     let mut joined = String::with_capacity(message.len());
     for line in message.lines() {
         if !joined.is_empty() {
@@ -24,8 +24,8 @@ pub(crate) fn one_line(message: &str) -> String {
 }
 
 /// Formats a message as an item of a list, with its further lines indented.
-pub(crate) fn list_item(message: &str) -> String {
-    format!("- {}\n", clean(message).replace('\n', "\n  "))
+pub(crate) fn format_list_item(message: &str) -> String {
+    format!("- {}\n", sanitize(message).replace('\n', "\n  "))
 }
 
 #[cfg(test)]
@@ -34,7 +34,7 @@ mod tests {
 
     #[test]
     fn the_lines_of_a_message_stay_apart() {
-        assert_eq!(one_line("it failed\nRun this:\ndjdns"), "it failed. Run this: djdns");
-        assert_eq!(list_item("it failed\n- Run\x1b"), "- it failed\n  - Run\u{fffd}\n");
+        assert_eq!(join_lines("it failed\nRun this:\ndjdns"), "it failed. Run this: djdns");
+        assert_eq!(format_list_item("it failed\n- Run\x1b"), "- it failed\n  - Run\u{fffd}\n");
     }
 }

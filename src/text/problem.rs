@@ -9,7 +9,7 @@ mod peers;
 mod stop;
 mod storage;
 
-pub(crate) use daemon::{TAKE_PORT_53, no_host_name};
+pub(crate) use daemon::{TAKE_PORT_53_HINT, explain_unusable_host_name};
 pub(crate) use headlines::headline;
 
 use std::{
@@ -20,7 +20,7 @@ use std::{
 use self::headlines::{DISK_FULL, Headline, NO_DAEMON, NO_ROOT, READ_ONLY};
 use super::{
     absence,
-    shell_word::{typed, typed_page},
+    shell_word::{shell_quote, quote_page_name},
 };
 use crate::{
     api::{
@@ -38,9 +38,9 @@ use crate::{
     store::files::Declared,
     text::{
         advice::{Advice, advice},
-        bare,
-        error::files::consequence,
-        people::{Describe, People, display_unnamed},
+        display_domain,
+        error::files::describe_file_loss,
+        people::{DisplayWithNames, DisplayNames, display_unnamed},
     },
     time::{lasted, since},
     util::plural::{agree, counted, size},
@@ -52,13 +52,13 @@ pub const QUERY_LOG_IS_ON: &str = "the query log is on: every query is logged wi
                                    configuration";
 
 /// The command that restarts the daemon.
-pub(crate) const RESTART: &str = "djdns serve --restart";
+pub(crate) const RESTART_COMMAND: &str = "djdns serve --restart";
 
 /// Maximum names listed in a sentence (choice: the remaining names are similar).
 const NAMES_LISTED: usize = 3;
 
 /// The problem that the summary names, besides a missing daemon.
-pub(crate) fn worst(problems: &[Problem]) -> Option<&Problem> {
+pub(crate) fn find_worst_problem(problems: &[Problem]) -> Option<&Problem> {
     let of_node = problems.iter().filter(|problem| problem.kind != ProblemKind::NoDaemon);
     let is_harmless =
         |problem: &Problem| problem.as_public_names().is_some_and(PublicNamesProblem::is_harmless);
@@ -69,9 +69,9 @@ pub(crate) fn worst(problems: &[Problem]) -> Option<&Problem> {
 }
 
 /// The health of a node in one line.
-pub(crate) fn summary(problems: &[Problem]) -> String {
+pub(crate) fn summarize_health(problems: &[Problem]) -> String {
     let has_daemon = problems.iter().all(|problem| problem.kind != ProblemKind::NoDaemon);
-    let Some(worst) = worst(problems) else {
+    let Some(worst) = find_worst_problem(problems) else {
         return if has_daemon { "all is well" } else { NO_DAEMON }.to_owned();
     };
     let Headline { text, pointer, .. } = headline(worst);
@@ -92,8 +92,8 @@ fn is_service_down(problem: &Problem) -> bool {
 }
 
 /// The problems to list below the summary. News for participants has its own place in each face.
-pub(crate) fn details(problems: &[Problem]) -> impl Iterator<Item = &Problem> {
-    let in_summary = worst(problems).filter(|worst| headline(worst).pointer.is_empty());
+pub(crate) fn listed_problems(problems: &[Problem]) -> impl Iterator<Item = &Problem> {
+    let in_summary = find_worst_problem(problems).filter(|worst| headline(worst).pointer.is_empty());
     problems.iter().filter(move |problem| {
         problem.severity > Severity::Info
             && problem.kind != ProblemKind::NoDaemon
@@ -101,18 +101,18 @@ pub(crate) fn details(problems: &[Problem]) -> impl Iterator<Item = &Problem> {
     })
 }
 
-/// The [`details`] of some areas, without the query log, which reports show on its own.
-pub(crate) fn in_areas<'p>(
+/// The [`listed_problems`] of some areas, without the query log, which reports show on its own.
+pub(crate) fn problems_in_areas<'p>(
     problems: &'p [Problem],
     areas: &'p [ProblemArea],
 ) -> impl Iterator<Item = &'p Problem> {
-    details(problems).filter(|problem| {
+    listed_problems(problems).filter(|problem| {
         problem.kind != ProblemKind::QueryLogOn && areas.contains(&problem.area())
     })
 }
 
 /// Says that no upstream resolver is known, and why these configured resolvers are not used.
-pub(crate) fn no_upstream(left_out: &[impl Display]) -> Advice {
+pub(crate) fn describe_no_upstream(left_out: &[impl Display]) -> Advice {
     let reasons: String = left_out.iter().map(|resolver| format!("{resolver}\n")).collect();
     advice!(
         "names outside the pages do not resolve, because no upstream resolver is known";
@@ -121,24 +121,24 @@ pub(crate) fn no_upstream(left_out: &[impl Display]) -> Advice {
 }
 
 /// A problem in the output of a daemon that starts. Most first starts lack port 53, so that takes only one line.
-pub(crate) fn at_start(problem: &Problem) -> String {
+pub(crate) fn format_for_startup(problem: &Problem) -> String {
     match &problem.kind {
         ProblemKind::DefaultPortUnavailable { failure, instead }
             if instead.port() != failure.address.port() =>
         {
-            daemon::fallback_line(Platform::CURRENT, failure, instead.port())
+            daemon::summarize_port_fallback(Platform::CURRENT, failure, instead.port())
         }
         _ => problem.to_string(),
     }
 }
 
 /// A problem for a person: without keys and vote power.
-pub(crate) fn everyday(problem: &Problem, people: &People) -> String {
+pub(crate) fn describe_in_plain_words(problem: &Problem, people: &DisplayNames) -> String {
     match (&problem.kind, &problem.remedy) {
         (ProblemKind::PageStale { page, is_ahead: false, .. }, _) => format!(
             "{} may be out of date, because this machine has not heard from enough members lately\n\
              Keep djdns running until more of their machines are on. `djdns status --details` has the reason",
-            bare(page)
+            display_domain(page)
         ),
         (ProblemKind::ParticipantsAway { page, .. }, Some(remedy)) => {
             let command = match remedy {
@@ -153,57 +153,57 @@ pub(crate) fn everyday(problem: &Problem, people: &People) -> String {
                 }
                 other => other.to_string(),
             };
-            sentence(&problem.kind, &format!("`{command}`"), people).to_string()
+            describe_problem_kind(&problem.kind, &format!("`{command}`"), people).to_string()
         }
-        _ => problem.named(people),
+        _ => problem.to_string_with_names(people),
     }
 }
 
 display_unnamed!(Problem);
 
-impl Describe for Problem {
-    fn describe(&self, f: &mut Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for Problem {
+    fn fmt_with_names(&self, f: &mut Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         self.advice(people).fmt(f)
     }
 }
 
 impl Problem {
-    pub(crate) fn advice(&self, people: &People) -> Advice {
+    pub(crate) fn advice(&self, people: &DisplayNames) -> Advice {
         let command = self.remedy.as_ref().map(|remedy| format!("`{remedy}`")).unwrap_or_default();
-        sentence(&self.kind, &command, people)
+        describe_problem_kind(&self.kind, &command, people)
     }
 }
 
-fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) -> Advice {
+fn describe_internal_problem(problem: &InternalProblem, command: &str, people: &DisplayNames) -> Advice {
     use InternalProblem::*;
     match problem {
         OldKey(problem) => problem.advice(),
-        AdmissionsHeld(held) => super::newcomers::held_back(held, people),
+        AdmissionsHeld(held) => super::newcomers::describe_delayed_admissions(held, people),
         Absences { page, warning } => warning.advice(page, people),
         SilentVoters { page, voters } => voters.advice(page, people),
         AwaitingNews { page } => advice!(
-            "this machine has no recent news of some members of {}", bare(page);
+            "this machine has no recent news of some members of {}", display_domain(page);
             "It has just started or woken up, and is asking the other machines. Look again in a few minutes"
         ),
-        ContestedKey { page, member } => super::contested_key::contested_key(page, member, people),
+        ContestedKey { page, member } => super::contested_key::describe_contested_key(page, member, people),
         LoanFault { page, fault } => fault.advice(page, people),
         LinkedPageMissing { page, name, progress } => {
-            super::tree::missing_link(name, page, progress.as_ref())
+            super::tree::explain_missing_linked_page(name, page, progress.as_ref())
         }
         Grants(problem) => problem.advice(command, people),
         Seats(problem) => problem.advice(people),
         Trust(problem) => problem.advice(people),
         NotCarriedOver(problem) => {
-            super::carry_over::left(&problem.pages, &problem.left, Some(command))
+            super::carry_over::describe_leftover_items(&problem.pages, &problem.left, Some(command))
         }
         ReaderNews(news) => super::reader_news::advice(news),
-        OutdatedLink(link) => super::links::outdated_link(link, command),
-        RootNamesHidden { names } => super::root_names::hidden(names),
-        ReverseNamesOffered { names } => super::root_names::offered(names),
-        TreePagesStale(count) => super::tree::stale(*count),
-        CopiedHome(stage) => super::copied_home::question(*stage),
+        OutdatedLink(link) => super::links::describe_outdated_link(link, command),
+        RootNamesHidden { names } => super::root_names::describe_unserved_names(names),
+        ReverseNamesOffered { names } => super::root_names::describe_offered_reverse_names(names),
+        TreePagesStale(count) => super::tree::describe_stale_pages(*count),
+        CopiedHome(stage) => super::copied_home::describe_pending_step(*stage),
         KeyMissing(missing) => super::missing_key::advice(missing),
-        TreeIncomplete(tree) => super::tree::incomplete(tree),
+        TreeIncomplete(tree) => super::tree::describe_incomplete_tree(tree),
         LastGoodSettings { cause } => advice!(
             "the last good settings are in use: ";
             "Correct the file, then run `djdns config reload`"
@@ -223,14 +223,14 @@ fn internal_sentence(problem: &InternalProblem, command: &str, people: &People) 
 }
 
 /// `command` is empty if the problem has no remedy.
-fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
+fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayNames) -> Advice {
     use ProblemKind::*;
     match kind {
         NoDaemon => NO_DAEMON.to_owned().into(),
         ReadOnly => READ_ONLY.to_owned().into(),
         DiskFull => DISK_FULL.to_owned().into(),
         NoRoot => NO_ROOT.to_owned().into(),
-        Other(OtherProblem(problem)) => internal_sentence(problem, command, people),
+        Other(OtherProblem(problem)) => describe_internal_problem(problem, command, people),
         QueryLogOn => QUERY_LOG_IS_ON.to_owned().into(),
         OlderDaemon { summary } => advice!(
             "the daemon runs an older version of djdns, and reports: {summary}";
@@ -239,7 +239,7 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         Foreign { message, .. } => Advice::quoting(message),
         KeyUnusable { cause } | UpdateSecretsUnreadable { cause } => Advice::quoting(cause),
         AgentsUnconfined(gap) => gap.advice(),
-        UserFileDamaged { name, path } => super::user_files::damaged(UserFile::from_name(name), path),
+        UserFileDamaged { name, path } => super::user_files::describe_damaged_file(UserFile::from_name(name), path),
         Storage(problem) => problem.advice(),
         Setting(problem) => problem.advice(),
         Claim(problem) => problem.advice(),
@@ -248,15 +248,15 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         Https(problem) => problem.advice(),
         PublicGateway(problem) => problem.advice(),
         Music(problem) => problem.advice(),
-        SealPending(progress) => super::quorum::progress(progress, people).into(),
-        SealBlocked(obstacle) => super::quorum::obstacle(obstacle, people).to_string().into(),
-        SealHeldBack { page, reason } => pages::held_back(page, reason),
+        SealPending(progress) => super::quorum::describe_seal_progress(progress, people).into(),
+        SealBlocked(obstacle) => super::quorum::describe_obstacle(obstacle, people).to_string().into(),
+        SealHeldBack { page, reason } => pages::explain_withheld_seal(page, reason),
         FileLost { file, loss, is_repair_waiting } => {
-            storage::lost_file(file, loss, *is_repair_waiting)
+            storage::describe_lost_file(file, loss, *is_repair_waiting)
         }
-        FileNotSaved { file } => storage::unsaved_file(file),
+        FileNotSaved { file } => storage::describe_unsaved_file(file),
         PageDamaged { page, name, damage, .. } => {
-            storage::damaged_page(page, name.as_ref(), damage)
+            storage::describe_damaged_page(page, name.as_ref(), damage)
         }
         PageTooLarge { page, name, limit } => advice!(
             "{} is {TOO_LARGE}, and is not served",
@@ -277,7 +277,7 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
             advice!("{}. DNS is answered on {instead} only", failure.cause)
         }
         DefaultPortUnavailable { failure, instead } => {
-            daemon::fallback_notice(Platform::CURRENT, failure, *instead)
+            daemon::explain_port_fallback(Platform::CURRENT, failure, *instead)
         }
         NoGateway(failure) => advice!(
             "sites do not open under .localhost: {failure}";
@@ -341,11 +341,11 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         PageBehind { page, .. } => advice!(
             "this node may be behind on {page}: its data was restored or copied, has changed its owner, or had lost its end";
             "It seals nothing and takes no changes of the page until it has been connected to a peer of the page{}",
-            only_if(!command.is_empty(), format!("\nIf no other node has later changes, run {command}"))
+            text_if(!command.is_empty(), format!("\nIf no other node has later changes, run {command}"))
         ),
         PageStale { page, is_ahead, reason } => {
             let state = if *is_ahead { "is served as stale" } else { "may be out of date" };
-            advice!("{} {state}: {}. See {command}", bare(page), reason.named(people))
+            advice!("{} {state}: {}. See {command}", display_domain(page), reason.to_string_with_names(people))
         }
         PageHidden { page, name, suffix } => advice!(
             "the public DNS has the name {name} too, and answers for it";
@@ -363,17 +363,17 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
                 "Fetch the whole page with {command}, then select a seal with `djdns page choose`"
             );
             advice!("the light copy of {page} may be out of date: {reason}")
-                .then(&only_if(!command.is_empty(), choose))
+                .then(&text_if(!command.is_empty(), choose))
         }
         LightCopyWithoutPeer { page } => advice!(
-            "no connected peer has {}, so its light copy answers only for the names that it has stored", bare(page);
+            "no connected peer has {}, so its light copy answers only for the names that it has stored", display_domain(page);
             "Other names fail until a node with the whole page is connected. See {command}"
         ),
         ParticipantsAway { page, away, is_stuck } => {
             let risk = if *is_stuck { LockRisk::Locked } else { LockRisk::NextAbsence };
             Advice::new(
-                absence::fact(page, risk, away, people),
-                absence::remedy(*is_stuck, command),
+                absence::describe_absences(page, risk, away, people),
+                absence::describe_remedy(*is_stuck, command),
             )
         }
         NodeVotedTwice { node, page, height } => advice!(
@@ -414,50 +414,50 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
         AddressLost { name, address, ago, can_be_claimed } => {
             let claim = format!(
                 "\nTo keep it current without further votes: `djdns name claim {0}`, then `djdns name follow {0}`",
-                typed_page(name)
+                quote_page_name(name)
             );
             advice!(
                 "{name} still has the address {address}, which this machine lost {} ago", lasted(ago.as_secs());
-                "If the name means this machine: {command}{}", only_if(*can_be_claimed, claim)
+                "If the name means this machine: {command}{}", text_if(*can_be_claimed, claim)
             )
         }
         AddressesOverridden { names } => {
             let more = names.len().saturating_sub(NAMES_LISTED);
             advice!(
                 "the addresses in [overrides] or the hosts file are not used for {}{}: names in a page take precedence",
-                listed(&names[..names.len() - more]),
-                only_if(more > 0, format!(", {more} more"))
+                join_names(&names[..names.len() - more]),
+                text_if(more > 0, format!(", {more} more"))
             )
         }
         SpecialNamesReplaced { names } => advice!(
-            "the root page replaces special names of local networks, at and below {}", listed(names);
+            "the root page replaces special names of local networks, at and below {}", join_names(names);
             "`djdns explain NAME` shows which page answers for a name"
         ),
         SiteIncomplete { site, reason } => advice!(
-            "this machine hosts the site {}, but lacks some of its files: {reason}", bare(site);
+            "this machine hosts the site {}, but lacks some of its files: {reason}", display_domain(site);
             "djdns keeps trying to fetch them from the publisher or another host. See {command}"
         ),
         SiteInvalid { site, reason } => advice!(
-            "the site {} is invalid, and is not served: {reason}", bare(site);
+            "the site {} is invalid, and is not served: {reason}", display_domain(site);
             "Publish the site again, or revert the change"
         ),
         ServiceNotListening { service, port } => advice!(
-            "{} is shared from port {port} of this machine, but no program listens there", bare(service);
+            "{} is shared from port {port} of this machine, but no program listens there", display_domain(service);
             "Start the program, or stop sharing it with {command}"
         ),
         ServiceFails { share, fault } => fault.describe(share),
         AfterRestore { step, is_last } => {
             let dismiss = "`djdns repair --dismiss` hides the steps after the restore";
-            restore_step(step, command).then(if *is_last { dismiss } else { "" })
+            describe_restore_step(step, command).then(if *is_last { dismiss } else { "" })
         }
-        NoUpstream { left_out } => no_upstream(left_out),
+        NoUpstream { left_out } => describe_no_upstream(left_out),
         UpstreamsDropped => {
             advice!("names outside the pages do not resolve: no upstream resolver is left")
         }
         UpstreamsDown { outage, is_refused } => {
             let hint = if *is_refused {
                 "The resolvers may not serve this machine. Name other resolvers, as in `upstreams = [\"192.0.2.53\"]`."
-            } else if outage.upstreams.iter().all(|upstream| is_encrypted(upstream)) {
+            } else if outage.upstreams.iter().all(|upstream| is_encrypted_upstream(upstream)) {
                 "Check the network, and that each resolver's name in `upstreams` matches its certificate."
             } else {
                 "Is the network up?"
@@ -479,12 +479,12 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
             "{upstream} sends queries back to djdns, so it is no longer used";
             "Name another resolver in {source}"
         ),
-        SignaturesStripped { upstream, source } => super::dnssec::stripped(upstream, source),
+        SignaturesStripped { upstream, source } => super::dnssec::describe_stripped_signatures(upstream, source),
         RootKeysRejected { cause, is_of_dates } => {
-            super::dnssec::root_rejected(cause, *is_of_dates)
+            super::dnssec::describe_root_failure(cause, *is_of_dates)
         }
         RuleDown { domain, outage } => advice!("names below {domain} do not resolve: {outage}"),
-        PageNotInSync { page, cause } => advice!("{} is not in sync: ", bare(page)).quote(cause),
+        PageNotInSync { page, cause } => advice!("{} is not in sync: ", display_domain(page)).quote(cause),
         SealPostponed { page, sealed, is_here, votes_expire } => {
             let state = if *is_here {
                 format!(
@@ -530,18 +530,18 @@ fn sentence(kind: &ProblemKind, command: &str, people: &People) -> Advice {
             advice!("{selector}: your key no longer takes part: see {command}")
         }
         KeyNotHosted { selector } => advice!(
-            "you are a member of {}, but no machine makes its changes final for you yet", bare(selector);
+            "you are a member of {}, but no machine makes its changes final for you yet", display_domain(selector);
             "Run {command} on your machine"
         ),
     }
 }
 
-fn restore_step(step: &RestoreStep, command: &str) -> Advice {
+fn describe_restore_step(step: &RestoreStep, command: &str) -> Advice {
     match step {
         RestoreStep::OldNodeSigns { page, participants, new_node } => advice!(
             "the old machine's node still signs for {} of {page}", counted(*participants, "participant");
             "With a key on this machine: {command}. Elsewhere: `djdns host {} --node {new_node}`\n\
-             If the old machine is permanently lost, add --old-node-lost", typed(page)
+             If the old machine is permanently lost, add --old-node-lost", shell_quote(page)
         ),
         RestoreStep::SecretMissing { file } => {
             let declared = Declared::of(file);
@@ -549,13 +549,13 @@ fn restore_step(step: &RestoreStep, command: &str) -> Advice {
                 "the backup was made without --keys, so it lacked {}",
                 declared.map_or(file.as_str(), |file| file.holds)
             )
-            .then(declared.map_or("", consequence))
+            .then(declared.map_or("", describe_file_loss))
             .then(&format!(
                 "If you have a backup with keys, run {command} before you make new keys or secrets"
             ))
         }
         RestoreStep::ServiceElsewhere { service } => advice!(
-            "the service {} does not lead to this machine yet", typed_page(service);
+            "the service {} does not lead to this machine yet", quote_page_name(service);
             "Start the service here, then run {command}"
         ),
         RestoreStep::NoDaemon => {
@@ -573,7 +573,7 @@ fn restore_step(step: &RestoreStep, command: &str) -> Advice {
 }
 
 /// Whether a resolver, as the configuration writes it, uses TLS.
-fn is_encrypted(upstream: &str) -> bool {
+fn is_encrypted_upstream(upstream: &str) -> bool {
     upstream.starts_with("tls://") || upstream.starts_with("https://")
 }
 
@@ -593,29 +593,29 @@ impl Display for Remedy {
         match self {
             StartAtLogin => write!(f, "djdns autostart"),
             StartDaemon => write!(f, "djdns serve"),
-            JoinPage { name, page: Some(id) } => write!(f, "djdns page join {} {id}", typed(name)),
-            JoinPage { name, page: None } => write!(f, "djdns page join {} PAGE-ID", typed(name)),
+            JoinPage { name, page: Some(id) } => write!(f, "djdns page join {} {id}", shell_quote(name)),
+            JoinPage { name, page: None } => write!(f, "djdns page join {} PAGE-ID", shell_quote(name)),
             CarryPage => write!(f, "djdns page carry FILE"),
-            ConfirmPage { page } => write!(f, "djdns page confirm {}", typed(page)),
+            ConfirmPage { page } => write!(f, "djdns page confirm {}", shell_quote(page)),
             ChooseSeal { page } => write!(f, "djdns page choose {} SEAL", page.short()),
             RenewPage { selector, without } if without.len() > absence::RENEWAL_NAMES_MAX => {
                 f.write_str(&absence::active_renewal_command(selector))
             }
             RenewPage { selector, without } => {
-                write!(f, "djdns page renew {}", typed_page(selector))?;
+                write!(f, "djdns page renew {}", quote_page_name(selector))?;
                 without.iter().try_for_each(|key| write!(f, " --without {key}"))
             }
             AnnouncePage { selector } => {
-                write!(f, "djdns page follow {} --announce", typed(selector))
+                write!(f, "djdns page follow {} --announce", shell_quote(selector))
             }
-            FetchWholePage { page } => write!(f, "djdns page follow {} --whole", typed(page)),
-            Host { selector } => write!(f, "djdns host {}", typed(selector)),
+            FetchWholePage { page } => write!(f, "djdns page follow {} --whole", shell_quote(page)),
+            Host { selector } => write!(f, "djdns host {}", shell_quote(selector)),
             RemoveParticipant { page, key } => {
-                write!(f, "djdns propose {} participant remove {key}", typed_page(page))
+                write!(f, "djdns propose {} participant remove {key}", quote_page_name(page))
             }
             ConfirmClock => write!(f, "djdns clock confirm"),
             PublishBeacon { page, owner } => {
-                write!(f, "djdns beacon publish {} --owner {}", typed(page), typed(owner))
+                write!(f, "djdns beacon publish {} --owner {}", shell_quote(page), shell_quote(owner))
             }
             SetAddress { page, owner, address, is_request } => {
                 let verb = if *is_request { "request" } else { "propose" };
@@ -623,48 +623,48 @@ impl Display for Remedy {
                 write!(
                     f,
                     "djdns {verb} {} set {} {rtype} {address}",
-                    typed_page(page),
-                    typed(owner)
+                    quote_page_name(page),
+                    shell_quote(owner)
                 )
             }
             Share(share) => f.write_str(&share.command()),
-            Unshare { service } => write!(f, "djdns unshare {}", typed_page(service)),
+            Unshare { service } => write!(f, "djdns unshare {}", quote_page_name(service)),
             RepairFromBackup => write!(f, "djdns repair --from BACKUP"),
             EnableNameserver => write!(f, "djdns system enable"),
             EnableHttps => write!(f, "djdns system https CLUB"),
-            ShowAttestations { page } => write!(f, "djdns attestations {}", typed_page(page)),
+            ShowAttestations { page } => write!(f, "djdns attestations {}", quote_page_name(page)),
             ShowPeers => write!(f, "djdns peers"),
-            ShowProposals { selector } => write!(f, "djdns proposals {}", typed(selector)),
-            ShowRequests { selector } => write!(f, "djdns requests {}", typed(selector)),
+            ShowProposals { selector } => write!(f, "djdns proposals {}", shell_quote(selector)),
+            ShowRequests { selector } => write!(f, "djdns requests {}", shell_quote(selector)),
             ShowInbox => write!(f, "djdns inbox"),
             Other(OtherRemedy(InternalRemedy::EndGrants { page, member })) => {
-                write!(f, "djdns people {} end {member}", typed_page(page))
+                write!(f, "djdns people {} end {member}", quote_page_name(page))
             }
             Other(OtherRemedy(InternalRemedy::RemoveMembers { page, members })) => {
-                f.write_str(&absence::absent_removal_command(page, members, &People::unnamed()))
+                f.write_str(&absence::absent_removal_command(page, members, &DisplayNames::unnamed()))
             }
             Other(OtherRemedy(InternalRemedy::CarryOver { old, new })) => {
                 write!(f, "djdns page carry-over {} {}", old.short(), new.short())
             }
             Other(OtherRemedy(InternalRemedy::ShowSuccessors { selector })) => {
-                write!(f, "djdns page successors {}", typed_page(selector))
+                write!(f, "djdns page successors {}", quote_page_name(selector))
             }
             Other(OtherRemedy(InternalRemedy::AskForLink { page })) => {
-                write!(f, "djdns page ask-parent {}", typed_page(page))
+                write!(f, "djdns page ask-parent {}", quote_page_name(page))
             }
             Other(OtherRemedy(InternalRemedy::DismissRestore)) => {
                 write!(f, "djdns repair --dismiss")
             }
-            Other(OtherRemedy(InternalRemedy::RestartDaemon)) => f.write_str(RESTART),
+            Other(OtherRemedy(InternalRemedy::RestartDaemon)) => f.write_str(RESTART_COMMAND),
         }
     }
 }
 
-fn only_if(condition: bool, text: String) -> String {
+fn text_if(condition: bool, text: String) -> String {
     if condition { text } else { String::new() }
 }
 
-fn listed(names: &[Name]) -> String {
+fn join_names(names: &[Name]) -> String {
     names.iter().map(Name::to_string).collect::<Vec<_>>().join(", ")
 }
 
@@ -675,8 +675,8 @@ mod tests {
     #[track_caller]
     fn check(kinds: &[ProblemKind], expect: &str, listed: &[ProblemKind]) {
         let problems: Vec<Problem> = kinds.iter().cloned().map(Problem::new).collect();
-        assert_eq!(summary(&problems), expect);
-        let details: Vec<_> = details(&problems).map(|problem| problem.kind.clone()).collect();
+        assert_eq!(summarize_health(&problems), expect);
+        let details: Vec<_> = listed_problems(&problems).map(|problem| problem.kind.clone()).collect();
         assert_eq!(details, listed);
     }
 

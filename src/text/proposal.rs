@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use super::{change::diff::strings, quorum};
+use super::{change::diff::lines_to_strings, quorum};
 use crate::{
     api::{
         inbox::Inbox,
@@ -12,13 +12,13 @@ use crate::{
         proposal::{Batch, ProposalStateCause, FinalityDelay, Proposal, ProposalList, ProposalState, VotesNeeded},
     },
     governance::ballot::Choice,
-    text::people::{Describe, People, display_unnamed},
+    text::people::{DisplayWithNames, DisplayNames, display_unnamed},
     time::lasted,
     util::plural::agree,
 };
 
 /// A choice, as it is typed and shown.
-pub(crate) fn choice(choice: Choice) -> &'static str {
+pub(crate) fn choice_label(choice: Choice) -> &'static str {
     match choice {
         Choice::Approve => "approve",
         Choice::Reject => "reject",
@@ -27,20 +27,20 @@ pub(crate) fn choice(choice: Choice) -> &'static str {
 }
 
 /// The state of a proposal in messages. People read `final` for what the protocol calls sealed.
-pub(crate) fn state(state: ProposalState) -> &'static str {
+pub(crate) fn state_label(state: ProposalState) -> &'static str {
     if state == ProposalState::Sealed { "final" } else { state.as_str() }
 }
 
 /// "1999 open, 1 ratified".
-pub(crate) fn states(batch: &Batch) -> String {
-    let counts = batch.states.iter().map(|(proposal_state, count)| format!("{count} {}", state(*proposal_state)));
+pub(crate) fn format_state_counts(batch: &Batch) -> String {
+    let counts = batch.states.iter().map(|(proposal_state, count)| format!("{count} {}", state_label(*proposal_state)));
     counts.collect::<Vec<_>>().join(", ")
 }
 
 display_unnamed!(ProposalStateCause);
 
-impl Describe for ProposalStateCause {
-    fn describe(&self, f: &mut fmt::Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for ProposalStateCause {
+    fn fmt_with_names(&self, f: &mut fmt::Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         match self {
             ProposalStateCause::NeedsVotes(needed) => write!(f, "{needed}"),
             ProposalStateCause::Withdrawn => {
@@ -55,14 +55,14 @@ impl Describe for ProposalStateCause {
                 }
                 match shortfall {
                     None => write!(f, "yet"),
-                    Some(shortfall) => write!(f, "until {}", quorum::condition(shortfall)),
+                    Some(shortfall) => write!(f, "until {}", quorum::describe_quorum_condition(shortfall)),
                 }
             }
             ProposalStateCause::Passed { shortfall: None } => {
                 write!(f, "accepted, takes effect when it is final")
             }
             ProposalStateCause::Passed { shortfall: Some(shortfall) } => {
-                write!(f, "accepted, does not take effect until {}", quorum::condition(shortfall))
+                write!(f, "accepted, does not take effect until {}", quorum::describe_quorum_condition(shortfall))
             }
             ProposalStateCause::Outvoted { by, is_tie } => write!(
                 f,
@@ -75,7 +75,7 @@ impl Describe for ProposalStateCause {
                 write!(f, "this proposal builds on an earlier change that has not arrived here yet")
             }
             ProposalStateCause::Displaced(by) => write!(f, "its author replaced it with {}", by.short()),
-            ProposalStateCause::Faulty(fault) => fault.describe(f, people),
+            ProposalStateCause::Faulty(fault) => fault.fmt_with_names(f, people),
             ProposalStateCause::Ended(outcome) => write!(f, "{outcome}"),
         }
     }
@@ -103,18 +103,18 @@ impl fmt::Display for VotesNeeded {
 
 display_unnamed!(FinalityDelay);
 
-impl Describe for FinalityDelay {
-    fn describe(&self, f: &mut fmt::Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for FinalityDelay {
+    fn fmt_with_names(&self, f: &mut fmt::Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         match self {
             FinalityDelay::Unhosted => write!(f, "final once the new members have finished joining"),
-            FinalityDelay::Obstacle(obstacle) => write!(f, "{}", quorum::obstacle(obstacle, people)),
+            FinalityDelay::Obstacle(obstacle) => write!(f, "{}", quorum::describe_obstacle(obstacle, people)),
             FinalityDelay::NotDue(seconds) => write!(f, "final in {}", lasted(*seconds)),
             FinalityDelay::Recalling => write!(
                 f,
                 "this node has just started, and is recovering its earlier votes from peers before it signs"
             ),
             FinalityDelay::Imminent => write!(f, "final within seconds"),
-            FinalityDelay::Sealing(problem) => problem.describe(f, people),
+            FinalityDelay::Sealing(problem) => problem.fmt_with_names(f, people),
         }
     }
 }
@@ -132,34 +132,34 @@ impl fmt::Display for PetitionPurpose {
 
 impl Proposal {
     /// How the change would make seals harder.
-    pub(crate) fn warning_text(&self, people: &People) -> Option<String> {
-        self.quorum_warning.as_ref().map(|warning| quorum::warning(warning, people).to_string())
+    pub(crate) fn warning_text(&self, people: &DisplayNames) -> Option<String> {
+        self.quorum_warning.as_ref().map(|warning| quorum::describe_quorum_warning(warning, people).to_string())
     }
 
     /// Fills in the fields that are not sent.
-    fn describe(&mut self) {
+    fn fill_text_fields(&mut self) {
         self.name = self.subject.owner().map(ToString::to_string);
         self.summary = self.subject.to_string();
-        self.diff = strings(self.lines.clone());
+        self.diff = lines_to_strings(self.lines.clone());
         self.reason = self.cause.to_string();
         self.conflicts = self.rivals.iter().map(|rival| rival.id).collect();
-        self.warning = self.warning_text(&People::unnamed());
+        self.warning = self.warning_text(&DisplayNames::unnamed());
     }
 }
 
 impl Petition {
     /// Fills in the fields that are not sent.
-    fn describe(&mut self) {
-        (self.summary, self.diff) = (self.asks_to(), strings(self.lines.clone()));
+    fn fill_text_fields(&mut self) {
+        (self.summary, self.diff) = (self.summarize_request(), lines_to_strings(self.lines.clone()));
     }
 
     /// The request in one line, as JSON has it.
-    pub(crate) fn asks_to(&self) -> String {
-        self.with_other_parts(self.purpose.to_string())
+    pub(crate) fn summarize_request(&self) -> String {
+        self.append_other_parts(self.purpose.to_string())
     }
 
     /// Completes the words about the first name of the request.
-    pub(super) fn with_other_parts(&self, first: String) -> String {
+    pub(super) fn append_other_parts(&self, first: String) -> String {
         let purpose = match self.parts.len().saturating_sub(1) {
             0 => first,
             more => format!("{first}, and change {more} more {}", agree(more, "name", "names")),
@@ -167,31 +167,31 @@ impl Petition {
         if self.is_whole { purpose } else { purpose + " (incomplete)" }
     }
 
-    pub(crate) fn described(mut self) -> Petition {
-        self.describe();
+    pub(crate) fn with_text_fields(mut self) -> Petition {
+        self.fill_text_fields();
         self
     }
 }
 
 impl ProposalList {
-    pub(crate) fn described(mut self) -> ProposalList {
-        self.proposals.iter_mut().for_each(Proposal::describe);
+    pub(crate) fn with_text_fields(mut self) -> ProposalList {
+        self.proposals.iter_mut().for_each(Proposal::fill_text_fields);
         self
     }
 }
 
 impl PetitionList {
-    pub(crate) fn described(mut self) -> PetitionList {
-        self.petitions.iter_mut().for_each(Petition::describe);
+    pub(crate) fn with_text_fields(mut self) -> PetitionList {
+        self.petitions.iter_mut().for_each(Petition::fill_text_fields);
         self
     }
 }
 
 impl Inbox {
-    pub(crate) fn described(mut self) -> Inbox {
+    pub(crate) fn with_text_fields(mut self) -> Inbox {
         for page in &mut self.pages {
-            page.proposals.iter_mut().for_each(Proposal::describe);
-            page.petitions.iter_mut().for_each(Petition::describe);
+            page.proposals.iter_mut().for_each(Proposal::fill_text_fields);
+            page.petitions.iter_mut().for_each(Petition::fill_text_fields);
         }
         self
     }

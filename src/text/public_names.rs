@@ -16,7 +16,7 @@ pub(crate) const PORTAL_MODE_IS_OFF: &str =
 
 impl PortalMode {
     /// What portal mode does, and for how long.
-    pub(crate) fn fact(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         // Minutes are rounded up, so that five minutes do not read as four a moment later.
         let seconds = self.time_left.as_secs().max(1);
         let seconds = if seconds > 60 { seconds.next_multiple_of(60) } else { seconds };
@@ -54,7 +54,7 @@ impl PublicNamesProblem {
                 lasted(PORTAL_DEFAULT.as_secs())
             ),
             PortalMode(mode) => Advice::new(
-                mode.fact(),
+                mode.describe(),
                 "Open any http:// address in the browser, and log in. Then run `djdns portal --off`"
                     .to_owned(),
             ),
@@ -121,7 +121,7 @@ mod tests {
     fn the_time_left_is_rounded_up() {
         for (millis, expect) in [(299_990, "5 minutes"), (45_000, "45 seconds"), (0, "1 second")] {
             let resolvers = vec!["192.0.2.1".to_owned()];
-            let fact = PortalMode { resolvers, time_left: Duration::from_millis(millis) }.fact();
+            let fact = PortalMode { resolvers, time_left: Duration::from_millis(millis) }.describe();
             assert!(fact.contains(&format!("on for {expect}:")), "{fact}");
         }
     }

@@ -1,6 +1,6 @@
 //! Says why changes of a page do not become final, and what helps (S2, S8).
 
-use super::{advice::Advice, people::People, shell_word::typed};
+use super::{advice::Advice, people::DisplayNames, shell_word::shell_quote};
 use crate::{
     api::quorum::{
         AlternativeSigners, NextSigner, QuorumObstacle, ParticipantSample, QuorumWarning, SealProgress, QuorumShortfall,
@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The condition that must hold before a page can be sealed. It follows "until".
-pub(crate) fn condition(&QuorumShortfall { shares, quorum, named, able }: &QuorumShortfall) -> String {
+pub(crate) fn describe_quorum_condition(&QuorumShortfall { shares, quorum, named, able }: &QuorumShortfall) -> String {
     let who = shares.reaching(quorum);
     if named < quorum {
         format!("{who} have named a node (so far {})", shares.number(named))
@@ -19,24 +19,24 @@ pub(crate) fn condition(&QuorumShortfall { shares, quorum, named, able }: &Quoru
     }
 }
 
-pub(crate) fn obstacle(obstacle: &QuorumObstacle, people: &People) -> Advice {
+pub(crate) fn describe_obstacle(obstacle: &QuorumObstacle, people: &DisplayNames) -> Advice {
     let page = &obstacle.page;
-    let condition = condition(&obstacle.shortfall);
+    let condition = describe_quorum_condition(&obstacle.shortfall);
     let fact = format!(
         "changes of {page} do not become final, though names can still be changed, until {condition}"
     );
-    Advice::in_one_line(fact, remedies(obstacle, people))
+    Advice::in_one_line(fact, suggest_remedies(obstacle, people))
 }
 
-pub(crate) fn warning(warning: &QuorumWarning, people: &People) -> Advice {
+pub(crate) fn describe_quorum_warning(warning: &QuorumWarning, people: &DisplayNames) -> Advice {
     match warning {
         QuorumWarning::Obstacle(obstacle) => {
             let page = &obstacle.page;
-            let condition = condition(&obstacle.shortfall);
+            let condition = describe_quorum_condition(&obstacle.shortfall);
             let fact = format!(
                 "after this change, changes of {page} do not become final until {condition}"
             );
-            Advice::in_one_line(fact, remedies(obstacle, people))
+            Advice::in_one_line(fact, suggest_remedies(obstacle, people))
         }
         QuorumWarning::AllNeeded { page, participants } => Advice::new(
             format!(
@@ -48,10 +48,10 @@ pub(crate) fn warning(warning: &QuorumWarning, people: &People) -> Advice {
     }
 }
 
-fn remedies(obstacle: &QuorumObstacle, people: &People) -> String {
+fn suggest_remedies(obstacle: &QuorumObstacle, people: &DisplayNames) -> String {
     let QuorumObstacle { moved, lost, stranded, unnamed, .. } = obstacle;
-    let name = typed(&obstacle.page);
-    let listed = |them| listed(them, people);
+    let name = shell_quote(&obstacle.page);
+    let listed = |them| format_participants(them, people);
     let mut remedies = Vec::new();
     if moved.count > 0 {
         remedies.push(format!(
@@ -99,17 +99,17 @@ fn remedies(obstacle: &QuorumObstacle, people: &People) -> String {
 }
 
 /// The first participants, and how many more there are.
-fn listed(ParticipantSample { count, first }: &ParticipantSample, people: &People) -> String {
+fn format_participants(ParticipantSample { count, first }: &ParticipantSample, people: &DisplayNames) -> String {
     let names = first.iter().map(|(key, unseen_for)| match unseen_for {
-        Some(seconds) => format!("{} (not seen for {})", people.unchecked(*key), lasted(*seconds)),
-        None => people.unchecked(*key),
+        Some(seconds) => format!("{} (not seen for {})", people.name_for_raw_key(*key), lasted(*seconds)),
+        None => people.name_for_raw_key(*key),
     });
     let more = (*count > first.len()).then(|| format!("{} more", count - first.len()));
     names.chain(more).collect::<Vec<_>>().join(", ")
 }
 
 /// How far the next seal is, in one line.
-pub(crate) fn progress(SealProgress { page, percent, next }: &SealProgress, people: &People) -> String {
+pub(crate) fn describe_seal_progress(SealProgress { page, percent, next }: &SealProgress, people: &DisplayNames) -> String {
     let state = match percent {
         None => "has not begun".to_owned(),
         Some(percent) => format!("has {percent} % of its signatures"),
@@ -118,7 +118,7 @@ pub(crate) fn progress(SealProgress { page, percent, next }: &SealProgress, peop
         let passes = until.map(|until| format!(", or another machine takes over after {until}"));
         passes.unwrap_or_default()
     };
-    let any = |owners| alternatives(owners, people);
+    let any = |owners| format_alternative_signers(owners, people);
     let next = match next {
         NextSigner::Unknown => "no other machine of the page has been seen yet".into(),
         NextSigner::AnyOther => "any other machine of the page must come online next".into(),
@@ -144,7 +144,7 @@ pub(crate) fn progress(SealProgress { page, percent, next }: &SealProgress, peop
     format!("the next seal of {page} {state}: {next}")
 }
 
-fn alternatives(AlternativeSigners { first, more }: &AlternativeSigners, people: &People) -> String {
+fn format_alternative_signers(AlternativeSigners { first, more }: &AlternativeSigners, people: &DisplayNames) -> String {
     let mut owners: Vec<String> = first.iter().map(|key| people.person(key)).collect();
     owners.extend((*more > 0).then(|| format!("one of {more} more")));
     match owners.split_last() {

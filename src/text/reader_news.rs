@@ -1,6 +1,6 @@
 //! Describes the successors of a page for its readers, and for the voters of its parent (G17).
 
-use super::{advice::Advice, bare, capitalized, page_title, shell_word::typed_page};
+use super::{advice::Advice, display_domain, capitalize, display_page_name, shell_word::quote_page_name};
 use crate::{
     api::{
         reader_news::{SuccessorCandidate, DifferenceCounts, NotOfferedReason, MemberActivity, SuccessorNews, ReplacedPage, SuccessorSupport},
@@ -14,7 +14,7 @@ use crate::{
 
 /// What has happened, in one line.
 pub(crate) fn headline(news: &SuccessorNews) -> String {
-    let page = page_title(&news.name);
+    let page = display_page_name(&news.name);
     let endorsers = news.shares.describe_as_members(news.successors.first().map_or(0, |strongest| strongest.power));
 
     match news.successors.len() {
@@ -25,35 +25,35 @@ pub(crate) fn headline(news: &SuccessorNews) -> String {
 }
 
 /// Why the strongest successor is offered or not, and how each successor differs. Each line is a sentence without its period.
-pub(crate) fn details(news: &SuccessorNews) -> Vec<String> {
+pub(crate) fn describe_successors(news: &SuccessorNews) -> Vec<String> {
     let Some(strongest) = news.successors.first() else { return Vec::new() };
-    let mut lines = reasons(&news.hearing, news.shares, strongest.page, strongest.power);
+    let mut lines = explain_support(&news.hearing, news.shares, strongest.page, strongest.power);
 
     if news.successors.len() == 1 {
-        lines.push(format!("The successor {}", differences(&news.name, strongest)));
+        lines.push(format!("The successor {}", describe_differences(&news.name, strongest)));
     } else {
-        lines.extend(news.successors.iter().map(|candidate| rival(news, candidate)));
+        lines.extend(news.successors.iter().map(|candidate| describe_rival_successor(news, candidate)));
     }
     lines
 }
 
 /// The problem in `status`.
 pub(crate) fn advice(news: &SuccessorNews) -> Advice {
-    let mut lines = details(news);
-    lines.push(format!("This machine still uses the old page. {}", next_step(news)));
+    let mut lines = describe_successors(news);
+    lines.push(format!("This machine still uses the old page. {}", suggest_next_step(news)));
 
     Advice::new(headline(news), lines.join("\n"))
 }
 
 /// The text of a notice.
-pub(crate) fn notice(news: &SuccessorNews) -> String {
-    let sentences = [headline(news)].into_iter().chain(details(news)).chain([next_step(news)]);
+pub(crate) fn notice_text(news: &SuccessorNews) -> String {
+    let sentences = [headline(news)].into_iter().chain(describe_successors(news)).chain([suggest_next_step(news)]);
     joined(sentences, ". ")
 }
 
 /// Only a successor without surprises is suggested before the reader has seen the comparison.
-fn next_step(news: &SuccessorNews) -> String {
-    let page = typed_page(&news.selector);
+fn suggest_next_step(news: &SuccessorNews) -> String {
+    let page = quote_page_name(&news.selector);
     let is_plain = |candidate: &&SuccessorCandidate| {
         let is_same =
             |(name, found): &(Name, DifferenceCounts)| *name == news.name && !found.has_changes();
@@ -67,9 +67,9 @@ fn next_step(news: &SuccessorNews) -> String {
 }
 
 /// Why a successor whose endorsers hold this power is offered to a reader, or is not. Each line is a sentence without its period.
-pub(crate) fn reasons(hearing: &MemberActivity, shares: PowerShares, successor: Id, power: u64) -> Vec<String> {
+pub(crate) fn explain_support(hearing: &MemberActivity, shares: PowerShares, successor: Id, power: u64) -> Vec<String> {
     let support = hearing.classify_support(successor, power);
-    let heard = capitalized(&shares.describe_as_members(hearing.heard_power));
+    let heard = capitalize(&shares.describe_as_members(hearing.heard_power));
     let reason = match support {
         SuccessorSupport::Quorum => "The endorsers have enough votes for any change of the old page".to_owned(),
         SuccessorSupport::Remaining => format!(
@@ -104,33 +104,33 @@ pub(crate) fn reasons(hearing: &MemberActivity, shares: PowerShares, successor: 
     lines
 }
 
-fn rival(news: &SuccessorNews, candidate: &SuccessorCandidate) -> String {
+fn describe_rival_successor(news: &SuccessorNews, candidate: &SuccessorCandidate) -> String {
     format!(
         "The successor {} is endorsed by {}, and {}",
         candidate.page.short(),
         news.shares.describe_as_members(candidate.power),
-        differences(&news.name, candidate)
+        describe_differences(&news.name, candidate)
     )
 }
 
 /// The predicate of a sentence about a successor.
-fn differences(old: &Name, candidate: &SuccessorCandidate) -> String {
+fn describe_differences(old: &Name, candidate: &SuccessorCandidate) -> String {
     let Some((name, found)) = &candidate.compared else {
         return "is not compared with the old page yet".to_owned();
     };
-    let renamed = if name == old { String::new() } else { format!("is named {} and ", bare(name)) };
+    let renamed = if name == old { String::new() } else { format!("is named {} and ", display_domain(name)) };
     let unknown =
         if found.records.is_none() { " (a light copy cannot compare records)" } else { "" };
 
     let comparison = match (found.has_changes(), found.records) {
-        (true, _) => format!("differs from the old page: {}", changes(found)),
+        (true, _) => format!("differs from the old page: {}", format_difference_counts(found)),
         (false, Some(_)) => "has the same records and rules, and no new member".to_owned(),
         (false, None) => "has the same rules, and no new member".to_owned(),
     };
     format!("{renamed}{comparison}{unknown}")
 }
 
-fn changes(found: &DifferenceCounts) -> String {
+fn format_difference_counts(found: &DifferenceCounts) -> String {
     let kinds = [
         (found.records.unwrap_or(0), "changed name"),
         (found.added, "added member"),
@@ -146,7 +146,7 @@ fn changes(found: &DifferenceCounts) -> String {
 }
 
 /// Tells the voters of a parent page who endorses the page `new` in place of the linked page.
-pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> DescriptionNote {
+pub(crate) fn describe_link_endorsers(replaced: &ReplacedPage, new: Id) -> DescriptionNote {
     let old = replaced.page.short();
     let warning = |text: String| DescriptionNote { text: text.into(), is_warning: true };
     let Some(news) = &replaced.endorsements else {
@@ -155,7 +155,7 @@ pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> DescriptionNote {
         ));
     };
 
-    let rivals = news.successors.iter().filter(|candidate| candidate.page != new).map(|candidate| rival(news, candidate));
+    let rivals = news.successors.iter().filter(|candidate| candidate.page != new).map(|candidate| describe_rival_successor(news, candidate));
     let Some(candidate) = news.successors.iter().find(|candidate| candidate.page == new) else {
         let first = format!("No member of the linked page {old} is known to endorse the new page");
         return warning(joined([first].into_iter().chain(rivals), ". ") + ".");
@@ -164,8 +164,8 @@ pub(crate) fn link_note(replaced: &ReplacedPage, new: Id) -> DescriptionNote {
     let endorsers = news.shares.describe_as_members(candidate.power);
     let mut lines =
         vec![format!("The new page is endorsed by {endorsers} of the linked page {old}")];
-    lines.extend(reasons(&news.hearing, news.shares, new, candidate.power));
-    lines.push(format!("The new page {}", differences(&news.name, candidate)));
+    lines.extend(explain_support(&news.hearing, news.shares, new, candidate.power));
+    lines.push(format!("The new page {}", describe_differences(&news.name, candidate)));
     lines.extend(rivals);
 
     let is_same = candidate.compared.as_ref().is_some_and(|(_, found)| !found.has_changes());
@@ -201,7 +201,7 @@ mod tests {
     fn only_an_unchanged_offer_suggests_the_step() {
         let same = DifferenceCounts { records: Some(0), ..DifferenceCounts::default() };
         let added = DifferenceCounts { added: 1, ..same };
-        let text = |successors: &[(u64, DifferenceCounts)]| notice(&news(successors));
+        let text = |successors: &[(u64, DifferenceCounts)]| notice_text(&news(successors));
 
         assert!(text(&[(9, same)]).ends_with("To follow: `djdns page switch club 00000000`"));
         assert!(

@@ -6,16 +6,16 @@ use crate::{
         rdata::{AgentEntry, Album, SiteRecord},
         record::RecordType,
     },
-    text::{change::diff::data_text, shell_word::typed_page},
+    text::{change::diff::format_rdata, shell_word::quote_page_name},
     util::plural::{counted, size},
 };
 
 /// The longest string in a TXT record (RFC 1035 section 3.3).
-const STRING_BYTES_MAX: usize = 255;
+const TXT_STRING_BYTES_MAX: usize = 255;
 
 /// The forms with which records are added and changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum RecordFormKind {
     /// A or AAAA.
     Address,
     /// CNAME.
@@ -32,40 +32,40 @@ pub(crate) enum Kind {
     Other,
 }
 
-impl Kind {
-    pub(crate) const ALL: [Kind; 7] = [
-        Kind::Address,
-        Kind::Alias,
-        Kind::Service,
-        Kind::Text,
-        Kind::Mail,
-        Kind::Server,
-        Kind::Other,
+impl RecordFormKind {
+    pub(crate) const ALL: [RecordFormKind; 7] = [
+        RecordFormKind::Address,
+        RecordFormKind::Alias,
+        RecordFormKind::Service,
+        RecordFormKind::Text,
+        RecordFormKind::Mail,
+        RecordFormKind::Server,
+        RecordFormKind::Other,
     ];
 
     /// Its value in forms and addresses.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
-            Kind::Address => "address",
-            Kind::Alias => "alias",
-            Kind::Service => "service",
-            Kind::Text => "text",
-            Kind::Mail => "mail",
-            Kind::Server => "server",
-            Kind::Other => "other",
+            RecordFormKind::Address => "address",
+            RecordFormKind::Alias => "alias",
+            RecordFormKind::Service => "service",
+            RecordFormKind::Text => "text",
+            RecordFormKind::Mail => "mail",
+            RecordFormKind::Server => "server",
+            RecordFormKind::Other => "other",
         }
     }
 
-    pub(crate) fn parse(word: &str) -> Option<Kind> {
-        Kind::ALL.into_iter().find(|kind| kind.word() == word)
+    pub(crate) fn parse(word: &str) -> Option<RecordFormKind> {
+        RecordFormKind::ALL.into_iter().find(|kind| kind.as_str() == word)
     }
 }
 
 /// The kind of a record, and the values of its form's fields.
 ///
-/// Data that the form of its type cannot give back unchanged has the kind [`Kind::Other`].
-pub(crate) fn fields(rtype: RecordType, data: &[u8]) -> (Kind, Vec<(&'static str, String)>) {
-    let text = data_text(rtype, data);
+/// Data that the form of its type cannot give back unchanged has the kind [`RecordFormKind::Other`].
+pub(crate) fn to_form_fields(rtype: RecordType, data: &[u8]) -> (RecordFormKind, Vec<(&'static str, String)>) {
+    let text = format_rdata(rtype, data);
     let words: Vec<&str> = text.split(' ').collect();
     let host = |name: &str| match name.strip_suffix('.') {
         // Without any dot, a form takes it for a name in the page.
@@ -74,49 +74,49 @@ pub(crate) fn fields(rtype: RecordType, data: &[u8]) -> (Kind, Vec<(&'static str
     };
     match (rtype, &words[..]) {
         (RecordType::A | RecordType::AAAA, [address]) => {
-            (Kind::Address, vec![("address", (*address).to_owned())])
+            (RecordFormKind::Address, vec![("address", (*address).to_owned())])
         }
-        (RecordType::CNAME, [target]) => (Kind::Alias, vec![("target", host(target))]),
+        (RecordType::CNAME, [target]) => (RecordFormKind::Alias, vec![("target", host(target))]),
         (RecordType::MX, [priority, target]) => {
-            (Kind::Mail, vec![("target", host(target)), ("priority", (*priority).to_owned())])
+            (RecordFormKind::Mail, vec![("target", host(target)), ("priority", (*priority).to_owned())])
         }
         (RecordType::SRV, [priority, weight, port, target]) => {
             let numbers = [("port", port), ("priority", priority), ("weight", weight)];
             let numbers = numbers.map(|(field, value)| (field, (*value).to_owned()));
-            (Kind::Server, [("target", host(target))].into_iter().chain(numbers).collect())
+            (RecordFormKind::Server, [("target", host(target))].into_iter().chain(numbers).collect())
         }
-        _ => match readable_text(data).filter(|_| rtype == RecordType::TXT) {
-            Some(text) => (Kind::Text, vec![("text", text)]),
-            None => (Kind::Other, vec![("type", rtype.to_string()), ("data", text.clone())]),
+        _ => match decode_txt_rdata(data).filter(|_| rtype == RecordType::TXT) {
+            Some(text) => (RecordFormKind::Text, vec![("text", text)]),
+            None => (RecordFormKind::Other, vec![("type", rtype.to_string()), ("data", text.clone())]),
         },
     }
 }
 
 /// The data of a TXT record with this text. A long text is divided into strings, which readers join (RFC 7208 section 3.3).
-pub(crate) fn text_data(text: impl AsRef<[u8]>) -> Vec<u8> {
+pub(crate) fn encode_txt_rdata(text: impl AsRef<[u8]>) -> Vec<u8> {
     let text = text.as_ref();
     if text.is_empty() {
         return vec![0];
     }
 
-    let strings = text.chunks(STRING_BYTES_MAX);
+    let strings = text.chunks(TXT_STRING_BYTES_MAX);
     strings.flat_map(|string| [&[string.len() as u8][..], string].concat()).collect()
 }
 
-/// The text of a TXT record, if a form's field can hold it and [`text_data`] gives the same data.
-fn readable_text(data: &[u8]) -> Option<String> {
-    let strings = data.chunks(1 + STRING_BYTES_MAX).flat_map(|string| &string[1..]);
+/// The text of a TXT record, if a form's field can hold it and [`encode_txt_rdata`] gives the same data.
+fn decode_txt_rdata(data: &[u8]) -> Option<String> {
+    let strings = data.chunks(1 + TXT_STRING_BYTES_MAX).flat_map(|string| &string[1..]);
     let text = String::from_utf8(strings.copied().collect()).ok()?;
     let is_plain = !text.is_empty()
         && text.trim() == text
         && !text.contains('\n')
-        && super::plain_text::clean(&text) == text;
-    (is_plain && text_data(&text) == data).then_some(text)
+        && super::plain_text::sanitize(&text) == text;
+    (is_plain && encode_txt_rdata(&text) == data).then_some(text)
 }
 
 /// A record as people describe it.
 #[derive(Clone, Debug)]
-pub(crate) struct Description {
+pub(crate) struct RecordDescription {
     pub rtype: RecordType,
     pub label: String,
     pub value: String,
@@ -124,9 +124,9 @@ pub(crate) struct Description {
     pub detail: String,
 }
 
-impl Description {
+impl RecordDescription {
     /// The value with its detail.
-    pub(crate) fn in_full(&self) -> String {
+    pub(crate) fn value_with_detail(&self) -> String {
         if self.detail.is_empty() {
             return self.value.clone();
         }
@@ -135,7 +135,7 @@ impl Description {
 }
 
 /// The records of one name as a list shows them. The order of types would part IPv6 from IPv4 addresses, so addresses come first.
-pub(crate) fn in_list_order<'d>(records: impl Iterator<Item = &'d Description>) -> Vec<&'d Description> {
+pub(crate) fn sort_for_listing<'d>(records: impl Iterator<Item = &'d RecordDescription>) -> Vec<&'d RecordDescription> {
     let (mut addresses, rest): (Vec<_>, Vec<_>) =
         records.partition(|record| matches!(record.rtype, RecordType::A | RecordType::AAAA));
     addresses.extend(rest);
@@ -143,8 +143,8 @@ pub(crate) fn in_list_order<'d>(records: impl Iterator<Item = &'d Description>) 
 }
 
 /// Describes a record. `None` for the records that only add details to an album.
-pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
-    let (kind, fields) = fields(rtype, data);
+pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<RecordDescription> {
+    let (kind, fields) = to_form_fields(rtype, data);
     let field = |name: &str| {
         let found = fields.iter().find(|(field, _)| *field == name);
         found.map_or("", |(_, value)| value.as_str())
@@ -152,12 +152,12 @@ pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
     let target = field("target");
     let target = target.strip_suffix('.').filter(|bare| !bare.is_empty()).unwrap_or(target);
     let (label, value) = match (kind, rtype) {
-        (Kind::Address, _) => ("Address", field("address").to_owned()),
-        (Kind::Alias, _) => ("Alias", target.to_owned()),
-        (Kind::Text, _) => ("Text", field("text").to_owned()),
-        (Kind::Mail, _) if target == "." => ("Mail", "Accepts no mail".to_owned()),
-        (Kind::Mail, _) => ("Mail", format!("{target}, priority {}", field("priority"))),
-        (Kind::Server, _) => ("Server", format!("{target}, port {}", field("port"))),
+        (RecordFormKind::Address, _) => ("Address", field("address").to_owned()),
+        (RecordFormKind::Alias, _) => ("Alias", target.to_owned()),
+        (RecordFormKind::Text, _) => ("Text", field("text").to_owned()),
+        (RecordFormKind::Mail, _) if target == "." => ("Mail", "Accepts no mail".to_owned()),
+        (RecordFormKind::Mail, _) => ("Mail", format!("{target}, priority {}", field("priority"))),
+        (RecordFormKind::Server, _) => ("Server", format!("{target}, port {}", field("port"))),
         (_, RecordType::TXT) => ("Text", field("data").to_owned()),
         (_, RecordType::SITE) => {
             let files =
@@ -165,7 +165,7 @@ pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
             ("Site", SiteRecord::read(data).map_or("Unreadable".to_owned(), files))
         }
         (_, RecordType::ALBUM) => {
-            ("Album", Album::from_rdata(data).map_or("Unreadable".to_owned(), album))
+            ("Album", Album::from_rdata(data).map_or("Unreadable".to_owned(), describe_album))
         }
         (_, RecordType::TRACK | RecordType::TAGS) => return None,
         (_, RecordType::SERVICE) => ("Service", "Shared from a machine".to_owned()),
@@ -180,14 +180,14 @@ pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<Description> {
         _ => {
             let label = rtype.to_string();
             let value = field("data").to_owned();
-            return Some(Description { rtype, label, value, detail: String::new() });
+            return Some(RecordDescription { rtype, label, value, detail: String::new() });
         }
     };
     let detail = match kind {
-        Kind::Server => format!("priority {}, weight {}", field("priority"), field("weight")),
+        RecordFormKind::Server => format!("priority {}, weight {}", field("priority"), field("weight")),
         _ => String::new(),
     };
-    Some(Description { rtype, label: label.to_owned(), value, detail })
+    Some(RecordDescription { rtype, label: label.to_owned(), value, detail })
 }
 
 /// The zone of the /24 or /64 network, if this is the reverse name of one address.
@@ -201,22 +201,22 @@ fn reverse_zone(name: &Name) -> Option<Name> {
 }
 
 /// Why a name cannot be changed.
-pub(crate) fn in_no_page(name: &Name) -> String {
+pub(crate) fn explain_name_outside_pages(name: &Name) -> String {
     if let Some(zone) = reverse_zone(name) {
         return format!(
             "{} is in none of your pages\nIts zone needs a page of its own: `djdns found {} --alone`",
-            super::bare(name),
-            typed_page(zone)
+            super::display_domain(name),
+            quote_page_name(zone)
         );
     }
 
     format!(
         "{} is in none of your pages\nA name ends in the name of its page, which `djdns names` shows. For a new page: `djdns found NAME --alone`",
-        super::bare(name)
+        super::display_domain(name)
     )
 }
 
-fn album(album: Album) -> String {
+fn describe_album(album: Album) -> String {
     let parts = [album.title, album.artist, counted(album.tracks.len(), "song")];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
@@ -234,7 +234,7 @@ mod tests {
     fn records_are_described_in_words() {
         let check = |rtype, text: &str, expect: &str| {
             let found = describe(rtype, &data(rtype, text)).unwrap();
-            assert_eq!(format!("{}: {}", found.label, found.in_full()), expect);
+            assert_eq!(format!("{}: {}", found.label, found.value_with_detail()), expect);
         };
         check(RecordType::AAAA, "2001:db8::1", "Address: 2001:db8::1");
         check(RecordType::CNAME, "club.", "Alias: club");
@@ -257,6 +257,6 @@ mod tests {
     #[test]
     fn a_long_text_comes_back_whole() {
         let text = "ü".repeat(300);
-        assert_eq!(fields(RecordType::TXT, &text_data(&text)), (Kind::Text, vec![("text", text)]));
+        assert_eq!(to_form_fields(RecordType::TXT, &encode_txt_rdata(&text)), (RecordFormKind::Text, vec![("text", text)]));
     }
 }

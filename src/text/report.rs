@@ -4,7 +4,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::shell_word::typed;
+use super::shell_word::shell_quote;
 use crate::{
     api::{
         excerpt::PageExcerpt,
@@ -23,7 +23,7 @@ use crate::{
     },
     limits::TOO_LARGE,
     sync::light_copy::Staleness,
-    text::people::{Describe, People, display_unnamed},
+    text::people::{DisplayWithNames, DisplayNames, display_unnamed},
     util::plural::texts,
 };
 
@@ -46,13 +46,13 @@ impl PageAnswer {
         Some(row.into_summary())
     }
 
-    pub(crate) fn into_carried(self) -> Option<Carried> {
+    pub(crate) fn into_import_report(self) -> Option<Carried> {
         let PageAnswer::Carried(mut carried, condition) = self else { return None };
-        condition.describe(&mut carried.page);
+        condition.fill_summary_text(&mut carried.page);
         Some(*carried)
     }
 
-    pub(crate) fn into_chosen(self) -> Option<Chosen> {
+    pub(crate) fn into_fork_choice(self) -> Option<Chosen> {
         let PageAnswer::Chosen(chosen) = self else { return None };
         Some(chosen.described())
     }
@@ -71,18 +71,18 @@ impl PageAnswer {
 
     pub(crate) fn into_joining(self) -> Option<Joining> {
         let PageAnswer::Joining(progress) = self else { return None };
-        Some(progress.described())
+        Some(progress.into_report())
     }
 
     pub(crate) fn into_comparison(self) -> Option<ReplacementComparison> {
         let PageAnswer::Compared(comparison, fetch) = self else { return None };
-        let fetch = fetch.map(JoinProgress::described);
+        let fetch = fetch.map(JoinProgress::into_report);
         Some(ReplacementComparison { fetch, ..*comparison })
     }
 
     pub(crate) fn into_light_copies(self) -> Option<Vec<LightCopyReport>> {
         let PageAnswer::LightCopies(copies) = self else { return None };
-        Some(copies.into_iter().map(light_copy).collect())
+        Some(copies.into_iter().map(add_staleness_text).collect())
     }
 
     /// The earlier choice, and a note about the copy that the node has now.
@@ -92,19 +92,19 @@ impl PageAnswer {
     }
 }
 
-fn light_copy((mut report, stale): (LightCopyReport, Option<Staleness>)) -> LightCopyReport {
+fn add_staleness_text((mut report, stale): (LightCopyReport, Option<Staleness>)) -> LightCopyReport {
     report.light.stale = stale.map(|reason| reason.to_string());
     report
 }
 
 impl PageCondition {
-    fn describe(&self, summary: &mut PageSummary) {
+    fn fill_summary_text(&self, summary: &mut PageSummary) {
         summary.damaged = self.damage.as_ref().map(PageDamage::to_string);
-        summary.awaited = self.awaited_seal();
+        summary.awaited = self.describe_awaited_seal();
     }
 
     /// The seal that the page waits for, in a few words.
-    pub(crate) fn awaited_seal(&self) -> Option<String> {
+    pub(crate) fn describe_awaited_seal(&self) -> Option<String> {
         let (seal, height) = self.awaited_seal?;
         Some(format!("waits for the seal {} at height {height}", seal.short()))
     }
@@ -113,7 +113,7 @@ impl PageCondition {
 impl PageRow {
     /// The row with the sentences in its summary.
     pub fn described(mut self) -> PageRow {
-        self.condition.describe(&mut self.summary);
+        self.condition.fill_summary_text(&mut self.summary);
         self
     }
 
@@ -124,7 +124,7 @@ impl PageRow {
 
 impl PageDetails {
     pub fn described(mut self) -> PageReport {
-        self.condition.describe(&mut self.report.summary);
+        self.condition.fill_summary_text(&mut self.report.summary);
         PageReport { freshness: self.freshness.to_string(), ..self.report }
     }
 }
@@ -136,7 +136,7 @@ impl ForkChoiceResult {
 }
 
 impl JoinProgress {
-    fn described(self) -> Joining {
+    fn into_report(self) -> Joining {
         Joining { state: self.state().into(), words: self.to_string() }
     }
 }
@@ -146,16 +146,16 @@ impl NodeStatus {
     pub fn waiting_operations(&self) -> Vec<Waiting> {
         let mut rows = Vec::new();
         for page in self.waiting.chunk_by(|a, b| a.selector == b.selector) {
-            rows.extend(page.iter().take(WAITING_PROPOSALS_MAX).map(|proposal| proposal.row(&People::unnamed())));
+            rows.extend(page.iter().take(WAITING_PROPOSALS_MAX).map(|proposal| proposal.to_report_row(&DisplayNames::unnamed())));
         }
         rows
     }
 
     /// The first proposals of each page that wait for votes. A batch is one row.
-    pub fn waiting_rows(&self, people: &People) -> Vec<Waiting> {
+    pub fn waiting_rows(&self, people: &DisplayNames) -> Vec<Waiting> {
         let mut rows: Vec<Waiting> = Vec::new();
         for one in &self.waiting {
-            let mut row = one.row(people);
+            let mut row = one.to_report_row(people);
             if let Some(batch) = one.batch {
                 row.id = batch.to_string();
                 row.change = format!("a batch with: {}", row.change);
@@ -169,7 +169,7 @@ impl NodeStatus {
 }
 
 impl WaitingProposal {
-    fn row(&self, people: &People) -> Waiting {
+    fn to_report_row(&self, people: &DisplayNames) -> Waiting {
         Waiting {
             page: self.selector.clone(),
             id: self.id.to_string(),
@@ -215,11 +215,11 @@ impl Display for PageDamage {
 
 display_unnamed!(PageFreshness);
 
-impl Describe for PageFreshness {
-    fn describe(&self, f: &mut Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for PageFreshness {
+    fn fmt_with_names(&self, f: &mut Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         use FreshnessReason::*;
         match &self.reason {
-            Stale(reason) => reason.describe(f, people),
+            Stale(reason) => reason.fmt_with_names(f, people),
             Demonstration => write!(f, "demonstration pages are always up to date"),
             Unsealable => write!(f, "no node can seal the page yet, so there is no newer seal"),
             Confirmed => write!(
@@ -274,7 +274,7 @@ impl Display for PageCopyState {
             AlreadyWhole(name) => write!(
                 f,
                 "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {} --light`",
-                typed(name)
+                shell_quote(name)
             ),
         }
     }

@@ -2,7 +2,7 @@
 
 use super::{
     change::full_name,
-    sentence::{number, words},
+    sentence::{format_number, words},
 };
 use crate::{
     api::{
@@ -22,7 +22,7 @@ use crate::{
 
 /// How far a request is. It combines the request's state with the state of its proposal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Progress {
+pub(crate) enum RequestProgress {
     Replaced,
     Withdrawn,
     Refused,
@@ -35,42 +35,42 @@ pub(crate) enum Progress {
     Other(PetitionState),
 }
 
-impl Progress {
-    pub(crate) fn words(self) -> &'static str {
+impl RequestProgress {
+    pub(crate) fn label(self) -> &'static str {
         match self {
-            Progress::Replaced => "replaced",
-            Progress::Withdrawn => "withdrawn",
-            Progress::Refused => "refused",
-            Progress::NotDelivered => "not delivered",
-            Progress::BeingVotedOn => "being voted on",
-            Progress::Proposed => "proposed",
-            Progress::Granted => "granted",
-            Progress::NotAccepted => "not accepted",
-            Progress::Other(state) => state.as_str(),
+            RequestProgress::Replaced => "replaced",
+            RequestProgress::Withdrawn => "withdrawn",
+            RequestProgress::Refused => "refused",
+            RequestProgress::NotDelivered => "not delivered",
+            RequestProgress::BeingVotedOn => "being voted on",
+            RequestProgress::Proposed => "proposed",
+            RequestProgress::Granted => "granted",
+            RequestProgress::NotAccepted => "not accepted",
+            RequestProgress::Other(state) => state.as_str(),
         }
     }
 }
 
 impl Petition {
-    pub(crate) fn progress(&self) -> Progress {
+    pub(crate) fn progress(&self) -> RequestProgress {
         use ProposalState::{Open, Passed, Ratified, Sealed, Waiting};
         match (self.state, self.proposal_state) {
-            _ if self.is_replaced() => Progress::Replaced,
-            (PetitionState::TakenUp, Some(Open | Waiting)) => Progress::BeingVotedOn,
-            (PetitionState::TakenUp, None) if self.joins_as.is_none() => Progress::Proposed,
-            (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => Progress::Granted,
-            (PetitionState::TakenUp, _) => Progress::NotAccepted,
-            (PetitionState::Refused, _) if self.is_withdrawn() => Progress::Withdrawn,
-            (PetitionState::Refused, _) => Progress::Refused,
-            (PetitionState::NotTaken, _) => Progress::NotDelivered,
-            (state, _) => Progress::Other(state),
+            _ if self.is_replaced() => RequestProgress::Replaced,
+            (PetitionState::TakenUp, Some(Open | Waiting)) => RequestProgress::BeingVotedOn,
+            (PetitionState::TakenUp, None) if self.joins_as.is_none() => RequestProgress::Proposed,
+            (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => RequestProgress::Granted,
+            (PetitionState::TakenUp, _) => RequestProgress::NotAccepted,
+            (PetitionState::Refused, _) if self.is_withdrawn() => RequestProgress::Withdrawn,
+            (PetitionState::Refused, _) => RequestProgress::Refused,
+            (PetitionState::NotTaken, _) => RequestProgress::NotDelivered,
+            (state, _) => RequestProgress::Other(state),
         }
     }
 
     /// The words after "asks to", for places that list the records below them: "add eve.ourclub".
-    pub(crate) fn aim(&self) -> String {
+    pub(crate) fn describe_goal(&self) -> String {
         let PetitionPurpose::Records(OperationSubject::Entry { owner, is_deletion, .. }) = &self.purpose else {
-            return self.asks_to();
+            return self.summarize_request();
         };
 
         let verb = if *is_deletion {
@@ -80,7 +80,7 @@ impl Petition {
         } else {
             "add"
         };
-        self.with_other_parts(format!("{verb} {}", full_name(&self.page, owner)))
+        self.append_other_parts(format!("{verb} {}", full_name(&self.page, owner)))
     }
 }
 
@@ -102,16 +102,16 @@ impl TriageMark {
 }
 
 /// How many requests have each mark, as in `new name: 48, contested: 2`.
-pub(crate) fn counts(requests: &[Petition]) -> String {
+pub(crate) fn format_mark_counts(requests: &[Petition]) -> String {
     let counted = TriageMark::ALL.into_iter().filter_map(|mark| {
         let count = requests.iter().filter(|request| request.triage_mark() == Some(mark)).count();
-        (count > 0).then(|| format!("{}: {}", mark.label(), number(count)))
+        (count > 0).then(|| format!("{}: {}", mark.label(), format_number(count)))
     });
     counted.collect::<Vec<_>>().join(", ")
 }
 
 /// The granted and the failed names of a request, if the vote has split it.
-pub(crate) fn partial_result(request: &Petition) -> Option<String> {
+pub(crate) fn describe_partial_result(request: &Petition) -> Option<String> {
     let mut granted = Vec::new();
     let mut failed = Vec::new();
     for part in &request.parts {
@@ -127,13 +127,13 @@ pub(crate) fn partial_result(request: &Petition) -> Option<String> {
         .then(|| format!("granted for {}, but not for {}", granted.join(", "), failed.join(", ")))
 }
 
-fn person(key: PublicKey) -> SentencePart {
+fn person_part(key: PublicKey) -> SentencePart {
     SentencePart::Person(key.to_string())
 }
 
 /// How the author stands to the name, and who else has requested it.
-pub(crate) fn notes(request: &Petition) -> Vec<DescriptionNote> {
-    let related = request.related.iter().map(|other_request| words![other_request.id.short(), " by ", person(other_request.author)]);
+pub(crate) fn build_request_notes(request: &Petition) -> Vec<DescriptionNote> {
+    let related = request.related.iter().map(|other_request| words![other_request.id.short(), " by ", person_part(other_request.author)]);
     let related = (!request.related.is_empty()).then(|| DescriptionNote {
         text: words!["This name has other requests: ", RichText::list(related, 0, "and"), "."],
         is_warning: request.triage_mark() == Some(TriageMark::Contested),
@@ -150,10 +150,10 @@ pub(crate) fn notes(request: &Petition) -> Vec<DescriptionNote> {
         ],
         is_warning: true,
     });
-    let links = request.checked_links.iter().flat_map(super::links::notes);
+    let links = request.checked_links.iter().flat_map(super::links::build_link_notes);
 
-    let by_owner = || Some(of_standing(request.standing?, is_zone_file_message(&request.message)));
-    let standing = request.link_standing.map(of_link_standing).or_else(by_owner);
+    let by_owner = || Some(describe_author_relation(request.standing?, is_zone_file_message(&request.message)));
+    let standing = request.link_standing.map(describe_link_status).or_else(by_owner);
 
     standing
         .into_iter()
@@ -171,7 +171,7 @@ pub(super) fn zone_sender_note(sender: ZoneSenderStatus) -> DescriptionNote {
         ZoneSenderStatus::Usual => words!["The last granted zone file came from the same key."],
         ZoneSenderStatus::InsteadOf(job) => words![
             "This zone file is from another key than the last granted zone file, which came from ",
-            person(job),
+            person_part(job),
             "."
         ],
         ZoneSenderStatus::First => words![
@@ -181,7 +181,7 @@ pub(super) fn zone_sender_note(sender: ZoneSenderStatus) -> DescriptionNote {
     DescriptionNote { text, is_warning: sender != ZoneSenderStatus::Usual }
 }
 
-fn of_link_standing(standing: LinkRequestStatus) -> DescriptionNote {
+fn describe_link_status(standing: LinkRequestStatus) -> DescriptionNote {
     let text = match standing {
         LinkRequestStatus::FollowedSeal => words![
             "This request changes only the known seal, within the history that this machine follows."
@@ -204,7 +204,7 @@ fn of_link_standing(standing: LinkRequestStatus) -> DescriptionNote {
     DescriptionNote { text, is_warning }
 }
 
-fn of_standing(standing: AuthorRelation, is_zone_file: bool) -> DescriptionNote {
+fn describe_author_relation(standing: AuthorRelation, is_zone_file: bool) -> DescriptionNote {
     let text = match standing {
         AuthorRelation::Free | AuthorRelation::Unowned if is_zone_file => {
             words!["This request comes from a zone file. The requester owns no name by it."]
@@ -212,7 +212,7 @@ fn of_standing(standing: AuthorRelation, is_zone_file: bool) -> DescriptionNote 
         AuthorRelation::Free => words!["The name is free. The requester becomes its owner."],
         AuthorRelation::FromOwner => words!["This request is from the owner."],
         AuthorRelation::HandsOver(heir) => {
-            words!["This request is from the owner, who hands the name over to ", person(heir), "."]
+            words!["This request is from the owner, who hands the name over to ", person_part(heir), "."]
         }
         AuthorRelation::GivesUp => {
             words!["This request is from the owner, who gives up the name and all names below it."]
@@ -225,7 +225,7 @@ fn of_standing(standing: AuthorRelation, is_zone_file: bool) -> DescriptionNote 
         AuthorRelation::Unowned => words!["The name is in use or near a name in use, and has no owner."],
         AuthorRelation::CannotBeOwned => words!["This name cannot have an owner."],
         AuthorRelation::NotFromOwner(owner) => {
-            words!["This request is not from the owner. The name belongs to ", person(owner), "."]
+            words!["This request is not from the owner. The name belongs to ", person_part(owner), "."]
         }
         AuthorRelation::WritesOwner => {
             words![

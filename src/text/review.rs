@@ -3,8 +3,8 @@
 pub(crate) mod standing;
 
 use super::{
-    change::{describe, full_name, key_text, quoted},
-    sentence::{Reader, count, number, words},
+    change::{describe, full_name, format_key, quote_user_text},
+    sentence::{ReaderContext, format_number_with_noun, format_number, words},
 };
 use crate::{
     api::{
@@ -35,7 +35,7 @@ impl ChangeReview {
         };
         let previews =
             previews.into_iter().map(|(owner, url)| (full_name(&page.name, &owner), url));
-        let author = key_text(author);
+        let author = format_key(author);
         let previews = previews.collect();
         ChangeReview { id, author, tense, description, albums, previews, votes, is_taken_back, diffs }
     }
@@ -68,7 +68,7 @@ impl ChangeReview {
     }
 
     /// The key of the person whose wish it is: its author, or after she has taken it back, a member who has approved it.
-    pub(crate) fn wanted_by(&self) -> &str {
+    pub(crate) fn sponsor_key(&self) -> &str {
         match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
             Some(voter) if self.is_taken_back && self.tense != ChangeTense::Wanted => &voter.key,
             _ => &self.author,
@@ -76,24 +76,24 @@ impl ChangeReview {
     }
 
     /// "ann's proposal", or "ann's withdrawn proposal". The aim can follow.
-    pub(crate) fn noun(&self) -> RichText {
+    pub(crate) fn noun_phrase(&self) -> RichText {
         let noun = if self.is_taken_back { " withdrawn proposal " } else { " proposal " };
         words![SentencePart::Possessive(self.author.clone()), noun]
     }
 
     /// The keys of its author, its voters and the people in its sentences, with repeats.
-    pub(crate) fn people(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = &str> {
         let groups = self.votes.iter().flat_map(|votes| [&votes.agreed, &votes.against, &votes.missing]);
         let voters = groups.flat_map(|group| &group.named).map(|voter| voter.key.as_str());
-        self.description.people().chain([self.author.as_str()]).chain(voters)
+        self.description.mentioned_keys().chain([self.author.as_str()]).chain(voters)
     }
 
-    pub fn sentence(&self, reader: Reader<'_>) -> RichText {
-        self.description.sentence(self.wanted_by(), self.tense, reader)
+    pub fn sentence(&self, reader: ReaderContext<'_>) -> RichText {
+        self.description.sentence(self.sponsor_key(), self.tense, reader)
     }
 
     /// The sentence, and then a line for each part and each note.
-    pub fn lines(&self, reader: Reader<'_>) -> Vec<String> {
+    pub fn lines(&self, reader: ReaderContext<'_>) -> Vec<String> {
         let mut lines = vec![self.sentence(reader).line(reader)];
         let parts = self.description.parts(self.tense);
         lines.extend(parts.iter().map(|part| words!["* ", part.clone()].line(reader)));
@@ -118,9 +118,9 @@ impl FinalChange<ChangeDetails> {
 }
 
 impl VoterGroup {
-    pub(crate) fn text(&self, last: &str) -> RichText {
+    pub(crate) fn format_names(&self, last: &str) -> RichText {
         if self.named.is_empty() {
-            return count(self.more, "member").into();
+            return format_number_with_noun(self.more, "member").into();
         }
         let people = self.named.iter().map(|voter| SentencePart::Person(voter.key.clone()).into());
         RichText::list(people, self.more, last)
@@ -129,7 +129,7 @@ impl VoterGroup {
 
 impl Voter {
     fn reason(&self) -> RichText {
-        words![SentencePart::Person(self.key.clone()), ": ", quoted(&self.reason)]
+        words![SentencePart::Person(self.key.clone()), ": ", quote_user_text(&self.reason)]
     }
 }
 
@@ -138,24 +138,24 @@ impl VoteSummary {
     pub fn cast(&self) -> Vec<RichText> {
         let groups = [(&self.agreed, " agreed."), (&self.against, " voted against.")];
         let cast = groups.into_iter().filter(|(group, _)| !group.is_empty());
-        let cast = cast.map(|(group, verb)| group.text("and").and(verb));
-        cast.chain(self.lent.iter().map(LentVote::text)).collect()
+        let cast = cast.map(|(group, verb)| group.format_names("and").and(verb));
+        cast.chain(self.lent.iter().map(LentVote::describe)).collect()
     }
 
     /// The reasons that voters gave, each after its voter.
-    pub(crate) fn reasons(&self) -> Vec<RichText> {
+    pub(crate) fn describe_reasons(&self) -> Vec<RichText> {
         let voters = self.agreed.named.iter().chain(&self.against.named);
         let voters = voters.filter(|voter| !voter.reason.is_empty());
         voters.map(Voter::reason).collect()
     }
 
     /// Who is against and why, for a notice, which has no card.
-    pub(crate) fn objections(&self) -> RichText {
+    pub(crate) fn describe_objections(&self) -> RichText {
         if self.against.is_empty() {
             return RichText::default();
         }
 
-        let mut text = words![" ", self.against.text("and"), " voted against."];
+        let mut text = words![" ", self.against.format_names("and"), " voted against."];
         for voter in self.against.named.iter().filter(|voter| !voter.reason.is_empty()) {
             text = words![text, " ", voter.reason()];
         }
@@ -166,8 +166,8 @@ impl VoteSummary {
     pub fn outlook(&self) -> Vec<RichText> {
         let votes = |least: usize, most: usize| match (least, most) {
             (1, 1) => "1 more vote is needed".to_owned(),
-            _ if least == most => format!("{} more votes are needed", number(least)),
-            _ => format!("{} to {} more votes are needed", number(least), number(most)),
+            _ if least == most => format!("{} more votes are needed", format_number(least)),
+            _ => format!("{} to {} more votes are needed", format_number(least), format_number(most)),
         };
         let mut sentences = match &self.needed {
             None => return Vec::new(),
@@ -195,9 +195,9 @@ impl VoteSummary {
             Some(MissingApprovals::Between { least, most, .. }) if least == most => {
                 let from = match *least {
                     _ if self.missing.more > 0 => RichText::default(),
-                    all if all == self.missing.len() => words![", from ", self.missing.text("and")],
-                    1 => words![", from ", self.missing.text("or")],
-                    _ => words![", from any of ", self.missing.text("and")],
+                    all if all == self.missing.len() => words![", from ", self.missing.format_names("and")],
+                    1 => words![", from ", self.missing.format_names("or")],
+                    _ => words![", from any of ", self.missing.format_names("and")],
                 };
                 vec![words![votes(*least, *most), from, "."]]
             }
@@ -226,7 +226,7 @@ impl VoteSummary {
     }
 
     /// [`VoteSummary::cast`] and [`VoteSummary::outlook`] on one line.
-    pub fn line(&self, reader: Reader<'_>) -> String {
+    pub fn line(&self, reader: ReaderContext<'_>) -> String {
         let sentences = self.cast().into_iter().chain(self.outlook());
         sentences.map(|text| text.line(reader)).collect::<Vec<_>>().join(" ")
     }

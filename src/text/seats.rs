@@ -2,10 +2,10 @@
 
 use super::{
     advice::{Advice, advice},
-    bare, capitalized,
-    people::People,
-    plain_text::clean,
-    shell_word::{typed, typed_page},
+    display_domain, capitalize,
+    people::DisplayNames,
+    plain_text::sanitize,
+    shell_word::{shell_quote, quote_page_name},
 };
 use crate::{
     api::{
@@ -32,24 +32,24 @@ pub(crate) const SEAT_EXPLANATION: &str = "Your seat is your signature on final 
 pub(crate) const CONCENTRATION_EXPLANATION: &str = "A machine that signs for over 30 % of the power can stall \
     the page. With 40 % it can fork the page, and with 70 % it can make anything final.";
 
-pub(crate) const OLD_NODES_IGNORE_MARK: &str = "Machines with djdns 0.4 do not know that a seat is lent. Their \
+pub(crate) const OLD_VERSION_WARNING: &str = "Machines with djdns 0.4 do not know that a seat is lent. Their \
     services and agents take the delegate's machine for one of yours.";
 
 /// A node as the subject of a sentence.
-fn machine(node: &NodePower, people: &People) -> String {
+fn describe_node(node: &NodePower, people: &DisplayNames) -> String {
     match &node.owner {
         _ if node.is_this => "this machine".to_owned(),
-        Some(owner) => format!("{}'s machine", people.brief(owner)),
+        Some(owner) => format!("{}'s machine", people.brief_name(owner)),
         None => format!("the machine {}", node.node.stub()),
     }
 }
 
 /// The seats and the share of a node: `3 seats (42.85 %)`.
-fn holding(node: &NodePower) -> String {
+fn format_seat_share(node: &NodePower) -> String {
     format!("{} ({})", counted(node.seats, "seat"), percent(node.share_bp))
 }
 
-fn ability(risk: SingleNodeRisk) -> &'static str {
+fn risk_verb(risk: SingleNodeRisk) -> &'static str {
     match risk {
         SingleNodeRisk::Stall => "stall",
         SingleNodeRisk::Fork => "stall or fork",
@@ -58,19 +58,19 @@ fn ability(risk: SingleNodeRisk) -> &'static str {
 }
 
 /// Where a seat would go and what that node could do, or why the seat cannot be lent.
-pub(crate) fn preview(preview: &SeatLoanPreview, people: &People) -> Advice {
-    let page = bare(&preview.page);
+pub(crate) fn describe_loan_preview(preview: &SeatLoanPreview, people: &DisplayNames) -> Advice {
+    let page = display_domain(&preview.page);
     let target = match &preview.target {
         Ok(target) => target,
-        Err(why) => return obstacle(*why, &page, &people.brief(&preview.delegate)),
+        Err(why) => return describe_loan_obstacle(*why, &page, &people.brief_name(&preview.delegate)),
     };
 
-    let fact = format!("{} would sign for {}", machine(target, people), holding(target));
-    let risk = target.risk.map(|risk| format!("With that, it could {} {page}", ability(risk)));
+    let fact = format!("{} would sign for {}", describe_node(target, people), format_seat_share(target));
+    let risk = target.risk.map(|risk| format!("With that, it could {} {page}", risk_verb(risk)));
     Advice::new(fact, risk.unwrap_or_default())
 }
 
-fn obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str) -> Advice {
+fn describe_loan_obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str) -> Advice {
     let cause = match obstacle {
         SeatLoanObstacle::NotMember => format!("{delegate} is not a member of {page}"),
         SeatLoanObstacle::NoNode => format!("{delegate} has not chosen a machine for {page}"),
@@ -86,15 +86,15 @@ fn obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str) -> Advice {
 }
 
 /// Refuses a loan that [needs consent](SeatLoanPreview::needs_consent).
-pub(crate) fn consent_needed(loan: &SeatLoanPreview, people: &People) -> Advice {
-    preview(loan, people).then("Choose another delegate, or add --allow-concentration")
+pub(crate) fn explain_consent_needed(loan: &SeatLoanPreview, people: &DisplayNames) -> Advice {
+    describe_loan_preview(loan, people).then("Choose another delegate, or add --allow-concentration")
 }
 
-pub(crate) fn consent_question(loan: &SeatLoanPreview, people: &People) -> String {
-    format!("{}\nLend your seat all the same?", preview(loan, people))
+pub(crate) fn consent_question(loan: &SeatLoanPreview, people: &DisplayNames) -> String {
+    format!("{}\nLend your seat all the same?", describe_loan_preview(loan, people))
 }
 
-pub(crate) fn no_room_for_mark() -> Advice {
+pub(crate) fn explain_machine_list_full() -> Advice {
     advice!(
         "your seat cannot be lent, because you list too many machines in this page";
         "Remove a machine that you no longer use. `djdns machines` lists them"
@@ -102,9 +102,9 @@ pub(crate) fn no_room_for_mark() -> Advice {
 }
 
 /// Says when the lender's machine may go off. `has_end`: the loan of the vote has an end.
-pub(crate) fn lent(target: &NodePower, has_end: bool, people: &People) -> Advice {
+pub(crate) fn describe_seat_lent(target: &NodePower, has_end: bool, people: &DisplayNames) -> Advice {
     let advice = advice!(
-        "your seat moves to {} with the next final change", machine(target, people);
+        "your seat moves to {} with the next final change", describe_node(target, people);
         "Keep your machine on until then. `djdns status` says when it may go off"
     );
     let end =
@@ -113,7 +113,7 @@ pub(crate) fn lent(target: &NodePower, has_end: bool, people: &People) -> Advice
 }
 
 /// For a participant who has lent only her vote.
-pub(crate) fn seat_kept() -> Advice {
+pub(crate) fn explain_seat_not_lent() -> Advice {
     advice!(
         "your machine still has to sign final changes for you";
         "Before you switch it off for long, lend your seat too, with --seat"
@@ -121,18 +121,18 @@ pub(crate) fn seat_kept() -> Advice {
 }
 
 /// For a participant who has changed the loan of her vote, but not of her seat.
-pub(crate) fn seat_stays(delegate: &str) -> Advice {
+pub(crate) fn explain_seat_loan_unchanged(delegate: &str) -> Advice {
     advice!("your seat stays lent to {delegate}"; "--seat moves it with the vote, and --back returns it")
 }
 
-pub(crate) fn returns(page: &Name) -> Advice {
+pub(crate) fn describe_seat_return(page: &Name) -> Advice {
     advice!(
-        "your seat returns to this machine with the next final change of {}", bare(page);
+        "your seat returns to this machine with the next final change of {}", display_domain(page);
         "From then on, changes need this machine's signature"
     )
 }
 
-pub(crate) fn cannot_return_yet() -> Advice {
+pub(crate) fn explain_delayed_return() -> Advice {
     advice!(
         "your seat cannot return before its loan is final";
         "Take it back again after the next final change"
@@ -140,27 +140,27 @@ pub(crate) fn cannot_return_yet() -> Advice {
 }
 
 /// Offers to lend the seat with the vote. `loan` has a target.
-pub(crate) fn offer(loan: &SeatLoanPreview, people: &People) -> String {
-    let delegate = people.brief(&loan.delegate);
+pub(crate) fn seat_loan_prompt(loan: &SeatLoanPreview, people: &DisplayNames) -> String {
+    let delegate = people.brief_name(&loan.delegate);
     let question = format!("Lend your seat to {delegate} too?");
 
     // `consent_question` follows, and has the preview.
     if loan.needs_consent {
         return format!("{SEAT_EXPLANATION}\n{question}");
     }
-    format!("{SEAT_EXPLANATION}\n{}\n{question}", preview(loan, people))
+    format!("{SEAT_EXPLANATION}\n{}\n{question}", describe_loan_preview(loan, people))
 }
 
 /// What a powerful node can do.
-pub(crate) fn powerful(node: &NodePower, page: &Name, people: &People) -> String {
-    let ability = node.risk.map(|risk| format!(", enough to {} {}", ability(risk), bare(page)));
+pub(crate) fn describe_powerful_node(node: &NodePower, page: &Name, people: &DisplayNames) -> String {
+    let ability = node.risk.map(|risk| format!(", enough to {} {}", risk_verb(risk), display_domain(page)));
     let ability = ability.unwrap_or_default();
-    format!("{} signs for {}{ability}", machine(node, people), holding(node))
+    format!("{} signs for {}{ability}", describe_node(node, people), format_seat_share(node))
 }
 
 /// Where a lent seat of the user is, and whether this machine may go off.
-pub(crate) fn own_loan(loan: &OwnSeatLoan, overview: &SeatOverview, people: &People) -> String {
-    let delegate = people.brief(&loan.delegate);
+pub(crate) fn describe_own_loan(loan: &OwnSeatLoan, overview: &SeatOverview, people: &DisplayNames) -> String {
+    let delegate = people.brief_name(&loan.delegate);
     if !loan.is_final {
         return format!(
             "your seat moves to {delegate} with the next final change: keep this machine on until then"
@@ -177,30 +177,30 @@ pub(crate) fn own_loan(loan: &OwnSeatLoan, overview: &SeatOverview, people: &Peo
 }
 
 /// For a delegate. `None` if this machine has borrowed no seat.
-pub(crate) fn borrowed_here(overview: &SeatOverview) -> Option<String> {
+pub(crate) fn describe_borrowed_seats(overview: &SeatOverview) -> Option<String> {
     let here = overview.here.as_ref().filter(|here| here.borrowed > 0)?;
     Some(format!("this machine signs for {}: keep it on", counted(here.borrowed, "lent seat")))
 }
 
 /// The lines about the seats of a page in `status`, without the problems.
-pub(crate) fn status_lines(overview: &SeatOverview, people: &People) -> Vec<String> {
-    let own = overview.own.iter().map(|loan| own_loan(loan, overview, people));
-    let powerful = overview.powerful.iter().map(|node| powerful(node, &overview.page, people));
-    own.chain(borrowed_here(overview)).chain(powerful).collect()
+pub(crate) fn status_lines(overview: &SeatOverview, people: &DisplayNames) -> Vec<String> {
+    let own = overview.own.iter().map(|loan| describe_own_loan(loan, overview, people));
+    let powerful = overview.powerful.iter().map(|node| describe_powerful_node(node, &overview.page, people));
+    own.chain(describe_borrowed_seats(overview)).chain(powerful).collect()
 }
 
 impl SeatProblem {
-    pub(crate) fn advice(&self, people: &People) -> Advice {
+    pub(crate) fn advice(&self, people: &DisplayNames) -> Advice {
         let move_seat = |page: &Name| {
             format!(
                 "lend it again with `djdns delegate {0} --to NAME --seat`, or take it back with `djdns delegate {0} --back`",
-                typed_page(page)
+                quote_page_name(page)
             )
         };
 
         match self {
             SeatProblem::Concentrated { page, node } => Advice::new(
-                powerful(node, page, people),
+                describe_powerful_node(node, page, people),
                 format!(
                     "{} of them {} lent. A lender can move her seat: {}",
                     node.borrowed,
@@ -209,13 +209,13 @@ impl SeatProblem {
                 ),
             ),
             SeatProblem::Orphaned { page, node } => advice!(
-                "a machine that no member has any more signs for {} in {}", counted(node.borrowed, "lent seat"), bare(page);
+                "a machine that no member has any more signs for {} in {}", counted(node.borrowed, "lent seat"), display_domain(page);
                 "It is {}, with {} of the power. Only a lender can move her seat: {}\n\
                  To remove the lenders who do not return within a month: `djdns people {} prune`",
-                machine(node, people), percent(node.share_bp), move_seat(page), typed_page(page)
+                describe_node(node, people), percent(node.share_bp), move_seat(page), quote_page_name(page)
             ),
             SeatProblem::Own { page, delegate, trouble } => {
-                let delegate = people.brief(delegate);
+                let delegate = people.brief_name(delegate);
                 let cause = match trouble {
                     SeatLoanProblem::Ended => "although the loan of your vote has ended",
                     SeatLoanProblem::DelegateLeft => "who is no longer a member",
@@ -228,39 +228,39 @@ impl SeatProblem {
                     SeatLoanProblem::NoQuorum => format!(
                         "Too few machines can sign, so no final change can move the seat\n\
                          If that machine is gone for good, run `djdns host {} --old-node-lost` here. If it still runs, the page can fork",
-                        typed_page(page)
+                        quote_page_name(page)
                     ),
-                    _ => capitalized(&move_seat(page)),
+                    _ => capitalize(&move_seat(page)),
                 };
                 Advice::new(
-                    format!("your seat in {} is still lent to {delegate}, {cause}", bare(page)),
+                    format!("your seat in {} is still lent to {delegate}, {cause}", display_domain(page)),
                     remedy,
                 )
             }
             SeatProblem::OnGoneMachine { page, machine } => advice!(
-                "your lost machine {} still makes changes of {} final for you", clean(machine), bare(page);
+                "your lost machine {} still makes changes of {} final for you", sanitize(machine), display_domain(page);
                 "This machine takes over by itself when a peer confirms that its copy is current, unless your key has a passphrase\n\
                  To take over now: `djdns host {} --old-node-lost`",
-                typed_page(page)
+                quote_page_name(page)
             ),
             SeatProblem::OnLaterMachine { page, machine } => advice!(
-                "the machine {} has replaced the machine of the restored backup, and still signs in {}", clean(machine), bare(page);
+                "the machine {} has replaced the machine of the restored backup, and still signs in {}", sanitize(machine), display_domain(page);
                 "If it was yours and is gone for good, run `djdns host {} --old-node-lost` here\n\
                  If it still runs: `djdns repair --dismiss`",
-                typed_page(page)
+                quote_page_name(page)
             ),
             SeatProblem::NotLent { page, delegate } => advice!(
-                "your seat in {} was not lent to {} when you joined, so this machine has to sign", bare(page), clean(delegate);
+                "your seat in {} was not lent to {} when you joined, so this machine has to sign", display_domain(page), sanitize(delegate);
                 "To see why, or to try again: `djdns delegate {0} --to {1} --seat`\n\
                  To keep the seat: `djdns host {0}`",
-                typed_page(page), typed(clean(delegate))
+                quote_page_name(page), shell_quote(sanitize(delegate))
             ),
         }
     }
 }
 
 /// What is lent to a delegate: `17 votes and 16 seats are lent`.
-fn loans(departure: &DepartureForecast) -> String {
+fn format_loan_counts(departure: &DepartureForecast) -> String {
     let parts = [(departure.lenders, "vote"), (departure.borrowed, "seat")];
     let parts = parts.into_iter().filter(|(count, _)| *count > 0);
     let parts = joined(parts.map(|(count, noun)| counted(count, noun)), " and ");
@@ -268,7 +268,7 @@ fn loans(departure: &DepartureForecast) -> String {
 }
 
 /// The votes and seats that would remain, in sentences without names.
-fn remaining(departure: &DepartureForecast) -> Vec<String> {
+fn describe_remaining_power(departure: &DepartureForecast) -> Vec<String> {
     let cause = match (departure.is_leaving, departure.borrowed) {
         _ if departure.closes_circle => {
             "This loan closes a circle, in which no one casts these votes"
@@ -293,7 +293,7 @@ fn remaining(departure: &DepartureForecast) -> Vec<String> {
     ];
 
     if departure.locks_page() {
-        sentences.push(format!("{} would be locked until members return", bare(&departure.page)));
+        sentences.push(format!("{} would be locked until members return", display_domain(&departure.page)));
     } else if departure.seats_bp < departure.needed_bp {
         sentences
             .push("The lenders have to move their seats before that machine goes off".to_owned());
@@ -302,40 +302,40 @@ fn remaining(departure: &DepartureForecast) -> Vec<String> {
 }
 
 /// The proposals that a new loan completes.
-fn passing(departure: &DepartureForecast, people: &People) -> Advice {
+fn describe_passing_proposals(departure: &DepartureForecast, people: &DisplayNames) -> Advice {
     let lines = departure
         .passing
         .iter()
         .map(|(id, subject)| format!("{} {}", id.short(), subject.named(people)));
     advice!(
         "with your lent vote, {} would pass at once", counted(departure.passing.len(), "open proposal");
-        "{}\nTo prevent that, reject first: `djdns vote {} ID --reject`", joined(lines, "\n"), typed_page(&departure.page)
+        "{}\nTo prevent that, reject first: `djdns vote {} ID --reject`", joined(lines, "\n"), quote_page_name(&departure.page)
     )
 }
 
 /// What would remain without a delegate, and who has vanished.
-pub(crate) fn departure(departure: &DepartureForecast, people: &People) -> Advice {
+pub(crate) fn describe_departure(departure: &DepartureForecast, people: &DisplayNames) -> Advice {
     let delegates = match &departure.members[..] {
         [] => "this machine".to_owned(),
-        [member] => people.brief(member),
+        [member] => people.brief_name(member),
         _ => "these members".to_owned(),
     };
-    let fact = format!("{} to {delegates}", loans(departure));
-    let mut advice = Advice::new(fact, remaining(departure).join("\n"));
+    let fact = format!("{} to {delegates}", format_loan_counts(departure));
+    let mut advice = Advice::new(fact, describe_remaining_power(departure).join("\n"));
     if !departure.passing.is_empty() {
         let of_loans = if departure.lenders + departure.borrowed > 0 {
             advice.to_string()
         } else {
             String::new()
         };
-        advice = passing(departure, people).then(&of_loans);
+        advice = describe_passing_proposals(departure, people).then(&of_loans);
     }
     if departure.vanished.is_empty() {
         return advice;
     }
 
     let count = departure.vanished_count;
-    let named = departure.vanished.iter().take(VANISHED_NAMED_MAX).map(|key| people.brief(key));
+    let named = departure.vanished.iter().take(VANISHED_NAMED_MAX).map(|key| people.brief_name(key));
     let more = match count.saturating_sub(VANISHED_NAMED_MAX) {
         0 => String::new(),
         more => format!(" and {more} more"),
@@ -350,10 +350,10 @@ pub(crate) fn departure(departure: &DepartureForecast, people: &People) -> Advic
 }
 
 /// Tells the voters on a removal what would remain.
-pub(crate) fn note_departure(departure: &DepartureForecast, description: &mut ChangeDescription) {
+pub(crate) fn add_departure_notes(departure: &DepartureForecast, description: &mut ChangeDescription) {
     let delegates = agree(departure.members.len(), "this member", "these members");
     let mut text =
-        format!("{} to {delegates}. {}.", loans(departure), remaining(departure).join(". "));
+        format!("{} to {delegates}. {}.", format_loan_counts(departure), describe_remaining_power(departure).join(". "));
     if departure.vanished_count > 0 {
         text += &format!(
             " Consider removing {} first.",
@@ -364,21 +364,21 @@ pub(crate) fn note_departure(departure: &DepartureForecast, description: &mut Ch
 }
 
 /// For a delegate who has given up a machine that has borrowed seats.
-pub(crate) fn left_behind(seats: usize, page: &Name, is_lost: bool) -> Advice {
+pub(crate) fn warn_of_orphaned_seats(seats: usize, page: &Name, is_lost: bool) -> Advice {
     if is_lost {
         return advice!(
-            "your lost machine signed for {} in {}", counted(seats, "lent seat"), bare(page);
+            "your lost machine signed for {} in {}", counted(seats, "lent seat"), display_domain(page);
             "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how\n\
              If its disk is destroyed or wiped, a machine that restores its backup with `restore --same-node` keeps the seats"
         );
     }
 
     advice!(
-        "your previous machine still has to sign for {} in {}", counted(seats, "lent seat"), bare(page);
+        "your previous machine still has to sign for {} in {}", counted(seats, "lent seat"), display_domain(page);
         "Only a lender can move her seat. If you can, keep that machine on until the lenders have run \
          `djdns delegate {} --to NAME --seat` again\n\
          To move with the seats, back it up with its keys, wipe it, and restore it on a new machine with `restore --same-node`",
-        typed_page(page)
+        quote_page_name(page)
     )
 }
 
@@ -389,13 +389,13 @@ pub(crate) const OLD_MACHINE_QUESTION: &str = "\
     Is the old machine's disk destroyed or wiped?";
 
 /// After a restore with a new node key. `data_dir` is given if the backup has the old key.
-pub(crate) fn lent_to_old_node(
+pub(crate) fn warn_of_seats_on_old_node(
     seats: usize,
     page: &Name,
     data_dir: Option<&std::path::Path>,
 ) -> Advice {
     let advice = advice!(
-        "the old machine signed for {} in {}, and this machine does not", counted(seats, "lent seat"), bare(page);
+        "the old machine signed for {} in {}, and this machine does not", counted(seats, "lent seat"), display_domain(page);
         "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how"
     );
     let Some(dir) = data_dir else { return advice };
@@ -403,6 +403,6 @@ pub(crate) fn lent_to_old_node(
 }
 
 /// Confirms a newcomer's choice.
-pub(crate) fn planned(delegate: &str) -> String {
-    format!("once you are admitted, your vote and your seat are lent to {}", clean(delegate))
+pub(crate) fn describe_planned_loan(delegate: &str) -> String {
+    format!("once you are admitted, your vote and your seat are lent to {}", sanitize(delegate))
 }

@@ -37,7 +37,7 @@ impl SecondaryProblem {
         };
         let predicate = match &self.fault {
             Refused { page, from, refusal } => {
-                return advice!("{}{aside}", refused(page, *from, refusal));
+                return advice!("{}{aside}", describe_refused_transfer(page, *from, refusal));
             }
             Foreign { sentence } => return Advice::quoting(sentence).and(&aside),
             Silent => advice!(
@@ -46,7 +46,7 @@ impl SecondaryProblem {
             Unsigned { rcode, error, key, algorithm } => advice!(
                 "responds with {} and no valid signature{since}: {}",
                 Rcode(*rcode),
-                signature_advice(*error, key, algorithm)
+                tsig_error_advice(*error, key, algorithm)
             ),
             RejectsAll { pages, rcode } => advice!(
                 "rejects NOTIFY for every page ({pages} so far, {}){since}. Add zones for them there, \
@@ -102,12 +102,12 @@ impl From<SecondaryState> for Mirror {
     }
 }
 
-pub(crate) fn refused(page: &Name, from: IpAddr, refusal: &Refusal) -> String {
+pub(crate) fn describe_refused_transfer(page: &Name, from: IpAddr, refusal: &Refusal) -> String {
     format!("refused to transfer {page} to {from}: {refusal}")
 }
 
 /// What to check after a response with this TSIG error.
-fn signature_advice(error: Option<u16>, key: &str, algorithm: &str) -> String {
+fn tsig_error_advice(error: Option<u16>, key: &str, algorithm: &str) -> String {
     let is = |fault: Fault| error == Some(fault as u16);
     if is(Fault::BadSignature) {
         format!("its secret for the key {key} differs (BADSIG)")

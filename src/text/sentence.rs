@@ -3,7 +3,7 @@
 //! [`super::change`] builds a [`ChangeDescription`], and the console, the commands and the MCP server render it. Keys and users' text
 //! stay separate [`SentencePart`]s, so that a reader's names replace only real keys, and a record cannot imitate the sentence.
 
-use super::{people::People, plain_text::clean};
+use super::{people::DisplayNames, plain_text::sanitize};
 use crate::api::{
     change::ChangeTense,
     sentence::{Clause, ChangeDescription, DescriptionNote, RichText, SentencePart},
@@ -37,20 +37,20 @@ impl From<&str> for RichText {
 
 /// The reader's names for people.
 #[derive(Clone, Copy)]
-pub struct Reader<'a> {
-    pub people: &'a People,
+pub struct ReaderContext<'a> {
+    pub people: &'a DisplayNames,
     /// The key that is addressed as "you".
     pub own: Option<&'a str>,
 }
 
-impl People {
+impl DisplayNames {
     /// A reader who knows these names, and whom sentences do not address.
-    pub fn reader(&self) -> Reader<'_> {
-        Reader { people: self, own: None }
+    pub fn reader(&self) -> ReaderContext<'_> {
+        ReaderContext { people: self, own: None }
     }
 }
 
-impl Reader<'_> {
+impl ReaderContext<'_> {
     pub fn is(&self, key: &str) -> bool {
         self.own == Some(key)
     }
@@ -58,7 +58,7 @@ impl Reader<'_> {
 
 impl SentencePart {
     /// The word on one line, without control characters. `is_first`: it begins a sentence.
-    pub fn text(&self, reader: Reader<'_>, is_first: bool) -> String {
+    pub fn text(&self, reader: ReaderContext<'_>, is_first: bool) -> String {
         let you = if is_first { "You" } else { "you" };
         let text = match self {
             SentencePart::Plain(text) | SentencePart::Name(text) => text.clone(),
@@ -68,7 +68,7 @@ impl SentencePart {
             SentencePart::Person(key) => reader.people.name(key),
             SentencePart::Possessive(key) => format!("{}'s", reader.people.name(key)),
         };
-        clean(&text).replace(['\n', '\u{2028}', '\u{2029}'], " ")
+        sanitize(&text).replace(['\n', '\u{2028}', '\u{2029}'], " ")
     }
 }
 
@@ -81,7 +81,7 @@ impl RichText {
     /// "a, b and c", or "a, b and 5 more". `last` is the word before the last item.
     pub fn list(items: impl IntoIterator<Item = RichText>, more: usize, last: &str) -> RichText {
         let mut items: Vec<RichText> = items.into_iter().collect();
-        items.extend((more > 0).then(|| format!("{} more", number(more)).into()));
+        items.extend((more > 0).then(|| format!("{} more", format_number(more)).into()));
         let count = items.len();
         items.into_iter().enumerate().fold(RichText::default(), |list, (n, item)| match n {
             0 => item,
@@ -95,22 +95,22 @@ impl RichText {
     }
 
     /// The text on one line.
-    pub fn line(&self, reader: Reader<'_>) -> String {
+    pub fn line(&self, reader: ReaderContext<'_>) -> String {
         self.0.iter().enumerate().map(|(n, word)| word.text(reader, n == 0)).collect()
     }
 }
 
 /// Formats a number with commas between thousands.
-pub(crate) fn number(number: usize) -> String {
+pub(crate) fn format_number(number: usize) -> String {
     match number / 1000 {
         0 => number.to_string(),
-        thousands => format!("{},{:03}", self::number(thousands), number % 1000),
+        thousands => format!("{},{:03}", self::format_number(thousands), number % 1000),
     }
 }
 
 /// A number with a noun that takes `s` in the plural.
-pub(crate) fn count(count: usize, noun: &str) -> String {
-    format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
+pub(crate) fn format_number_with_noun(count: usize, noun: &str) -> String {
+    format!("{} {noun}{}", format_number(count), if count == 1 { "" } else { "s" })
 }
 
 impl Clause {
@@ -125,14 +125,14 @@ impl Clause {
     }
 
     /// The words after "wants".
-    fn infinitive(&self) -> RichText {
+    fn to_infinitive(&self) -> RichText {
         let to = if self.subject.is_empty() { "to " } else { " to " };
         words![self.subject.clone(), to, &*self.verb, " ", self.rest.clone()]
     }
 
     /// The clause as an item of a list, or in the past: "make wiki.ourclub point to …", "added the album …".
-    fn action(&self, is_past: bool) -> RichText {
-        let verb = |verb: &str| if is_past { past(verb) } else { verb.to_owned() };
+    fn to_action_phrase(&self, is_past: bool) -> RichText {
+        let verb = |verb: &str| if is_past { past_tense(verb) } else { verb.to_owned() };
         match self.subject.is_empty() {
             true => words![verb(&self.verb), " ", self.rest.clone()],
             false => words![verb("make"), " ", self.subject.clone(), " ", &*self.verb, " "]
@@ -141,7 +141,7 @@ impl Clause {
     }
 }
 
-fn past(verb: &str) -> String {
+fn past_tense(verb: &str) -> String {
     match verb {
         "admit" => "admitted".to_owned(),
         "leave" => "left".to_owned(),
@@ -155,7 +155,7 @@ fn past(verb: &str) -> String {
 }
 
 impl DescriptionNote {
-    pub fn line(&self, reader: Reader<'_>) -> String {
+    pub fn line(&self, reader: ReaderContext<'_>) -> String {
         format!("{}{}", if self.is_warning { "Warning: " } else { "" }, self.text.line(reader))
     }
 }
@@ -174,7 +174,7 @@ impl ChangeDescription {
     }
 
     /// The keys of the people whom it names, with repeats.
-    pub(crate) fn people(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = &str> {
         let clauses = self.summary.iter().chain(&self.clauses);
         let texts = clauses.flat_map(|clause| [&clause.subject, &clause.rest]);
         let texts = texts.chain(self.notes.iter().map(|note| &note.text));
@@ -195,7 +195,7 @@ impl ChangeDescription {
     }
 
     /// The sentence, without a full stop. [`ChangeDescription::parts`] and the notes must be shown with it.
-    pub fn sentence(&self, author: &str, tense: ChangeTense, reader: Reader<'_>) -> RichText {
+    pub fn sentence(&self, author: &str, tense: ChangeTense, reader: ReaderContext<'_>) -> RichText {
         let verb = match tense {
             ChangeTense::Wants if reader.is(author) => " want ",
             ChangeTense::Wants => " wants ",
@@ -203,16 +203,16 @@ impl ChangeDescription {
             ChangeTense::Done => " ",
         };
         let mut text = words![SentencePart::Person(author.to_owned()), verb];
-        let summary = self.summary();
+        let summary = self.summary_clause();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
         for (n, clause) in clauses.iter().enumerate() {
             let clause = match tense {
-                ChangeTense::Done => clause.action(true),
+                ChangeTense::Done => clause.to_action_phrase(true),
                 // "wants to remove a, and b to point to …" would read as two removals.
                 _ if n > 0 && clauses[n - 1].subject.is_empty() => {
-                    words!["to ", clause.action(false)]
+                    words!["to ", clause.to_action_phrase(false)]
                 }
-                _ => clause.infinitive(),
+                _ => clause.to_infinitive(),
             };
             text = if n == 0 { text.and(clause) } else { text.and(", and ").and(clause) };
         }
@@ -221,19 +221,19 @@ impl ChangeDescription {
 
     /// The words after "the proposal": "to make wiki.ourclub point to …".
     pub fn aim(&self) -> RichText {
-        let summary = self.summary();
+        let summary = self.summary_clause();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
-        RichText::list(clauses.iter().map(|clause| words!["to ", clause.action(false)]), 0, "and")
+        RichText::list(clauses.iter().map(|clause| words!["to ", clause.to_action_phrase(false)]), 0, "and")
     }
 
     /// The clauses that the sentence only summarizes.
     pub fn parts(&self, tense: ChangeTense) -> Vec<RichText> {
-        let listed = self.clauses.iter().filter(|_| self.summary().is_some());
-        listed.map(|clause| clause.action(tense == ChangeTense::Done)).collect()
+        let listed = self.clauses.iter().filter(|_| self.summary_clause().is_some());
+        listed.map(|clause| clause.to_action_phrase(tense == ChangeTense::Done)).collect()
     }
 
-    fn summary(&self) -> Option<Clause> {
-        let many = || Clause::act("make", count(self.clauses.len(), "change").into());
+    fn summary_clause(&self) -> Option<Clause> {
+        let many = || Clause::act("make", format_number_with_noun(self.clauses.len(), "change").into());
         self.summary.clone().or_else(|| (self.clauses.len() > 2).then(many))
     }
 }
@@ -243,9 +243,9 @@ pub(crate) mod tests {
     use super::*;
 
     /// Calls every person by the text of the key.
-    pub(crate) fn reader() -> Reader<'static> {
-        static UNNAMED: std::sync::LazyLock<People> = std::sync::LazyLock::new(People::default);
-        Reader { people: &UNNAMED, own: Some("me") }
+    pub(crate) fn reader() -> ReaderContext<'static> {
+        static UNNAMED: std::sync::LazyLock<DisplayNames> = std::sync::LazyLock::new(DisplayNames::default);
+        ReaderContext { people: &UNNAMED, own: Some("me") }
     }
 
     #[test]

@@ -6,14 +6,14 @@ use std::{
     path::Path,
 };
 
-use super::shell_word::typed;
+use super::shell_word::shell_quote;
 
 /// Why the new text of a file is not saved.
-pub(crate) fn refused(file: &Path, cause: &str) -> String {
+pub(crate) fn describe_refused_change(file: &Path, cause: &str) -> String {
     format!("nothing was changed, because {} would have an error\n{cause}", file.display())
 }
 
-pub(crate) fn overlapping_listeners(
+pub(crate) fn describe_listener_overlap(
     setting: &str,
     address: SocketAddr,
     other: &str,
@@ -25,7 +25,7 @@ pub(crate) fn overlapping_listeners(
     )
 }
 
-pub(crate) fn port_taken(address: SocketAddr, holder: &str) -> String {
+pub(crate) fn describe_port_in_use(address: SocketAddr, holder: &str) -> String {
     format!(
         "djdns cannot start while {holder} uses {address}\n\
          Stop that program before the next start, or choose another address or port"
@@ -33,7 +33,7 @@ pub(crate) fn port_taken(address: SocketAddr, holder: &str) -> String {
 }
 
 /// `command` makes the file private. The machine's file has no such command, because the daemon reads it as another user.
-pub(crate) fn exposed_password(file: &Path, command: Option<&str>) -> String {
+pub(crate) fn warn_of_exposed_password(file: &Path, command: Option<&str>) -> String {
     let remedy = match command {
         Some(command) => format!("Run {command}"),
         None => "Give the file to the daemon's group, and let only that group read it".to_owned(),
@@ -41,7 +41,7 @@ pub(crate) fn exposed_password(file: &Path, command: Option<&str>) -> String {
     format!("every user can read the proxy's password in {}\n{remedy}", file.display())
 }
 
-pub(crate) fn unusable_data_dir(dir: &Path, cause: &str) -> String {
+pub(crate) fn describe_unusable_data_dir(dir: &Path, cause: &str) -> String {
     format!("{} cannot be the data directory: {cause}", dir.display())
 }
 
@@ -49,12 +49,12 @@ pub(crate) fn unusable_data_dir(dir: &Path, cause: &str) -> String {
 pub(crate) fn late_disk_advice(dir: &str) -> String {
     format!(
         "if this directory is on a disk that may be mounted late, let djdns wait for it: `djdns config set data-dir {}`",
-        typed(dir)
+        shell_quote(dir)
     )
 }
 
 /// The new data directory has a node too, which may be a copy.
-pub(crate) fn other_node(old: &Path, new: &Path) -> String {
+pub(crate) fn warn_of_other_node(old: &Path, new: &Path) -> String {
     format!(
         "commands now use the data in {}\n\
          The data in {} stays there, and a running daemon uses it until you stop that daemon",
@@ -64,15 +64,15 @@ pub(crate) fn other_node(old: &Path, new: &Path) -> String {
 }
 
 /// The old data directory has only the demonstration, but a daemon may still start with it.
-pub(crate) fn demonstration_left(left: &LeftData<'_>) -> String {
-    let mut text = other_node(left.old, left.new);
+pub(crate) fn warn_of_abandoned_demo(left: &AbandonedDataDir<'_>) -> String {
+    let mut text = warn_of_other_node(left.old, left.new);
     if left.starts_at_login {
         text += &format!(
             "\nTo start with the new directory at login:\n  \
              djdns autostart --off --data-dir {0}\n  \
              djdns serve --stop --data-dir {0}\n  \
              djdns autostart",
-            typed(left.old.display())
+            shell_quote(left.old.display())
         );
     }
     text
@@ -88,7 +88,7 @@ pub(crate) enum DirState {
 }
 
 /// A change of `data-dir` that would leave the node behind.
-pub(crate) struct LeftData<'a> {
+pub(crate) struct AbandonedDataDir<'a> {
     pub old: &'a Path,
     pub new: &'a Path,
     pub new_state: DirState,
@@ -100,7 +100,7 @@ pub(crate) struct LeftData<'a> {
     pub starts_at_login: bool,
 }
 
-impl Display for LeftData<'_> {
+impl Display for AbandonedDataDir<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         writeln!(f, "nothing was changed, because djdns would start without your pages")?;
         writeln!(f, "They are in {}, and the setting does not move them", self.old.display())?;
@@ -115,8 +115,8 @@ impl Display for LeftData<'_> {
             return write!(f, "{} has other files. Name a new directory", self.new.display());
         }
 
-        let old = typed(self.old.display());
-        let new = typed(self.new.display());
+        let old = shell_quote(self.old.display());
+        let new = shell_quote(self.new.display());
         writeln!(f, "Move the data, and then repeat this command:")?;
         if self.starts_at_boot {
             writeln!(f, "  djdns system disable")?;

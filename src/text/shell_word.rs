@@ -2,17 +2,17 @@
 //!
 //! A name may have any octet, which it shows as `\032`. A shell would take the backslash away.
 
-use crate::{os::platform::Platform, text::bare};
+use crate::{os::platform::Platform, text::display_domain};
 
 /// The characters that PowerShell takes for a single quote.
 const POWERSHELL_QUOTES: &str = "'‘’‚‛";
 
 /// Writes a word as a user types it in a shell: as it is, or in single quotes. On Windows the shell is Windows PowerShell 5.1.
-pub(crate) fn typed(word: impl ToString) -> String {
-    typed_on(Platform::CURRENT, word.to_string())
+pub(crate) fn shell_quote(word: impl ToString) -> String {
+    shell_quote_for(Platform::CURRENT, word.to_string())
 }
 
-fn typed_on(platform: Platform, word: String) -> String {
+fn shell_quote_for(platform: Platform, word: String) -> String {
     let is_plain = |letter: char| letter.is_alphanumeric() || "-_.,:=@%+/…".contains(letter);
     let is_plain = !word.is_empty() && word.chars().all(is_plain);
     if platform != Platform::Windows {
@@ -26,7 +26,7 @@ fn typed_on(platform: Platform, word: String) -> String {
         return word;
     }
     let mut quoted = String::from("'");
-    for letter in for_command_line(word).chars() {
+    for letter in escape_for_powershell(word).chars() {
         quoted.extend(POWERSHELL_QUOTES.contains(letter).then_some(letter));
         quoted.push(letter);
     }
@@ -35,7 +35,7 @@ fn typed_on(platform: Platform, word: String) -> String {
 
 /// PowerShell 5.1 copies a word into a program's command line without escapes, and only puts double quotes around a word with
 /// spaces. That loses an empty word, inner quotes and a final backslash, so such a word gets the command line's own quoting.
-fn for_command_line(word: String) -> String {
+fn escape_for_powershell(word: String) -> String {
     let loses_backslash = word.ends_with('\\') && word.contains(char::is_whitespace);
     if !word.is_empty() && !word.contains('"') && !loses_backslash {
         return word;
@@ -46,17 +46,17 @@ fn for_command_line(word: String) -> String {
 }
 
 /// A page's name as people type it in a command: without the final dot.
-pub(crate) fn typed_page(name: impl std::fmt::Display) -> String {
-    typed(bare(name))
+pub(crate) fn quote_page_name(name: impl std::fmt::Display) -> String {
+    shell_quote(display_domain(name))
 }
 
 /// The whole name of an entry of a page, as people type it in a command.
-pub(crate) fn typed_name(owner: impl ToString, page: impl std::fmt::Display) -> String {
-    let page = bare(page);
+pub(crate) fn quote_full_name(owner: impl ToString, page: impl std::fmt::Display) -> String {
+    let page = display_domain(page);
     match owner.to_string() {
-        owner if owner == "@" => typed(page),
-        owner if page == "." => typed(owner),
-        owner => typed(format!("{owner}.{page}")),
+        owner if owner == "@" => shell_quote(page),
+        owner if page == "." => shell_quote(owner),
+        owner => shell_quote(format!("{owner}.{page}")),
     }
 }
 
@@ -66,13 +66,13 @@ mod tests {
 
     #[test]
     fn a_leading_equals_sign_is_quoted_for_zsh() {
-        let typed = |word: &str| typed_on(Platform::MacOs, word.to_owned());
+        let typed = |word: &str| shell_quote_for(Platform::MacOs, word.to_owned());
         assert_eq!([typed("=ls"), typed("a=b")], ["'=ls'", "a=b"]);
     }
 
     #[test]
     fn words_that_a_shell_would_change_are_quoted() {
-        let check = |word: &str, expect| assert_eq!(typed_on(Platform::Linux, word.into()), expect);
+        let check = |word: &str, expect| assert_eq!(shell_quote_for(Platform::Linux, word.into()), expect);
         for plain in [".", "ff.ct.", "@", "_sip._tcp", "xn--bcher-kva", "3b1a7e", "did:key:z6Mk…"]
         {
             check(plain, plain);
@@ -99,7 +99,7 @@ mod tests {
             (r#"a\"b"#, r#"'"a\\""b"'"#),
             (r"C:\a b\", r#"'"C:\a b\\"'"#),
         ] {
-            assert_eq!(typed_on(Platform::Windows, word.to_owned()), expect);
+            assert_eq!(shell_quote_for(Platform::Windows, word.to_owned()), expect);
         }
     }
 }

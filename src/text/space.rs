@@ -2,12 +2,12 @@
 
 use crate::{
     api::space::{ReplicationWarning, DiskUse, SpaceReport},
-    text::{bare, shell_word::typed_page},
+    text::{display_domain, shell_word::quote_page_name},
     util::plural::{agree, counted, size},
 };
 
 impl DiskUse {
-    pub(crate) fn line(&self) -> String {
+    pub(crate) fn to_line(&self) -> String {
         let [pages, music, sites] = [self.pages, self.music, self.sites].map(size);
         format!("pages {pages}, music {music}, sites {sites}")
     }
@@ -21,31 +21,31 @@ impl SpaceReport {
             notes.push(format!(
                 "the disk has {} free, and downloads leave {} for votes and seals. In use: {}\n  \
                  To free space: `djdns track forget ALBUM`, `djdns track keep PAGE --copies 0` or `djdns page follow PAGE --no-tree`",
-                size(disk.free), size(disk.reserve), disk.line()
+                size(disk.free), size(disk.reserve), disk.to_line()
             ));
         }
-        notes.extend(self.copies.iter().map(copy_note));
+        notes.extend(self.copies.iter().map(describe_replication_warning));
         notes
     }
 }
 
-fn copy_note(note: &ReplicationWarning) -> String {
+fn describe_replication_warning(note: &ReplicationWarning) -> String {
     match note {
         ReplicationWarning::SingleCopies { page, tracks } => format!(
             "{} of {} {} only one known copy. Another machine can help with `djdns track keep {}`",
             counted(*tracks, "track"),
-            bare(page),
+            display_domain(page),
             agree(*tracks, "has", "have"),
-            typed_page(page)
+            quote_page_name(page)
         ),
         ReplicationWarning::Full { page } => format!(
             "this machine has no space for more music of {}, and leaves it to the other hosts",
-            bare(page)
+            display_domain(page)
         ),
         ReplicationWarning::NotAgreed { page } => format!(
             "this machine hosts {}, but keeps none of its music. If it should: `djdns track keep {}`. That takes up to 20G, or --max-size. To decline, add --copies 0",
-            bare(page),
-            typed_page(page)
+            display_domain(page),
+            quote_page_name(page)
         ),
     }
 }

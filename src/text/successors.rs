@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 
 use super::{
     advice::{Advice, advice},
-    bare, bare_ascii,
-    change::diff::record_texts,
-    people::People,
-    reader_news::reasons,
-    shell_word::typed_page,
-    shortened,
+    display_domain, display_domain_ascii,
+    change::diff::format_records,
+    people::DisplayNames,
+    reader_news::explain_support,
+    shell_word::quote_page_name,
+    truncate_with_length,
 };
 use crate::{
     api::{
@@ -38,7 +38,7 @@ const RECORD_CHARS_SHOWN: usize = 160;
 
 /// A successor as a person reads it before she decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Card {
+pub(crate) struct SuccessorCard {
     pub title: String,
     pub lines: Vec<CardLine>,
 }
@@ -54,17 +54,17 @@ pub(crate) enum CardLine {
 /// How cards are written.
 #[derive(Clone, Copy)]
 pub(crate) struct CardWriter<'a> {
-    pub people: &'a People,
+    pub people: &'a DisplayNames,
     pub now: Timestamp,
     /// Whether no record is cut or left out.
     pub is_complete: bool,
 }
 
 impl CardWriter<'_> {
-    pub(crate) fn card(self, succession: &Succession, successor: &Successor) -> Card {
+    pub(crate) fn build_card(self, succession: &Succession, successor: &Successor) -> SuccessorCard {
         let title =
-            format!("New page {} in place of {}", successor.page.short(), bare(&succession.name));
-        let mut lines = vec![CardLine::Fact(self.endorsers(succession, successor))];
+            format!("New page {} in place of {}", successor.page.short(), display_domain(&succession.name));
+        let mut lines = vec![CardLine::Fact(self.describe_endorsers(succession, successor))];
 
         if succession.switched_to == Some(successor.page) {
             lines.push(CardLine::Fact("This machine has switched to it.".to_owned()));
@@ -72,13 +72,13 @@ impl CardWriter<'_> {
             lines.push(CardLine::Fact("You have declined it.".to_owned()));
         }
 
-        lines.extend(support(succession, successor));
+        lines.extend(describe_support(succession, successor));
 
         let Some(stored) = &successor.stored else {
             lines.push(CardLine::Warning(
                 "The page has not arrived, so it cannot be compared yet.".to_owned(),
             ));
-            return Card { title, lines };
+            return SuccessorCard { title, lines };
         };
 
         if succession.is_member() && successor.leaves_user_out() {
@@ -87,32 +87,32 @@ impl CardWriter<'_> {
                     .to_owned(),
             ));
         }
-        lines.extend(name_lines(&succession.name, stored));
+        lines.extend(describe_name_change(&succession.name, stored));
         if let Some(comparison) = &stored.comparison {
-            lines.extend(self.left_out(&comparison.left_out, &stored.last_seen));
-            lines.extend(self.members_and_rules(comparison));
-            lines.extend(self.records(comparison).into_iter().filter(|_| !succession.is_light));
+            lines.extend(self.describe_dropped_members(&comparison.left_out, &stored.last_seen));
+            lines.extend(self.describe_members_and_rules(comparison));
+            lines.extend(self.describe_record_differences(comparison).into_iter().filter(|_| !succession.is_light));
         }
         lines.push(if succession.is_light {
-            light_copy(succession, stored)
+            warn_of_light_copy(succession, stored)
         } else {
-            sealing(stored)
+            describe_sealing_readiness(stored)
         });
 
-        Card { title, lines }
+        SuccessorCard { title, lines }
     }
 
-    fn endorsers(self, succession: &Succession, successor: &Successor) -> String {
+    fn describe_endorsers(self, succession: &Succession, successor: &Successor) -> String {
         if successor.endorsers.count == 0 {
             return "No member endorses it.".to_owned();
         }
 
-        let names = listed(&successor.endorsers, |key| self.people.brief(key));
+        let names = format_sample(&successor.endorsers, |key| self.people.brief_name(key));
         format!("Endorsed by {}: {names}.", succession.shares.describe_as_members(successor.power))
     }
 
     /// The lines about the members that a page leaves out. Its author reads them before the founding.
-    pub(crate) fn left_out(
+    pub(crate) fn describe_dropped_members(
         self,
         left_out: &TruncatedList<(PublicKey, u32)>,
         last_seen: &[Option<Timestamp>],
@@ -127,9 +127,9 @@ impl CardWriter<'_> {
                 Some(at) if self.now.since(*at).as_secs() < 60 => "seen just now".to_owned(),
                 Some(at) => format!("last seen {}", at.ago(self.now)),
             };
-            format!("{} ({seen})", self.people.brief(key))
+            format!("{} ({seen})", self.people.brief_name(key))
         });
-        let names = with_more(describe.collect(), left_out.omitted_count());
+        let names = join_with_more_count(describe.collect(), left_out.omitted_count());
         let mut lines = vec![CardLine::Fact(format!(
             "It leaves out {}: {names}.",
             counted(left_out.count, "member")
@@ -144,10 +144,10 @@ impl CardWriter<'_> {
         lines
     }
 
-    fn members_and_rules(self, comparison: &SuccessorComparison) -> Vec<CardLine> {
+    fn describe_members_and_rules(self, comparison: &SuccessorComparison) -> Vec<CardLine> {
         let mut warnings = Vec::new();
         if comparison.added.count > 0 {
-            let keys = listed(&comparison.added, |(key, power)| {
+            let keys = format_sample(&comparison.added, |(key, power)| {
                 let name = self
                     .people
                     .known(&key.to_string())
@@ -159,8 +159,8 @@ impl CardWriter<'_> {
             warnings.push(format!("It has {count} that the old page does not have: {keys}."));
         }
         if comparison.changed_power.count > 0 {
-            let changes = listed(&comparison.changed_power, |(key, old, new)| {
-                format!("{} from {old} to {new}", self.people.brief(key))
+            let changes = format_sample(&comparison.changed_power, |(key, old, new)| {
+                format!("{} from {old} to {new}", self.people.brief_name(key))
             });
             warnings.push(format!("It changes the weight of votes: {changes}."));
         }
@@ -169,9 +169,9 @@ impl CardWriter<'_> {
                 .parameters
                 .iter()
                 .map(|(name, old, new)| format!("{name} from {old} to {new}"));
-            warnings.push(format!("It changes the rules: {}.", with_more(changes.collect(), 0)));
+            warnings.push(format!("It changes the rules: {}.", join_with_more_count(changes.collect(), 0)));
         }
-        warnings.extend(comparison.founding.as_ref().map(|founding| self.founding(founding)));
+        warnings.extend(comparison.founding.as_ref().map(|founding| self.describe_genesis_differences(founding)));
 
         if warnings.is_empty() {
             return vec![CardLine::Fact(
@@ -181,14 +181,14 @@ impl CardWriter<'_> {
         warnings.into_iter().map(CardLine::Warning).collect()
     }
 
-    fn founding(self, founding: &GenesisDifferences) -> String {
+    fn describe_genesis_differences(self, founding: &GenesisDifferences) -> String {
         let mut facts = Vec::new();
         facts.extend(
             founding.few_founders.map(|count| format!("only {}", counted(count, "member"))),
         );
         if founding.powers.count > 0 {
-            facts.push(listed(&founding.powers, |(key, power)| {
-                format!("power {power} for {}", self.people.brief(key))
+            facts.push(format_sample(&founding.powers, |(key, power)| {
+                format!("power {power} for {}", self.people.brief_name(key))
             }));
         }
         facts.extend(founding.parameters.iter().map(|(name, value)| format!("{name} {value}")));
@@ -199,7 +199,7 @@ impl CardWriter<'_> {
         )
     }
 
-    fn records(self, comparison: &SuccessorComparison) -> Vec<CardLine> {
+    fn describe_record_differences(self, comparison: &SuccessorComparison) -> Vec<CardLine> {
         let mut lines = Vec::new();
         if comparison.is_renaming_invalid {
             lines.push(CardLine::Warning(
@@ -207,7 +207,7 @@ impl CardWriter<'_> {
             ));
         }
         if comparison.dropped_links.count > 0 {
-            let names = listed(&comparison.dropped_links, ToString::to_string);
+            let names = format_sample(&comparison.dropped_links, ToString::to_string);
             lines.push(CardLine::Fact(format!(
                 "These subpages are bound to the old name, and stay behind: {names}."
             )));
@@ -238,16 +238,16 @@ impl CardWriter<'_> {
                 records.first.iter().filter(|difference| difference.is_voted == is_voted).collect();
             lines.extend((!differences.is_empty()).then(|| CardLine::Fact(cause.to_owned())));
             lines.extend(
-                differences.into_iter().flat_map(|difference| self.record_lines(difference)),
+                differences.into_iter().flat_map(|difference| self.format_record_difference(difference)),
             );
         }
-        lines.extend(more_names(records));
+        lines.extend(describe_omitted_names(records));
         lines
     }
 
     /// The changes of the old page that are offered again, as changes of the successor.
-    pub(crate) fn missed_changes(self, name: &Name, changes: &TruncatedList<RecordDifference>) -> Card {
-        let title = format!("Changes that the old page of {} has accepted since", bare(name));
+    pub(crate) fn build_missed_changes_card(self, name: &Name, changes: &TruncatedList<RecordDifference>) -> SuccessorCard {
+        let title = format!("Changes that the old page of {} has accepted since", display_domain(name));
         let mut lines = vec![CardLine::Fact(format!(
             "The new page lacks the changes of {}. They need a vote there.",
             counted(changes.count, "name")
@@ -261,33 +261,33 @@ impl CardWriter<'_> {
                 new: change.old.clone(),
                 ..(*change).clone()
             };
-            lines.extend(self.record_lines(&reversed));
+            lines.extend(self.format_record_difference(&reversed));
         }
-        lines.extend(more_names(&shown));
+        lines.extend(describe_omitted_names(&shown));
 
-        Card { title, lines }
+        SuccessorCard { title, lines }
     }
 
     /// The members of the chosen successor whom the old page no longer has.
-    pub(crate) fn missed_removals(self, succession: &Succession) -> Card {
+    pub(crate) fn build_missed_removals_card(self, succession: &Succession) -> SuccessorCard {
         let title =
-            format!("Members that the old page of {} no longer has", bare(&succession.name));
-        let names = listed(&succession.missed_removals, |key| self.people.brief(key));
+            format!("Members that the old page of {} no longer has", display_domain(&succession.name));
+        let names = format_sample(&succession.missed_removals, |key| self.people.brief_name(key));
         let fact = format!(
             "The old page has removed these members or replaced their keys, and they still vote on the new page: {names}."
         );
 
-        Card { title, lines: vec![CardLine::Fact(fact)] }
+        SuccessorCard { title, lines: vec![CardLine::Fact(fact)] }
     }
 
-    fn record_lines(self, difference: &RecordDifference) -> Vec<CardLine> {
-        let mut lines = changed_records(difference);
+    fn format_record_difference(self, difference: &RecordDifference) -> Vec<CardLine> {
+        let mut lines = diff_records(difference);
         if !self.is_complete {
             let more = lines.len().saturating_sub(RECORDS_SHOWN);
             lines = lines
                 .into_iter()
                 .take(RECORDS_SHOWN)
-                .map(|line| shortened(line, RECORD_CHARS_SHOWN))
+                .map(|line| truncate_with_length(line, RECORD_CHARS_SHOWN))
                 .collect();
             lines.extend((more > 0).then(|| format!("and {more} more at {}", difference.owner)));
         }
@@ -296,28 +296,28 @@ impl CardWriter<'_> {
 }
 
 /// The records that only the old page has, with `-`, and then the records that only the successor has, with `+`.
-pub(crate) fn changed_records(difference: &RecordDifference) -> Vec<String> {
+pub(crate) fn diff_records(difference: &RecordDifference) -> Vec<String> {
     let [old, new] = [&difference.old, &difference.new].map(|sets| -> BTreeSet<String> {
-        record_texts(&difference.owner, sets).into_iter().map(|(_, text)| text).collect_tree()
+        format_records(&difference.owner, sets).into_iter().map(|(_, text)| text).collect_tree()
     });
 
     let removed = old.difference(&new).map(|text| format!("- {text}"));
     removed.chain(new.difference(&old).map(|text| format!("+ {text}"))).collect()
 }
 
-fn more_names<T>(names: &TruncatedList<T>) -> Option<CardLine> {
+fn describe_omitted_names<T>(names: &TruncatedList<T>) -> Option<CardLine> {
     let more = names.omitted_count();
     (more > 0).then(|| CardLine::Fact(format!("And {more} more {}.", agree(more, "name", "names"))))
 }
 
-fn name_lines(old_name: &Name, stored: &StoredSuccessor) -> Vec<CardLine> {
+fn describe_name_change(old_name: &Name, stored: &StoredSuccessor) -> Vec<CardLine> {
     let mut lines = Vec::new();
-    let name = bare_ascii(&stored.name);
+    let name = display_domain_ascii(&stored.name);
 
     if stored.name != *old_name {
         lines.push(CardLine::Warning(format!(
             "It has another name: it decides all names at and below {name}, in place of {}.",
-            bare_ascii(old_name)
+            display_domain_ascii(old_name)
         )));
     }
     if stored.name != *old_name && (stored.name.is_root() || old_name.is_root()) {
@@ -342,14 +342,14 @@ fn name_lines(old_name: &Name, stored: &StoredSuccessor) -> Vec<CardLine> {
 }
 
 /// Tells a reader why she can follow a successor in one step, or why the page is split (G17).
-fn support(succession: &Succession, successor: &Successor) -> Option<CardLine> {
+fn describe_support(succession: &Succession, successor: &Successor) -> Option<CardLine> {
     let is_reader = !succession.is_member() || successor.leaves_user_out();
     if !is_reader || succession.switched_to == Some(successor.page) {
         return None;
     }
 
     let reasons =
-        reasons(&succession.hearing, succession.shares, successor.page, successor.power).join(". ");
+        explain_support(&succession.hearing, succession.shares, successor.page, successor.power).join(". ");
     Some(if succession.needs_replace_option(successor) {
         CardLine::Warning(format!("The club is split. {reasons}."))
     } else {
@@ -357,25 +357,25 @@ fn support(succession: &Succession, successor: &Successor) -> Option<CardLine> {
     })
 }
 
-fn light_copy(succession: &Succession, stored: &StoredSuccessor) -> CardLine {
+fn warn_of_light_copy(succession: &Succession, stored: &StoredSuccessor) -> CardLine {
     let unknown = if stored.comparison.is_some() { "records" } else { "members and records" };
     CardLine::Warning(format!(
         "Its {unknown} are not compared, because this machine has only a light copy. `djdns page follow {} --whole` fetches the whole page.",
-        typed_page(&succession.selector)
+        quote_page_name(&succession.selector)
     ))
 }
 
-fn sealing(stored: &StoredSuccessor) -> CardLine {
-    if let Some(warning) = too_few_signers(stored) {
+fn describe_sealing_readiness(stored: &StoredSuccessor) -> CardLine {
+    if let Some(warning) = warn_if_too_few_signers(stored) {
         return CardLine::Warning(format!(
             "{}. {}.",
-            super::capitalized(&warning.fact),
+            super::capitalize(&warning.fact),
             warning.remedy
         ));
     }
     CardLine::Fact(match stored.height {
         0 => {
-            super::capitalized(&awaited_switches(stored.shares, stored.hosted_power, stored.quorum))
+            super::capitalize(&describe_awaited_switches(stored.shares, stored.hosted_power, stored.quorum))
                 + "."
         }
         _ => "Its members have made changes final on it.".to_owned(),
@@ -383,12 +383,12 @@ fn sealing(stored: &StoredSuccessor) -> CardLine {
 }
 
 /// The warning if the members who can sign do not reach the quorum of a successor.
-pub(crate) fn too_few_signers(stored: &StoredSuccessor) -> Option<Advice> {
-    lock_warning(stored.shares, stored.able_power, stored.quorum)
+pub(crate) fn warn_if_too_few_signers(stored: &StoredSuccessor) -> Option<Advice> {
+    warn_if_quorum_unreachable(stored.shares, stored.able_power, stored.quorum)
 }
 
-/// [`too_few_signers`] for a page that is not founded yet.
-pub(crate) fn lock_warning(shares: PowerShares, able_power: u64, quorum: u64) -> Option<Advice> {
+/// [`warn_if_too_few_signers`] for a page that is not founded yet.
+pub(crate) fn warn_if_quorum_unreachable(shares: PowerShares, able_power: u64, quorum: u64) -> Option<Advice> {
     (able_power < quorum).then(|| {
         advice!(
             "the new page may be locked too, because too few of its members can sign";
@@ -400,7 +400,7 @@ pub(crate) fn lock_warning(shares: PowerShares, able_power: u64, quorum: u64) ->
     })
 }
 
-fn awaited_switches(shares: PowerShares, hosted: u64, quorum: u64) -> String {
+fn describe_awaited_switches(shares: PowerShares, hosted: u64, quorum: u64) -> String {
     format!(
         "changes become final once {} have switched. So far: {}",
         shares.describe_as_members(quorum),
@@ -408,11 +408,11 @@ fn awaited_switches(shares: PowerShares, hosted: u64, quorum: u64) -> String {
     )
 }
 
-fn listed<T>(sample: &TruncatedList<T>, describe: impl Fn(&T) -> String) -> String {
-    with_more(sample.first.iter().map(describe).collect(), sample.omitted_count())
+fn format_sample<T>(sample: &TruncatedList<T>, describe: impl Fn(&T) -> String) -> String {
+    join_with_more_count(sample.first.iter().map(describe).collect(), sample.omitted_count())
 }
 
-fn with_more(mut items: Vec<String>, more: usize) -> String {
+fn join_with_more_count(mut items: Vec<String>, more: usize) -> String {
     items.extend((more > 0).then(|| format!("and {more} more")));
     items.join(", ")
 }
@@ -422,13 +422,13 @@ pub(crate) fn switch_command(succession: &Succession, successor: &Successor) -> 
     let replace = if succession.needs_replace_option(successor) { " --replace" } else { "" };
     format!(
         "djdns page switch {} {}{replace}",
-        typed_page(&succession.selector),
+        quote_page_name(&succession.selector),
         successor.page.short()
     )
 }
 
 /// The text of a notice.
-pub(crate) fn event(event: SuccessorEvent) -> &'static str {
+pub(crate) fn describe_event(event: SuccessorEvent) -> &'static str {
     match event {
         SuccessorEvent::Offered => {
             "Members want to renew the club with a new page. Compare it with the old page, and decide, in `djdns inbox`."
@@ -441,8 +441,8 @@ pub(crate) fn event(event: SuccessorEvent) -> &'static str {
 
 impl RenewalProblem {
     pub(crate) fn advice(&self) -> Advice {
-        let name = bare(&self.name);
-        let page = typed_page(&self.selector);
+        let name = display_domain(&self.name);
+        let page = quote_page_name(&self.selector);
 
         match &self.state {
             RenewalState::Offered(1) => advice!(
@@ -479,10 +479,10 @@ impl RenewalProblem {
                 "Sign your endorsement: `djdns page switch {page}`"
             ),
             RenewalState::TooFewSwitched { successor, shares, hosted, quorum } => advice!(
-                "the new page of {} waits for more members", bare(successor);
+                "the new page of {} waits for more members", display_domain(successor);
                 "Its {}\nEach member approves it in `djdns inbox`, or under Votes in the console\n\
                  If they do not follow, take it back: `djdns page switch {page} --back`",
-                awaited_switches(*shares, *hosted, *quorum)
+                describe_awaited_switches(*shares, *hosted, *quorum)
             ),
             RenewalState::MissedChanges(count) => advice!(
                 "the old page of {name} has changed {}, and the new page has not", counted(*count, "name");

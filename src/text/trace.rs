@@ -1,6 +1,6 @@
 //! Describes the site or the service of a name.
 
-use super::plain_text::clean;
+use super::plain_text::sanitize;
 use crate::{
     api::trace::{MachineState, ServiceMachine, WebTarget, WebTargetKind},
     time::lasted,
@@ -12,7 +12,7 @@ impl ServiceMachine {
     pub fn title(&self) -> String {
         match (&self.state, &self.owner) {
             (MachineState::Here { .. }, _) => "this machine".to_owned(),
-            (_, Some(owner)) => clean(&format!("{owner}'s machine")).replace('\n', " "),
+            (_, Some(owner)) => sanitize(&format!("{owner}'s machine")).replace('\n', " "),
             (_, None) => "another member's machine".to_owned(),
         }
     }

@@ -2,8 +2,8 @@
 
 use super::{
     advice::{Advice, advice},
-    bare, capitalized,
-    shell_word::typed_page,
+    display_domain, capitalize,
+    shell_word::quote_page_name,
 };
 use crate::{
     api::{
@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// What is stored of a page.
-pub(crate) fn storage(row: &TreeRow) -> &'static str {
+pub(crate) fn storage_label(row: &TreeRow) -> &'static str {
     match row.storage {
         PageStorageState::Whole => "whole",
         PageStorageState::Light => "light copy",
@@ -28,7 +28,7 @@ pub(crate) fn storage(row: &TreeRow) -> &'static str {
 }
 
 /// How fresh a stored page is.
-pub(crate) fn freshness(row: &TreeRow, now: Timestamp) -> String {
+pub(crate) fn describe_freshness(row: &TreeRow, now: Timestamp) -> String {
     let Some((is_fresh, sealed_at)) = row.is_fresh.zip(row.sealed_at) else { return String::new() };
     if row.is_demonstration {
         return "demonstration".to_owned();
@@ -38,7 +38,7 @@ pub(crate) fn freshness(row: &TreeRow, now: Timestamp) -> String {
     format!("{state}, changed {} ago", lasted(now.since(sealed_at).as_secs()))
 }
 
-pub(crate) fn remark(row: &TreeRow) -> &'static str {
+pub(crate) fn page_remark(row: &TreeRow) -> &'static str {
     match row.storage {
         PageStorageState::OtherName => "the linked page has another name",
         _ if row.is_excess => "over the tree's size",
@@ -48,27 +48,27 @@ pub(crate) fn remark(row: &TreeRow) -> &'static str {
 
 /// For a host that has no space for some subpages of a page.
 pub(crate) fn subpages_without_space(page: &Name, count: usize, first: &[Name]) -> Advice {
-    let names = joined(first.iter().map(bare), ", ");
+    let names = joined(first.iter().map(display_domain), ", ");
     let more = if count > first.len() { " and more" } else { "" };
 
     advice!(
-        "this machine has no space to keep {} of {}", counted(count, "subpage"), bare(page);
+        "this machine has no space to keep {} of {}", counted(count, "subpage"), display_domain(page);
         "Left out: {names}{more}\n\
          Their names may fail while their own machines are off, and `requests --approve` may skip their requests for a newer seal\n\
          To keep all of them: `djdns page follow {} --tree`",
-        typed_page(page)
+        quote_page_name(page)
     )
 }
 
 /// One line about a followed tree.
-pub(crate) fn summary(tree: &TreeSummary) -> String {
+pub(crate) fn summarize_tree(tree: &TreeSummary) -> String {
     let limit = match tree.bytes_max {
         u64::MAX => String::new(),
         bytes => format!(" of {}", size(bytes)),
     };
     let mut line = format!(
         "the tree at `{}` is followed: {} stored, {}{limit}",
-        bare(&tree.name),
+        display_domain(&tree.name),
         counted(tree.stored, "page"),
         size(tree.bytes)
     );
@@ -83,9 +83,9 @@ pub(crate) fn summary(tree: &TreeSummary) -> String {
 }
 
 /// What a followed tree lacks, and what to do.
-pub(crate) fn incomplete(tree: &TreeSummary) -> Advice {
-    let name = typed_page(&tree.name);
-    let summary = summary(tree);
+pub(crate) fn describe_incomplete_tree(tree: &TreeSummary) -> Advice {
+    let name = quote_page_name(&tree.name);
+    let summary = summarize_tree(tree);
 
     if tree.excess > 0 {
         advice!("{summary}"; "To allow more space: `djdns page follow {name} --tree --max-size SIZE`")
@@ -97,8 +97,8 @@ pub(crate) fn incomplete(tree: &TreeSummary) -> Advice {
 }
 
 /// Why a linked page is not here, and what to do. `progress` is `None` without peers.
-pub(crate) fn missing_link(name: &Name, page: &Id, progress: Option<&FetchProgress>) -> Advice {
-    let parent = bare(name.parent().unwrap_or_else(Name::root));
+pub(crate) fn explain_missing_linked_page(name: &Name, page: &Id, progress: Option<&FetchProgress>) -> Advice {
+    let parent = display_domain(name.parent().unwrap_or_else(Name::root));
     let cause = match progress {
         None => "It is fetched once `djdns serve` runs with peer connections".to_owned(),
         Some(FetchProgress::NoSource { connected: 0, .. }) => {
@@ -110,32 +110,32 @@ pub(crate) fn missing_link(name: &Name, page: &Id, progress: Option<&FetchProgre
         Some(running @ FetchProgress::Running { .. }) => {
             format!("It is arriving: {running}. Try again in a moment")
         }
-        Some(other) => capitalized(&other.to_string()),
+        Some(other) => capitalize(&other.to_string()),
     };
-    advice!("the linked page {} ({}) is not here", bare(name), page.short(); "{cause}")
+    advice!("the linked page {} ({}) is not here", display_domain(name), page.short(); "{cause}")
 }
 
-pub(crate) fn stale(count: usize) -> Advice {
+pub(crate) fn describe_stale_pages(count: usize) -> Advice {
     advice!("{} of your followed trees may be outdated", counted(count, "page"); "Their names still resolve. `djdns page list --tree` shows them")
 }
 
 /// Says that a list or a file is incomplete.
-pub(crate) fn left_out(what: &str, count: usize, top: &Name) -> String {
+pub(crate) fn describe_omitted_pages(what: &str, count: usize, top: &Name) -> String {
     format!(
         "the {what} leaves out {} that {} not stored whole. To fetch all: `djdns page follow {} --tree`",
         counted(count, "linked page"),
         agree(count, "is", "are"),
-        typed_page(top)
+        quote_page_name(top)
     )
 }
 
 /// Warns that a reader will refuse some subpages in the file of a tree. `names` is not empty.
-pub(crate) fn unproved_subpages(names: &[Name]) -> String {
+pub(crate) fn warn_of_unproved_subpages(names: &[Name]) -> String {
     /// Choice: a line.
     const NAMES_MAX: usize = 5;
 
     let shown: Vec<String> =
-        names.iter().take(NAMES_MAX).map(|name| typed_page(name).to_string()).collect();
+        names.iter().take(NAMES_MAX).map(|name| quote_page_name(name).to_string()).collect();
     format!(
         "readers will refuse {} of this file, and the pages below: {}{}\n\
          The stored copy does not prove the known seal in its link. It may be behind, lack that history, or have another\n\

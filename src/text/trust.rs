@@ -4,10 +4,10 @@ use std::ops::RangeInclusive;
 
 use super::{
     advice::{Advice, advice, display_advice},
-    bare,
-    links::parent_of,
-    people::People,
-    shell_word::typed_page,
+    display_domain,
+    links::format_parent_name,
+    people::DisplayNames,
+    shell_word::quote_page_name,
 };
 use crate::{
     api::trust::{KnownSealComparison, HistoryGap, HistoryGapCause, LinkWeakness, TrustFault, TrustProblem},
@@ -19,34 +19,34 @@ use crate::{
 /// The signers that a message names (choice: a line or two).
 const SIGNERS_MAX: usize = 12;
 
-pub(crate) const OLDER_DAEMON: &str = "the known seal was not checked, because the daemon runs an older version\n\
+pub(crate) const OLDER_DAEMON_MESSAGE: &str = "the known seal was not checked, because the daemon runs an older version\n\
                                        Run `djdns serve --restart`, and then this command again";
 
-display_advice!(TrustProblem, &People::unnamed());
+display_advice!(TrustProblem, &DisplayNames::unnamed());
 
 impl TrustProblem {
-    pub(crate) fn advice(&self, people: &People) -> Advice {
-        let name = bare(&self.name);
+    pub(crate) fn advice(&self, people: &DisplayNames) -> Advice {
+        let name = display_domain(&self.name);
         let id = self.page.short();
 
         match &self.fault {
             TrustFault::Unproved { known, is_from_link: true } => advice!(
-                "{name} is not served: no peer proves the known seal {} of its link", short(*known);
+                "{name} is not served: no peer proves the known seal {} of its link", abbreviate_known_seal(*known);
                 "The peers are behind, run an older version or have another history, or the link is wrong. The search continues\n\
                  If a member's machine is online, ask her for an invitation, and run `djdns join LINE --only-follow`"
             ),
             TrustFault::Unproved { known, is_from_link: false } => advice!(
-                "no peer proves the known seal {} of {name}", short(*known);
+                "no peer proves the known seal {} of {name}", abbreviate_known_seal(*known);
                 "The peers are behind, run an older version or have another history, or the seal is wrong. The search continues\n\
                  If a member's machine is online, ask her for a new invitation. `djdns page forget {id} --untrust` ends the search"
             ),
             TrustFault::NotInBundle(known) => advice!(
-                "the bundle of {name} is refused: it does not prove the known seal {}", short(*known);
+                "the bundle of {name} is refused: it does not prove the known seal {}", abbreviate_known_seal(*known);
                 "The bundle is older than that seal or has another history, or the seal in your invitation or in the link is wrong\n\
                  Ask a member for a new bundle: `djdns page export {id} --format bundle -o FILE`"
             ),
             TrustFault::Unconfirmed(known) => advice!(
-                "neither a peer nor the stored copy of {name} proves the known seal {}", short(*known);
+                "neither a peer nor the stored copy of {name} proves the known seal {}", abbreviate_known_seal(*known);
                 "The stored copy is unchanged. It may be behind or have another history, or the seal is wrong\n\
                  If you are sure of the seal, `djdns page forget {id}` deletes the copy, so that the page can start from that seal\n\
                  Otherwise ask a member for her known seal, and run `djdns page choose {id} HEIGHT:SEAL`"
@@ -56,17 +56,17 @@ impl TrustProblem {
                 if *is_from_link { "of its link" } else { "that you gave" };
                 "The copy or that seal is wrong. Ask a member for the known seal in her `djdns page show {}`\n\
                  Then run `djdns page choose {id} HEIGHT:SEAL` with her seal. The contradicting seal is {known}",
-                typed_page(&self.name)
+                quote_page_name(&self.name)
             ),
             TrustFault::OtherHistory { rival, signers } => advice!(
                 "{name} has another history from height {} on, which is ignored", rival.height;
                 "It was signed for {}, by machines that have too little power in the stored history\n\
                  Ask a member for the known seal in her `djdns page show {}`\n\
                  `djdns page choose {id} HEIGHT:SEAL` with her seal keeps or fetches her history, and ends this notice",
-                names(signers, people), typed_page(&self.name)
+                format_signers(signers, people), quote_page_name(&self.name)
             ),
             TrustFault::Holes { holes, cause } => advice!(
-                "this machine has not counted the votes of {name} at {}", heights(&holes.iter().map(HistoryGap::heights).collect::<Vec<_>>());
+                "this machine has not counted the votes of {name} at {}", format_height_ranges(&holes.iter().map(HistoryGap::heights).collect::<Vec<_>>());
                 "It took the result from a snapshot, and {}",
                 match cause {
                     HistoryGapCause::NoSource => format!(
@@ -86,27 +86,27 @@ impl TrustProblem {
                 "The page's names may be forged. The seal was signed for {}\n\
                  The replay says: {}\n\
                  Tell the other members, and check the names. `djdns page renew {id}` continues the club on a new page",
-                names(&found.signers, people), found.cause
+                format_signers(&found.signers, people), found.cause
             ),
             TrustFault::WeakLink(weakness) => advice!(
-                "the link to {name} in {} needs a newer known seal", parent_of(&self.name);
+                "the link to {name} in {} needs a newer known seal", format_parent_name(&self.name);
                 "{}\nThe members of the parent have to approve it. If no member has a request open, run `djdns page ask-parent {}`",
                 match weakness {
                     LinkWeakness::FormerQuorum => "Keys that have lost their share of the power could show new readers another history",
                     LinkWeakness::Relinked => "The link has had no known seal since it was moved to this page",
                     LinkWeakness::Unprovable => "This machine cannot prove the link's seal, so new readers may not get the page",
                 },
-                typed_page(&self.name)
+                quote_page_name(&self.name)
             ),
         }
     }
 }
 
-fn short(known: KnownSeal) -> String {
+fn abbreviate_known_seal(known: KnownSeal) -> String {
     format!("{}:{}", known.height, known.id.short())
 }
 
-fn names(signers: &[PublicKey], people: &People) -> String {
+fn format_signers(signers: &[PublicKey], people: &DisplayNames) -> String {
     let shown = joined(signers.iter().take(SIGNERS_MAX).map(|key| people.person(key)), ", ");
     match signers.len().saturating_sub(SIGNERS_MAX) {
         0 => shown,
@@ -115,7 +115,7 @@ fn names(signers: &[PublicKey], people: &People) -> String {
 }
 
 /// For example "height 3", or "heights 1 to 9, 12".
-pub(crate) fn heights(ranges: &[RangeInclusive<u64>]) -> String {
+pub(crate) fn format_height_ranges(ranges: &[RangeInclusive<u64>]) -> String {
     let text = |range: &RangeInclusive<u64>| match (range.start(), range.end()) {
         (first, last) if first == last => first.to_string(),
         (first, last) => format!("{first} to {last}"),
@@ -127,12 +127,12 @@ pub(crate) fn heights(ranges: &[RangeInclusive<u64>]) -> String {
 }
 
 /// What the user has to know before a known seal replaces the stored history.
-pub(crate) fn before_switch(copy: &KnownSealComparison) -> String {
+pub(crate) fn warn_before_history_switch(copy: &KnownSealComparison) -> String {
     format!(
         "the known seal belongs to another history of {} than this machine has\n\
          A former member can sign such a history, so check the seal with members you know.\n\
          Replacing deletes the stored history. To keep a copy: `djdns page export {} --format bundle -o FILE`",
-        bare(&copy.name),
+        display_domain(&copy.name),
         copy.page.short()
     )
 }

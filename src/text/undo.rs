@@ -1,8 +1,8 @@
 //! Says what undoing a proposal does, or why that is impossible.
 
 use super::{
-    sentence::{count, words},
-    shell_word::typed_page,
+    sentence::{format_number_with_noun, words},
+    shell_word::quote_page_name,
 };
 use crate::{
     api::{
@@ -15,9 +15,9 @@ use crate::{
 };
 
 /// The message for a user without a proposal.
-pub(crate) const NO_PROPOSAL: &str = "You have no proposal to undo";
+pub(crate) const NO_PROPOSAL_MESSAGE: &str = "You have no proposal to undo";
 
-fn person(key: RawKey) -> SentencePart {
+fn person_part(key: RawKey) -> SentencePart {
     SentencePart::Person(PublicKey::admit(key).map(|key| key.to_string()).unwrap_or_default())
 }
 
@@ -29,13 +29,13 @@ impl Undo {
 
     /// "ann's proposal 1f2e3d4c in ourclub is to …".
     pub(crate) fn subject_by_id(&self) -> RichText {
-        let noun = ChangeReview::of(self.proposal.clone()).noun();
+        let noun = ChangeReview::of(self.proposal.clone()).noun_phrase();
         self.subject_after(words![noun, self.proposal.id.short()])
     }
 
     fn subject_after(&self, noun: RichText) -> RichText {
         let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
-        let club = super::page_title(&self.proposal.page.name);
+        let club = super::display_page_name(&self.proposal.page.name);
         let verb = if is_open { "is" } else { "was" };
         let place =
             if club.is_empty() { RichText::default() } else { words![" in ", SentencePart::Name(club)] };
@@ -53,7 +53,7 @@ impl Undo {
             UndoStep::Revert { kept } => {
                 let plan = "It has passed. Undoing proposes to restore what was there before, which needs votes like any change.";
                 let stays = agree(*kept, "was changed again since, and keeps", "were changed again since, and keep");
-                let kept = (*kept > 0).then(|| format!(" {} {stays} the later change.", count(*kept, "name")));
+                let kept = (*kept > 0).then(|| format!(" {} {stays} the later change.", format_number_with_noun(*kept, "name")));
                 words![plan, kept.unwrap_or_default()]
             }
             UndoStep::Impossible(hindrance) => match hindrance {
@@ -62,10 +62,10 @@ impl Undo {
                 UndoBlocker::ChangedSince => "It cannot be undone, because a later proposal has changed the same names.".into(),
                 UndoBlocker::HistoryMissing => "It cannot be undone here, because this machine lacks the club's earlier history.".into(),
                 UndoBlocker::Admitted(key) => {
-                    words!["It has passed. An admission is not undone: propose to remove ", person(*key), " instead."]
+                    words!["It has passed. An admission is not undone: propose to remove ", person_part(*key), " instead."]
                 }
                 UndoBlocker::Removed(key) => {
-                    words!["It has passed. To come back, ", person(*key), " has to join again with an invitation."]
+                    words!["It has passed. To come back, ", person_part(*key), " has to join again with an invitation."]
                 }
                 UndoBlocker::NotNames => "It has passed. Only changes of names, sites and music are undone: propose the opposite change instead.".into(),
             },
@@ -80,7 +80,7 @@ impl Undo {
         }
 
         let id = self.proposal.id.short();
-        let club = typed_page(&self.proposal.page.name);
+        let club = quote_page_name(&self.proposal.page.name);
         match self.proposal.withdrawal {
             Some(WithdrawalKind::Replaced) => Some(format!(
                 "Its author has replaced it by a correction.\n`djdns proposals {club}` shows the open proposals"
@@ -102,7 +102,7 @@ impl Undo {
     /// The command that helps if undoing is impossible, in a sentence.
     pub fn remedy(&self) -> Option<String> {
         let UndoStep::Impossible(hindrance) = &self.step else { return None };
-        let club = typed_page(&self.proposal.page.name);
+        let club = quote_page_name(&self.proposal.page.name);
         let id = self.proposal.id.short();
         Some(match hindrance {
             UndoBlocker::NeverPassed | UndoBlocker::AlreadyUndone => return None,
@@ -122,7 +122,7 @@ impl Undo {
 
 impl UndoBlocker {
     /// Why the console's History cannot undo a change. `later` names the changes that came after it.
-    pub(crate) fn of_final_change(&self, later: Option<&str>) -> String {
+    pub(crate) fn explain_for_final_change(&self, later: Option<&str>) -> String {
         match self {
             UndoBlocker::NeverPassed => "This change did not take effect, so there is nothing to undo.".into(),
             UndoBlocker::AlreadyUndone => "This change has already been undone.".into(),

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{plain_text::clean, shell_word::typed};
+use super::{plain_text::sanitize, shell_word::shell_quote};
 use crate::{
     api::uninstall::{Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport},
     os::platform::Platform,
@@ -10,15 +10,15 @@ use crate::{
 };
 
 /// Files of other programs that are named (choice: a few lines).
-const FOREIGN_NAMED: usize = 5;
+const FOREIGN_FILES_LISTED_MAX: usize = 5;
 
 /// The advice for a user who is still a member.
-pub(crate) const LEAVE_FIRST: &str = "Leave each club first, and keep djdns running until that is final. \
+pub(crate) const LEAVE_FIRST_ADVICE: &str = "Leave each club first, and keep djdns running until that is final. \
                                Otherwise the other members miss your vote and your machine.";
 pub(crate) const KEYS_WARNING: &str =
     "Without your keys or their recovery code, you can never vote as this member again.";
 pub(crate) const DATA_WARNING: &str = "Sites and music that no other machine has are lost with the data.";
-pub(crate) const ROOT_FIRST: &str =
+pub(crate) const NEEDS_ADMIN_MESSAGE: &str =
     "This machine uses djdns for its names, and only an administrator can undo that.";
 
 impl InstalledItem {
@@ -39,14 +39,14 @@ impl InstalledItem {
     }
 
     /// The title and the path.
-    pub(crate) fn line(&self) -> String {
+    pub(crate) fn to_line(&self) -> String {
         let path = self.path.as_ref().map(|path| format!(" ({})", path.display()));
-        clean(&format!("{}{}", self.title(), path.unwrap_or_default()))
+        sanitize(&format!("{}{}", self.title(), path.unwrap_or_default()))
     }
 
     /// How the user removes a program that djdns cannot remove.
     pub(crate) fn remedy(&self) -> Option<String> {
-        let path = typed(self.path.as_deref()?.display());
+        let path = shell_quote(self.path.as_deref()?.display());
         Some(match self.obstacle? {
             RemovalObstacle::NeedsRoot if self.kind == InstalledItemKind::Menu => {
                 format!("To remove the entry, run `sudo rm {path}`")
@@ -69,7 +69,7 @@ impl InstalledItem {
 impl Installation {
     /// The command by which an administrator undoes the set-up of the system.
     pub(crate) fn root_command(&self) -> String {
-        let program = typed(self.program.display());
+        let program = shell_quote(self.program.display());
         if Platform::CURRENT == Platform::Windows {
             return format!("& {program} system disable");
         }
@@ -79,7 +79,7 @@ impl Installation {
 
 impl UninstallReport {
     /// The result, one sentence on each line.
-    pub(crate) fn lines(&self) -> Vec<String> {
+    pub(crate) fn to_lines(&self) -> Vec<String> {
         let has_program = self.kept.iter().any(|item| item.kind == InstalledItemKind::Program);
         let first = if has_program {
             "djdns is removed, except for the program."
@@ -88,14 +88,14 @@ impl UninstallReport {
         };
         let mut lines = vec![first.to_owned()];
         for item in &self.kept {
-            lines.push(format!("Kept: {}", item.line()));
+            lines.push(format!("Kept: {}", item.to_line()));
             lines.extend(item.remedy());
         }
         let foreign = |path: &Path| {
-            clean(&format!("Kept, because djdns did not write it: {}", path.display()))
+            sanitize(&format!("Kept, because djdns did not write it: {}", path.display()))
         };
-        lines.extend(self.foreign.iter().take(FOREIGN_NAMED).map(|path| foreign(path)));
-        let more = self.foreign.len().saturating_sub(FOREIGN_NAMED);
+        lines.extend(self.foreign.iter().take(FOREIGN_FILES_LISTED_MAX).map(|path| foreign(path)));
+        let more = self.foreign.len().saturating_sub(FOREIGN_FILES_LISTED_MAX);
         lines.extend(
             (more > 0).then(|| format!("Kept for the same reason: {}", counted(more, "more file"))),
         );

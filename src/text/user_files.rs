@@ -4,7 +4,7 @@ use super::advice::{Advice, advice};
 use crate::api::user_files::UserFile;
 
 /// The problem of a damaged file, or of the copy that was kept of it.
-pub(crate) fn damaged(file: Option<UserFile>, path: &str) -> Advice {
+pub(crate) fn describe_damaged_file(file: Option<UserFile>, path: &str) -> Advice {
     let Some(file) = file else { return advice!("the file {path} is damaged") };
     let effect = match file {
         UserFile::People => "Name the missing people again with `djdns key name`",

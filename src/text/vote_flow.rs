@@ -2,11 +2,11 @@
 
 use super::{
     advice::Advice,
-    bare,
-    people::People,
-    plain_text::one_line,
-    sentence::{count, words},
-    shell_word::typed_page,
+    display_domain,
+    people::DisplayNames,
+    plain_text::join_lines,
+    sentence::{format_number_with_noun, words},
+    shell_word::quote_page_name,
 };
 use crate::{
     api::{
@@ -22,12 +22,12 @@ use crate::{
     util::plural::{agree, percent},
 };
 
-fn person(key: &PublicKey) -> RichText {
+fn person_text(key: &PublicKey) -> RichText {
     SentencePart::Person(key.to_string()).into()
 }
 
 /// A share in basis points that is not zero, but may have been rounded down to zero.
-pub(crate) fn share(basis_points: u16) -> String {
+pub(crate) fn format_share(basis_points: u16) -> String {
     match basis_points {
         0 => "less than 0.01 %".to_owned(),
         _ => percent(basis_points),
@@ -44,10 +44,10 @@ impl LoanSummary {
 
 impl OutgoingLoan {
     fn summary(&self, page: &Name, is_asked: bool) -> RichText {
-        let mut text = words![SentencePart::Possessive(self.lender.to_string()), " vote on ", bare(page)];
+        let mut text = words![SentencePart::Possessive(self.lender.to_string()), " vote on ", display_domain(page)];
         let ends = self.ends.iter().map(|(voter, part)| match *part {
-            BASIS_POINTS => person(voter),
-            part => words![person(voter), format!(" ({})", share(part))],
+            BASIS_POINTS => person_text(voter),
+            part => words![person_text(voter), format!(" ({})", format_share(part))],
         });
         if self.ends.is_empty() {
             return text.and(" is lent, but reaches no member who votes.");
@@ -56,7 +56,7 @@ impl OutgoingLoan {
         text = words![text, " ends up with ", RichText::list(ends, self.more_ends, "and")];
         if !self.through.is_empty() {
             text =
-                words![text, ", through ", RichText::list(self.through.iter().map(person), 0, "and")];
+                words![text, ", through ", RichText::list(self.through.iter().map(person_text), 0, "and")];
         }
         text = text.and(".");
 
@@ -76,13 +76,13 @@ impl OutgoingLoan {
 
 impl DelegatedVotes {
     fn summary(&self, page: &Name) -> RichText {
-        let named = self.loans.iter().take(LOAN_NAMES_MAX).map(|loan| person(&loan.lender));
+        let named = self.loans.iter().take(LOAN_NAMES_MAX).map(|loan| person_text(&loan.lender));
         let lenders = RichText::list(named, self.lenders.saturating_sub(LOAN_NAMES_MAX), "and");
         let passes_on = if self.passes_on { " They are passed on with it." } else { "" };
 
         words![
             SentencePart::Possessive(self.delegate.to_string()),
-            format!(" vote on {} carries {} of all votes,", bare(page), share(self.share)),
+            format!(" vote on {} carries {} of all votes,", display_domain(page), format_share(self.share)),
             " with the votes lent by ",
             lenders,
             ".",
@@ -93,10 +93,10 @@ impl DelegatedVotes {
 
 impl LoanFault {
     /// A clause without a full stop.
-    pub(crate) fn clause(&self, people: &People) -> String {
+    pub(crate) fn to_clause(&self, people: &DisplayNames) -> String {
         match self {
             LoanFault::Circle { members, more } => {
-                let members = RichText::list(members.iter().map(person), *more, "and");
+                let members = RichText::list(members.iter().map(person_text), *more, "and");
                 words![members, " lend their votes in a circle"].line(people.reader())
             }
             LoanFault::TooManyHops => format!("it is passed on more than {LENDING_HOPS_MAX} times"),
@@ -117,17 +117,17 @@ impl LoanFault {
     }
 
     /// The advice for a lender whose vote has this fault.
-    pub(crate) fn advice(&self, page: &Name, people: &People) -> Advice {
+    pub(crate) fn advice(&self, page: &Name, people: &DisplayNames) -> Advice {
         let seat = match self {
             LoanFault::Unseen(..) => "If your seat is lent too, `djdns status` says how to move it",
             _ => "",
         };
 
         Advice::new(
-            format!("your lent vote on {} may not be cast: {}", bare(page), self.clause(people)),
+            format!("your lent vote on {} may not be cast: {}", display_domain(page), self.to_clause(people)),
             format!(
                 "Take it back with `djdns delegate {} --back`, or lend it to another member",
-                typed_page(page)
+                quote_page_name(page)
             ),
         )
         .then(seat)
@@ -136,7 +136,7 @@ impl LoanFault {
 
 impl VoteFlowEvent {
     /// The text of a notice.
-    pub(crate) fn text(&self, page: &Name, people: &People) -> String {
+    pub(crate) fn notice_text(&self, page: &Name, people: &DisplayNames) -> String {
         let advice = match self {
             VoteFlowEvent::Lent { loan, carried } => {
                 let part = match loan.share {
@@ -146,7 +146,7 @@ impl VoteFlowEvent {
                 return format!(
                     "{} has lent you {part}their vote. Your vote now carries {} of all votes.",
                     people.person(&loan.lender),
-                    share(*carried)
+                    format_share(*carried)
                 );
             }
             VoteFlowEvent::Fault(fault) => fault.advice(page, people),
@@ -155,19 +155,19 @@ impl VoteFlowEvent {
         };
 
         // A page's name keeps its case.
-        let line = one_line(&advice.to_string());
+        let line = join_lines(&advice.to_string());
         let begins_with_name =
             matches!(self, VoteFlowEvent::Lock(it) if it.risk != LockRisk::Locked && !it.has_margin);
-        if begins_with_name { line } else { super::capitalized(&line) }
+        if begins_with_name { line } else { super::capitalize(&line) }
     }
 }
 
 impl LentVote {
     /// "Your lent vote: 60 % agreed through ben, 40 % not cast."
-    pub(crate) fn text(&self) -> RichText {
+    pub(crate) fn describe(&self) -> RichText {
         let cast = |(part, voters): &(u16, VoterGroup), verb: &str| {
-            let part = if *part == BASIS_POINTS { String::new() } else { share(*part) + " " };
-            words![part, verb, " through ", voters.text("and")]
+            let part = if *part == BASIS_POINTS { String::new() } else { format_share(*part) + " " };
+            words![part, verb, " through ", voters.format_names("and")]
         };
 
         let mut parts = Vec::new();
@@ -194,7 +194,7 @@ impl VoteDistribution {
         format!(
             "{} of {} {}. A change of names needs {} of all votes, and a change of members {}.",
             self.lenders,
-            count(self.members, "member"),
+            format_number_with_noun(self.members, "member"),
             agree(self.lenders, "lends the vote", "lend their votes"),
             percent(self.names_need),
             percent(self.members_need)

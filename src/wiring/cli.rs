@@ -10,7 +10,7 @@ use std::{
 
 use crate::{
     cli::{
-        context::{Context, commands},
+        context::{CommandContext, commands},
         hooks::CliHooks,
     },
     client::{Client, Result, status::UserStatus},

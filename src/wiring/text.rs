@@ -8,11 +8,11 @@ use crate::{
     features::{agents, gateway, music, services, sites, updates},
     hooks::Features,
     page::name::Name,
-    text::hooks::{Consequences, TextHooks},
+    text::hooks::{FileLossConsequences, TextHooks},
 };
 
 impl TextHooks for Features {
-    const LOSSES: &[Consequences] = &[
+    const FILE_LOSS_CONSEQUENCES: &[FileLossConsequences] = &[
         updates::text::FILE_LOSSES,
         agents::text::FILE_LOSSES,
         music::text::FILE_LOSSES,
@@ -21,11 +21,11 @@ impl TextHooks for Features {
         gateway::text::FILE_LOSSES,
     ];
 
-    fn describe(page: &Name, operations: &OperationsSummary) -> ChangeDescription {
+    fn describe_operations(page: &Name, operations: &OperationsSummary) -> ChangeDescription {
         music::text::describe(page, &operations.music)
     }
 
-    fn details(review: &ChangeReview) -> Vec<RichText> {
+    fn review_detail_lines(review: &ChangeReview) -> Vec<RichText> {
         review.albums.iter().map(music::text::songs).collect()
     }
 }

@@ -4,27 +4,27 @@ use std::time::Duration;
 
 use crate::{
     api::problem::{ProblemKind, SettingProblem},
-    cli::{context::Context, output},
+    cli::{context::CommandContext, output},
     client::{
         ClientError, Result,
         settings_file::{SettingChange, SettingsFile},
     },
     clock,
     config::{self, edit::SettingName},
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
 };
 
 /// The time for the daemon to read its file again (measured: a few milliseconds).
-const RELOAD_TIME: Duration = Duration::from_millis(300);
+const RELOAD_WAIT: Duration = Duration::from_millis(300);
 
-fn setting(text: &str) -> Result<SettingName> {
+fn parse_setting_name(text: &str) -> Result<SettingName> {
     SettingName::parse(text).map_err(|why| {
         ClientError::invalid(format!("{why}\n`djdns config show` lists the settings. `overrides.NAME 0.0.0.0` blocks a name, and `rules.DOMAIN SERVER` forwards a domain"))
     })
 }
 
-pub(super) fn get(context: &Context, name: &str) -> Result<()> {
-    let name = setting(name)?;
+pub(super) fn get(context: &CommandContext, name: &str) -> Result<()> {
+    let name = parse_setting_name(name)?;
     let mut rows = context.effective_config()?.settings;
     rows.retain(|row| name.covers(&row.name));
     if rows.is_empty() {
@@ -42,7 +42,7 @@ pub(super) fn get(context: &Context, name: &str) -> Result<()> {
 }
 
 /// `words` are a setting and its values, or several `SETTING=VALUE`.
-pub(super) fn set(context: &mut Context, words: &[String]) -> Result<()> {
+pub(super) fn set(context: &mut CommandContext, words: &[String]) -> Result<()> {
     let pairs: Option<Vec<(&str, &str)>> = words.iter().map(|word| word.split_once('=')).collect();
     let values: Vec<&str> = words
         .iter()
@@ -56,7 +56,7 @@ pub(super) fn set(context: &mut Context, words: &[String]) -> Result<()> {
 
     let mut changes = Vec::new();
     for (name, value) in pairs.unwrap_or_else(|| vec![(&words[0], &values)]) {
-        let name = setting(name)?;
+        let name = parse_setting_name(name)?;
         if has_several_values && name.takes_one_value() {
             return Err(ClientError::invalid(format!(
                 "{name} takes only one value\n\
@@ -79,10 +79,10 @@ pub(super) fn set(context: &mut Context, words: &[String]) -> Result<()> {
         };
         changes.push((name, Some(value)));
     }
-    change(context, &changes)
+    change_settings(context, &changes)
 }
 
-pub(super) fn unset(context: &mut Context, names: &[String]) -> Result<()> {
+pub(super) fn unset(context: &mut CommandContext, names: &[String]) -> Result<()> {
     // `change` reports a file that cannot be read.
     let path = context.config_path()?;
     let text = config::file::read_text(&path).unwrap_or_default();
@@ -92,29 +92,29 @@ pub(super) fn unset(context: &mut Context, names: &[String]) -> Result<()> {
         // A misspelt setting has to be removable too.
         let spelt = SettingName::unchecked(name);
         let is_in_file = spelt.unset(&text).is_ok_and(|changed| changed != text);
-        changes.push((if is_in_file { spelt } else { setting(name)? }, None));
+        changes.push((if is_in_file { spelt } else { parse_setting_name(name)? }, None));
     }
-    change(context, &changes)?;
+    change_settings(context, &changes)?;
 
     let text = config::file::read_text(&path).unwrap_or_default();
     for (name, _) in &changes {
         if let Some(entry) = name.overlapping_entry(&text) {
             context.warn(format!(
                 "another entry still applies to {name}\nTo remove that entry: `djdns config unset {}`",
-                typed(entry)
+                shell_quote(entry)
             ));
         }
     }
     Ok(())
 }
 
-fn change(context: &mut Context, changes: &[SettingChange<'_>]) -> Result<()> {
+fn change_settings(context: &mut CommandContext, changes: &[SettingChange<'_>]) -> Result<()> {
     let path = context.config_path()?;
     let is_changed = SettingsFile::open(&path)?.apply_changes(context, changes)?;
 
     if is_changed {
         context.show_note(format!("saved in {}", path.display()));
-        apply(context)?;
+        reload_daemon(context)?;
     } else {
         context.show_note(format!("{} needs no change", path.display()));
     }
@@ -128,7 +128,7 @@ fn change(context: &mut Context, changes: &[SettingChange<'_>]) -> Result<()> {
 }
 
 /// Makes a running daemon read the file, and says what has no effect yet.
-fn apply(context: &mut Context) -> Result<()> {
+fn reload_daemon(context: &mut CommandContext) -> Result<()> {
     if let Err(remark) = context.check_config(None) {
         context.warn(remark);
     }
@@ -138,7 +138,7 @@ fn apply(context: &mut Context) -> Result<()> {
     }
 
     context.reload_config()?;
-    clock::pause(RELOAD_TIME);
+    clock::pause(RELOAD_WAIT);
     let problems = context.node_status()?.problems;
     match problems.iter().find(|problem| {
         matches!(problem.kind, ProblemKind::Setting(SettingProblem::RestartNeeded { .. }))

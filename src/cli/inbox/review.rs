@@ -2,9 +2,9 @@
 
 use std::{collections::HashMap, slice};
 
-use super::View;
+use super::InboxRenderer;
 use crate::{
-    cli::{context::Context, output, proposals::cards, propose, terminal},
+    cli::{context::CommandContext, output, proposals::cards, propose, terminal},
     client::{
         Choice, ClientError, ErrorKind, Inbox, ProposeOptions, Result,
         keys::ring::Keyring,
@@ -17,7 +17,7 @@ use crate::{
 
 /// A proposal, batch or petition that waits for a decision.
 #[derive(Debug)]
-struct Item {
+struct InboxItem {
     /// The participant who decides.
     key: PublicKey,
     /// Says which key decides, as a line. Empty if only one key has an inbox.
@@ -31,26 +31,26 @@ struct Item {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Decision {
+enum InboxDecision {
     Approve,
     Reject { reason: String },
 }
 
 /// The user's reply about one item.
-enum Reply {
-    Decide(Decision),
+enum InboxPromptReply {
+    Decide(InboxDecision),
     Skip,
     Quit,
 }
 
 /// Shows a question and reads the reply. `None` is the end of the input.
-type Prompt<'a> = &'a mut dyn FnMut(&str) -> Result<Option<String>>;
+type PromptFn<'a> = &'a mut dyn FnMut(&str) -> Result<Option<String>>;
 
 /// The inboxes for whose keys this user can sign. `--as` also shows the inbox of another person.
 ///
 /// # Errors
 /// If the user's keys cannot be read.
-pub(super) fn signable<'i>(context: &Context, inboxes: &'i [Inbox]) -> Result<Vec<&'i Inbox>> {
+pub(super) fn filter_signable_inboxes<'i>(context: &CommandContext, inboxes: &'i [Inbox]) -> Result<Vec<&'i Inbox>> {
     let ring = Keyring::open(context)?;
     let can_sign = |inbox: &&Inbox| {
         signing::is_demo_key(&inbox.key) || matches!(ring.find_by_public_key(&inbox.key), Ok(Some(_)))
@@ -63,13 +63,13 @@ pub(super) fn signable<'i>(context: &Context, inboxes: &'i [Inbox]) -> Result<Ve
 /// # Errors
 /// If a decision failed, or a reply cannot be read.
 pub(super) fn run(
-    context: &mut Context,
+    context: &mut CommandContext,
     inboxes: &[&Inbox],
     signer: Option<&str>,
-    view: &View<'_>,
+    view: &InboxRenderer<'_>,
 ) -> Result<()> {
-    let items: Vec<Item> =
-        inboxes.iter().flat_map(|inbox| items(inbox, inboxes.len() > 1, view)).collect();
+    let items: Vec<InboxItem> =
+        inboxes.iter().flat_map(|inbox| collect_items(inbox, inboxes.len() > 1, view)).collect();
     if items.is_empty() {
         return Ok(());
     }
@@ -78,24 +78,24 @@ pub(super) fn run(
     let mut unlocked: Option<SecretKey> = None;
     // Other commands can use the data directory while the user reads.
     context.release_data_dir();
-    review(&items, &mut output::print_paged, &mut terminal::prompt, &mut |item, decision| {
+    review_items(&items, &mut output::print_paged, &mut terminal::prompt, &mut |item, decision| {
         let key = match unlocked.take().filter(|key| key.public() == item.key) {
             Some(key) => Ok(key),
             None => signing::unlock_signer(context, Some(signer.unwrap_or(&item.key.to_string()))),
         };
         let result =
-            key.and_then(|key| submit(context, item, decision, unlocked.insert(key), view.known));
+            key.and_then(|key| submit_decision(context, item, decision, unlocked.insert(key), view.known));
         context.release_data_dir();
         result.inspect_err(|error| {
             if error.kind() != ErrorKind::Cancelled {
-                output::note(&format!("error: {error}"));
+                output::print_note(&format!("error: {error}"));
             }
         })
     })
 }
 
 /// The items of an inbox, in the order of its listing. `names_key`: several inboxes are reviewed.
-fn items(inbox: &Inbox, names_key: bool, view: &View<'_>) -> Vec<Item> {
+fn collect_items(inbox: &Inbox, names_key: bool, view: &InboxRenderer<'_>) -> Vec<InboxItem> {
     let role = if names_key {
         format!("You decide as {}\n", view.known.display_name(&inbox.key))
     } else {
@@ -105,33 +105,33 @@ fn items(inbox: &Inbox, names_key: bool, view: &View<'_>) -> Vec<Item> {
     let mut items = Vec::new();
     for page in &inbox.pages {
         let name = &page.page;
-        let item = |id: Id, card: String| Item {
+        let item = |id: Id, card: String| InboxItem {
             key: inbox.key,
             role: role.clone(),
             page: name.clone(),
             id,
             is_petition: false,
-            title: view.title(page),
+            title: view.render_title(page),
             card,
         };
 
         for batch in &page.batches {
-            items.push(item(batch.id, view.items(name, slice::from_ref(batch), &[], &[])));
+            items.push(item(batch.id, view.render_items(name, slice::from_ref(batch), &[], &[])));
         }
         for proposal in &page.proposals {
-            items.push(item(proposal.id, view.items(name, &[], slice::from_ref(proposal), &[])));
+            items.push(item(proposal.id, view.render_items(name, &[], slice::from_ref(proposal), &[])));
         }
         for petition in &page.petitions {
-            let card = view.items(name, &[], &[], slice::from_ref(petition));
-            items.push(Item { is_petition: true, ..item(petition.id, card) });
+            let card = view.render_items(name, &[], &[], slice::from_ref(petition));
+            items.push(InboxItem { is_petition: true, ..item(petition.id, card) });
         }
     }
     items
 }
 
 /// Groups the items that are the same change for several keys, in the order of their first appearance.
-fn by_change(items: &[Item]) -> Vec<Vec<&Item>> {
-    let mut groups: Vec<Vec<&Item>> = Vec::new();
+fn group_by_change(items: &[InboxItem]) -> Vec<Vec<&InboxItem>> {
+    let mut groups: Vec<Vec<&InboxItem>> = Vec::new();
     let mut places = HashMap::new();
 
     for item in items {
@@ -147,25 +147,25 @@ fn by_change(items: &[Item]) -> Vec<Vec<&Item>> {
 /// Shows each change once, and asks each key about it until the user quits. Passes each decision to `submit` immediately.
 ///
 /// A failed decision does not end the review: the item may have been decided by another participant meanwhile.
-fn review(
-    items: &[Item],
+fn review_items(
+    items: &[InboxItem],
     show: &mut dyn FnMut(&str) -> Result<()>,
-    prompt: Prompt<'_>,
-    submit: &mut dyn FnMut(&Item, &Decision) -> Result<()>,
+    prompt: PromptFn<'_>,
+    submit: &mut dyn FnMut(&InboxItem, &InboxDecision) -> Result<()>,
 ) -> Result<()> {
-    let changes = by_change(items);
+    let changes = group_by_change(items);
     let mut failed = 0_usize;
 
     'changes: for (n, change) in changes.iter().enumerate() {
-        let Item { title, card, .. } = change[0];
+        let InboxItem { title, card, .. } = change[0];
         let gap = if n == 0 { "" } else { "\n" };
         show(&format!("{gap}{title}, {} of {}\n{card}", n + 1, changes.len()))?;
 
         for item in change {
-            match ask(&item.role, item.is_petition, prompt)? {
-                Reply::Quit => break 'changes,
-                Reply::Skip => {}
-                Reply::Decide(decision) => match submit(item, &decision) {
+            match prompt_for_decision(&item.role, item.is_petition, prompt)? {
+                InboxPromptReply::Quit => break 'changes,
+                InboxPromptReply::Skip => {}
+                InboxPromptReply::Decide(decision) => match submit(item, &decision) {
                     // A petition is in the inbox of each of the user's keys, but is decided only once.
                     Ok(()) if item.is_petition => break,
                     Ok(()) => {}
@@ -183,15 +183,15 @@ fn review(
 }
 
 /// Asks about one item until the reply is understood.
-fn ask(role: &str, needs_reason: bool, prompt: Prompt<'_>) -> Result<Reply> {
+fn prompt_for_decision(role: &str, needs_reason: bool, prompt: PromptFn<'_>) -> Result<InboxPromptReply> {
     let mut question = format!("{role}Approve, reject, skip or quit? [a/r/S/q]");
     loop {
-        let Some(reply) = prompt(&question)? else { return Ok(Reply::Quit) };
+        let Some(reply) = prompt(&question)? else { return Ok(InboxPromptReply::Quit) };
         match reply.to_lowercase().as_str() {
-            "a" | "approve" => return Ok(Reply::Decide(Decision::Approve)),
+            "a" | "approve" => return Ok(InboxPromptReply::Decide(InboxDecision::Approve)),
             "r" | "reject" => break,
-            "" | "s" | "skip" => return Ok(Reply::Skip),
-            "q" | "quit" => return Ok(Reply::Quit),
+            "" | "s" | "skip" => return Ok(InboxPromptReply::Skip),
+            "q" | "quit" => return Ok(InboxPromptReply::Quit),
             _ => question = "Type a to approve, r to reject, s to skip or q to quit:".to_owned(),
         }
     }
@@ -201,43 +201,43 @@ fn ask(role: &str, needs_reason: bool, prompt: Prompt<'_>) -> Result<Reply> {
     };
     loop {
         match prompt(question)? {
-            None => return Ok(Reply::Quit),
-            Some(reason) if reason == "q" => return Ok(Reply::Quit),
+            None => return Ok(InboxPromptReply::Quit),
+            Some(reason) if reason == "q" => return Ok(InboxPromptReply::Quit),
             Some(reason) if reason.is_empty() && needs_reason => {}
-            Some(reason) => return Ok(Reply::Decide(Decision::Reject { reason })),
+            Some(reason) => return Ok(InboxPromptReply::Decide(InboxDecision::Reject { reason })),
         }
     }
 }
 
 /// Signs and submits one decision, and reports the result.
-fn submit(
-    context: &mut Context,
-    item: &Item,
-    decision: &Decision,
+fn submit_decision(
+    context: &mut CommandContext,
+    item: &InboxItem,
+    decision: &InboxDecision,
     key: &SecretKey,
     known: &KeyNames,
 ) -> Result<()> {
     let id = item.id.to_string();
     let (choice, reason, verb) = match (decision, item.is_petition) {
-        (Decision::Approve, true) => {
+        (InboxDecision::Approve, true) => {
             let proposal =
                 context.propose_petition_with_key(&item.page, &id, &ProposeOptions::default(), key)?;
-            return propose::show(context, &item.page, &proposal);
+            return propose::print_proposal(context, &item.page, &proposal);
         }
-        (Decision::Reject { reason }, true) => {
+        (InboxDecision::Reject { reason }, true) => {
             context.refuse_petition_with_key(&id, reason, key)?;
             context.show_note(format!("you refused the request {}", item.id.short()));
             return Ok(());
         }
-        (Decision::Approve, false) => (Choice::Approve, "", "approved"),
-        (Decision::Reject { reason }, false) => (Choice::Reject, reason.as_str(), "rejected"),
+        (InboxDecision::Approve, false) => (Choice::Approve, "", "approved"),
+        (InboxDecision::Reject { reason }, false) => (Choice::Reject, reason.as_str(), "rejected"),
     };
     let tally = context.vote_with_key(&item.page, &[id], choice, reason, key)?;
     context.show_note(match tally.proposals.first() {
         Some(proposal) if !context.details => {
-            format!("you {verb} the proposal. {}", cards::state(proposal))
+            format!("you {verb} the proposal. {}", cards::format_id_and_state(proposal))
         }
-        Some(proposal) => format!("you {verb} {}", propose::tally(proposal, known.people())),
+        Some(proposal) => format!("you {verb} {}", propose::describe_proposal_state(proposal, known.people())),
         None => format!("you {verb} the batch {}", item.id.short()),
     });
     Ok(())
@@ -248,8 +248,8 @@ mod tests {
     use super::*;
 
     /// Item 2 is a petition.
-    fn item(n: u8) -> Item {
-        Item {
+    fn item(n: u8) -> InboxItem {
+        InboxItem {
             key: SecretKey::from_seed(&[1; 32]).public(),
             role: String::new(),
             page: "club.".to_owned(),
@@ -261,10 +261,10 @@ mod tests {
     }
 
     /// Reviews proposals 0 and 1 and petition 2, which is listed twice. Submitting the item `failing` fails.
-    fn reviewed(replies: &[&str], failing: Option<u8>) -> (Vec<(String, Decision)>, Result<()>) {
+    fn reviewed(replies: &[&str], failing: Option<u8>) -> (Vec<(String, InboxDecision)>, Result<()>) {
         let mut replies = replies.iter();
         let mut submitted = Vec::new();
-        let result = review(
+        let result = review_items(
             &[0, 1, 2, 2].map(item),
             &mut |_| Ok(()),
             &mut |_| Ok(replies.next().map(|reply| (*reply).to_owned())),
@@ -279,7 +279,7 @@ mod tests {
         (submitted, result)
     }
 
-    fn check(replies: &[&str], expect: &[(&str, Decision)]) {
+    fn check(replies: &[&str], expect: &[(&str, InboxDecision)]) {
         let (submitted, result) = reviewed(replies, None);
         let submitted: Vec<_> =
             submitted.iter().map(|(item, decision)| (item.as_str(), decision.clone())).collect();
@@ -287,24 +287,24 @@ mod tests {
         assert!(result.is_ok(), "{replies:?}");
     }
 
-    fn reject(reason: &str) -> Decision {
-        Decision::Reject { reason: reason.to_owned() }
+    fn reject(reason: &str) -> InboxDecision {
+        InboxDecision::Reject { reason: reason.to_owned() }
     }
 
     #[test]
     fn each_reply_decides_one_item() {
         check(
             &["a", "R", "Not ours", "approve"],
-            &[("0", Decision::Approve), ("1", reject("Not ours")), ("2", Decision::Approve)],
+            &[("0", InboxDecision::Approve), ("1", reject("Not ours")), ("2", InboxDecision::Approve)],
         );
         check(&["", "s", "skip", ""], &[]);
-        check(&["what?", "yes", "a"], &[("0", Decision::Approve)]);
+        check(&["what?", "yes", "a"], &[("0", InboxDecision::Approve)]);
     }
 
     #[test]
     fn quitting_keeps_the_earlier_decisions() {
-        check(&["a", "q", "a"], &[("0", Decision::Approve)]);
-        check(&["a", "r"], &[("0", Decision::Approve)]);
+        check(&["a", "q", "a"], &[("0", InboxDecision::Approve)]);
+        check(&["a", "r"], &[("0", InboxDecision::Approve)]);
         check(&["r", "q", "a"], &[]);
         check(&[], &[]);
     }
@@ -316,8 +316,8 @@ mod tests {
 
     #[test]
     fn a_petition_is_decided_once() {
-        check(&["s", "s", "a", "a"], &[("2", Decision::Approve)]);
-        check(&["s", "s", "s", "a"], &[("2", Decision::Approve)]);
+        check(&["s", "s", "a", "a"], &[("2", InboxDecision::Approve)]);
+        check(&["s", "s", "s", "a"], &[("2", InboxDecision::Approve)]);
     }
 
     #[test]
@@ -325,7 +325,7 @@ mod tests {
         let mut shown = Vec::new();
         let mut submitted = Vec::new();
 
-        review(
+        review_items(
             &[0, 1, 0, 1].map(item),
             &mut |text| {
                 shown.push(text.to_owned());
@@ -349,7 +349,7 @@ mod tests {
     #[test]
     fn a_failed_decision_does_not_end_the_review() {
         let (submitted, result) = reviewed(&["a", "a", "q"], Some(0));
-        assert_eq!(submitted, [("1".to_owned(), Decision::Approve)]);
+        assert_eq!(submitted, [("1".to_owned(), InboxDecision::Approve)]);
         assert_eq!(result.unwrap_err().to_string(), "1 decision failed");
     }
 }

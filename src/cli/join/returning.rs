@@ -6,7 +6,7 @@ use clap::Args;
 use zeroize::Zeroizing;
 
 use crate::{
-    cli::{context::Context, key::recovery, output::clean, terminal},
+    cli::{context::CommandContext, key::recovery, output::sanitize, terminal},
     client::{
         ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, QuestionKind, Result,
         SecretText, TrustedPage, gone_machines,
@@ -15,12 +15,12 @@ use crate::{
         presence::parse_person_name,
         signing,
     },
-    text::{bare, recovery::restored, shell_word::typed_page},
+    text::{display_domain, recovery::describe_restored_machine, shell_word::quote_page_name},
 };
 
 /// The options of `djdns join` for a person who is a member already.
 #[derive(Args)]
-pub(crate) struct Returning {
+pub(crate) struct RejoinArgs {
     /// Use your recovery code, which is read from a prompt or from standard input
     #[arg(long, conflicts_with_all = ["name", "only_follow", "lost_key", "signing-key"])]
     pub recover: bool,
@@ -33,7 +33,7 @@ pub(crate) struct Returning {
 }
 
 /// Refuses a recovery code among the arguments, without repeating it.
-pub(crate) fn refuse_code_in(arguments: &[String]) -> Result<()> {
+pub(crate) fn reject_code_in_arguments(arguments: &[String]) -> Result<()> {
     let words: Vec<&str> =
         arguments.iter().flat_map(|argument| argument.split_whitespace()).collect();
     let loose: Vec<&str> = words.into_iter().filter(|word| !word.contains([':', '/'])).collect();
@@ -48,7 +48,7 @@ pub(crate) fn refuse_code_in(arguments: &[String]) -> Result<()> {
 }
 
 /// Reads a valid recovery code. A user at a terminal can try again.
-pub(crate) fn read_code(context: &Context) -> Result<SecretText> {
+pub(crate) fn read_recovery_code(context: &CommandContext) -> Result<SecretText> {
     if !io::stdin().is_terminal() {
         let unreadable =
             |error| ClientError::refused(format!("cannot read the recovery code: {error}"));
@@ -79,17 +79,17 @@ pub(crate) fn read_code(context: &Context) -> Result<SecretText> {
     }
 }
 
-impl Returning {
+impl RejoinArgs {
     /// Restores a member, or sends a request to join or to replace a lost key. `code` is the code of `--recover`.
     pub(crate) fn join(
         &self,
-        context: &mut Context,
+        context: &mut CommandContext,
         trusted: &TrustedPage,
         options: &JoinOptions,
         code: Option<&SecretText>,
     ) -> Result<Option<JoinRequest>> {
         if !options.only_follow && trusted.is_here() && context.has_retired_member(trusted.page) {
-            context.show_note(format!("your old key is a member of {}", bare(&trusted.name)));
+            context.show_note(format!("your old key is a member of {}", display_domain(&trusted.name)));
             context.wait_for_synced_report(trusted.page)?;
             let answers = TheftAnswers {
                 asks: context.may_ask(QuestionKind::Dialogue),
@@ -97,37 +97,37 @@ impl Returning {
             };
             let proposals = context.resume_key_replacement(&answers)?;
             if !context.json {
-                recovery::report(context, &proposals)?;
+                recovery::print_replacement_report(context, &proposals)?;
             }
             return Ok(None);
         }
         if let Some(code) = code {
-            return self.recover(context, trusted, code).map(|()| None);
+            return self.recover_key(context, trusted, code).map(|()| None);
         }
         if !trusted.is_here() && (self.lost_key || self.old_machine_gone) {
-            return Err(not_arrived(trusted, "Run this command again"));
+            return Err(page_not_arrived_error(trusted, "Run this command again"));
         }
         if options.only_follow || !trusted.is_here() {
             return context.request_to_join(trusted, options);
         }
         let page = trusted.page.to_string();
         let own = context.machines(Some(&page), options.key.as_deref())?;
-        let Some(list) = own.first() else { return self.request(context, trusted, options) };
+        let Some(list) = own.first() else { return self.send_join_request(context, trusted, options) };
         let is_new_machine = !list.machines.is_empty() && list.this_machine().is_none();
         if self.old_machine_gone || (is_new_machine && context.may_ask(QuestionKind::Dialogue)) {
-            return self.restore(context, trusted, list.member).map(|()| None);
+            return self.restore_member(context, trusted, list.member).map(|()| None);
         }
         context.request_to_join(trusted, options)
     }
 
     /// Sends a request. If a member has the user's name, asks first whether that member is the user.
-    fn request(
+    fn send_join_request(
         &self,
-        context: &mut Context,
+        context: &mut CommandContext,
         trusted: &TrustedPage,
         options: &JoinOptions,
     ) -> Result<Option<JoinRequest>> {
-        let club = bare(&trusted.name);
+        let club = display_domain(&trusted.name);
         let page = trusted.page;
         if self.old_machine_gone {
             return Err(ClientError::refused(format!(
@@ -159,10 +159,10 @@ impl Returning {
                 }
                 [] => return context.request_to_join(trusted, &options),
                 _ if context.may_ask(QuestionKind::Dialogue) => {
-                    match which_member(context, &taken, &namesakes)? {
+                    match ask_which_member(context, &taken, &namesakes)? {
                         Some(member) => member,
                         None => {
-                            options.name = Some(other_name(context)?);
+                            options.name = Some(prompt_for_other_name(context)?);
                             continue;
                         }
                     }
@@ -181,8 +181,8 @@ impl Returning {
                 }
             };
             if !self.lost_key && context.confirm("Do you have your recovery code?")? {
-                let code = read_code(context)?;
-                return self.recover(context, trusted, &code).map(|()| None);
+                let code = read_recovery_code(context)?;
+                return self.recover_key(context, trusted, &code).map(|()| None);
             }
             let request = context.request_new_key(page, lost, options.key.as_deref())?;
             context.show_note(
@@ -193,22 +193,22 @@ impl Returning {
         }
     }
 
-    fn recover(&self, context: &mut Context, trusted: &TrustedPage, code: &str) -> Result<()> {
+    fn recover_key(&self, context: &mut CommandContext, trusted: &TrustedPage, code: &str) -> Result<()> {
         let member = context.recover_key(trusted.page, code)?.key;
         if !trusted.is_here() {
-            return Err(not_arrived(trusted, "Your key is stored. Run this command again"));
+            return Err(page_not_arrived_error(trusted, "Your key is stored. Run this command again"));
         }
-        self.restore(context, trusted, member)
+        self.restore_member(context, trusted, member)
     }
 
     /// Asks which of the member's machines are gone, and adds this machine.
-    fn restore(
+    fn restore_member(
         &self,
-        context: &mut Context,
+        context: &mut CommandContext,
         trusted: &TrustedPage,
         member: PublicKey,
     ) -> Result<()> {
-        let club = typed_page(&trusted.name);
+        let club = quote_page_name(&trusted.name);
         let list = context.member_machines(&trusted.page.to_string(), member)?;
         let mut others: Vec<&MemberMachine> =
             list.machines.iter().filter(|machine| !machine.is_this).collect();
@@ -227,7 +227,7 @@ impl Returning {
             for machine in &others {
                 let question = format!(
                     "Is your other machine ({}) gone for good? Answer yes only if it will never run djdns again",
-                    clean(&machine.name)
+                    sanitize(&machine.name)
                 );
                 if context.confirm(&question)? {
                     lost.push(machine.node);
@@ -239,7 +239,7 @@ impl Returning {
             )));
         }
         let list = context.restore_member(trusted.page, member, &lost)?;
-        context.show_note(restored(&list));
+        context.show_note(describe_restored_machine(&list));
         if !lost.is_empty() {
             context.show_note("if the old machine was stolen, its key can still vote as you. Run `djdns key replace`");
         } else if !others.is_empty() && !is_known && !context.may_ask(QuestionKind::Dialogue) {
@@ -249,16 +249,16 @@ impl Returning {
     }
 }
 
-fn not_arrived(trusted: &TrustedPage, remedy: &str) -> ClientError {
+fn page_not_arrived_error(trusted: &TrustedPage, remedy: &str) -> ClientError {
     ClientError::refused(format!(
         "{} has not arrived on this machine yet\n{remedy} while the machine of another member is on",
-        bare(&trusted.name)
+        display_domain(&trusted.name)
     ))
 }
 
 /// Asks "is this you?" about each member who has the user's name.
-fn which_member(
-    context: &mut Context,
+fn ask_which_member(
+    context: &mut CommandContext,
     taken: &str,
     members: &[PublicKey],
 ) -> Result<Option<PublicKey>> {
@@ -271,7 +271,7 @@ fn which_member(
     Ok(None)
 }
 
-fn other_name(context: &Context) -> Result<String> {
+fn prompt_for_other_name(context: &CommandContext) -> Result<String> {
     loop {
         let reply =
             terminal::prompt("Choose a name that tells you apart, such as your full name:")?;

@@ -11,15 +11,15 @@ use crate::{
 ///
 /// # Errors
 /// When the two differ, it is empty, or there is no terminal to ask on.
-pub(crate) fn chosen(key: &str) -> Result<Zeroizing<String>> {
+pub(crate) fn prompt_new_passphrase(key: &str) -> Result<Zeroizing<String>> {
     if let Some(phrase) = from_environment()? {
         return Ok(phrase);
     }
-    let first = ask(&format!("New passphrase for `{key}`: "))?;
+    let first = prompt_hidden(&format!("New passphrase for `{key}`: "))?;
     if first.is_empty() {
         return Err(ClientError::refused("the passphrase is empty. No key was saved"));
     }
-    if first != ask("Repeat the passphrase: ")? {
+    if first != prompt_hidden("Repeat the passphrase: ")? {
         return Err(ClientError::refused("the passphrases differ. No key was saved"));
     }
     Ok(first)
@@ -29,10 +29,10 @@ pub(crate) fn chosen(key: &str) -> Result<Zeroizing<String>> {
 ///
 /// # Errors
 /// When there is no terminal to ask on.
-pub(crate) fn of(key: &str) -> Result<Zeroizing<String>> {
+pub(crate) fn prompt_key_passphrase(key: &str) -> Result<Zeroizing<String>> {
     match from_environment()? {
         Some(phrase) => Ok(phrase),
-        None => ask(&format!("Passphrase of `{key}`: ")),
+        None => prompt_hidden(&format!("Passphrase of `{key}`: ")),
     }
 }
 
@@ -47,7 +47,7 @@ fn from_environment() -> Result<Option<Zeroizing<String>>> {
 }
 
 /// Asks on the terminal itself, since standard input may be a list of ids.
-fn ask(prompt: &str) -> Result<Zeroizing<String>> {
+fn prompt_hidden(prompt: &str) -> Result<Zeroizing<String>> {
     let no_terminal = |_| {
         ClientError::refused(
             "this key needs a passphrase, and there is no terminal for the prompt. Set $DJDNS_PASSPHRASE",

@@ -6,16 +6,16 @@ use serde_json::{Value, json};
 
 use crate::{
     api::{grants::GrantedRight, old_key::OldKeyProblem},
-    cli::{context::Context, output},
+    cli::{context::CommandContext, output},
     client::{
         ClientError, KeyProposal, QuestionKind, ReplacedKey, Result,
         keys::{copies, retired::review::TheftAnswers},
     },
-    text::{old_key::OTHER_PAGES, shell_word::typed_page},
+    text::{old_key::OTHER_PAGES_NOTE, shell_word::quote_page_name},
 };
 
 /// Prints the recovery code of a key.
-pub(crate) fn code(context: &mut Context, name: Option<&str>) -> Result<()> {
+pub(crate) fn print_recovery_code(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
     let code = context.recovery_code(name)?;
     if context.json {
         let key = code.key.to_string();
@@ -33,8 +33,8 @@ pub(crate) fn code(context: &mut Context, name: Option<&str>) -> Result<()> {
 }
 
 /// Proposes a new key in each of the user's clubs. With `confirms`, a user at a terminal confirms that first.
-pub(crate) fn replace(
-    context: &mut Context,
+pub(crate) fn replace_key(
+    context: &mut CommandContext,
     name: Option<&str>,
     confirms: bool,
     answers: &TheftAnswers,
@@ -52,13 +52,13 @@ pub(crate) fn replace(
         return output::print_json(&json!({
             "name": new.name,
             "key": new.key.to_string(),
-            "proposals": proposals_json(&proposals),
-            "remaining": remaining_json(context),
+            "proposals": proposals_to_json(&proposals),
+            "remaining": remaining_problems_json(context),
         }));
     }
 
-    report(context, &proposals)?;
-    context.show_note(OTHER_PAGES);
+    print_replacement_report(context, &proposals)?;
+    context.show_note(OTHER_PAGES_NOTE);
     let next = if is_only_member(context, &proposals) {
         "the old key can vote until the change is final".to_owned()
     } else {
@@ -75,7 +75,7 @@ pub(crate) fn replace(
 }
 
 /// Whether there are proposals, and the user is the only member of all their pages.
-fn is_only_member(context: &mut Context, proposals: &[KeyProposal]) -> bool {
+fn is_only_member(context: &mut CommandContext, proposals: &[KeyProposal]) -> bool {
     let has_one_member = |proposal: &KeyProposal| {
         context.page_report(&proposal.page.to_string()).is_ok_and(|page| page.roster.len() == 1)
     };
@@ -84,31 +84,31 @@ fn is_only_member(context: &mut Context, proposals: &[KeyProposal]) -> bool {
 }
 
 /// Repeats what is left of earlier replacements.
-pub(crate) fn resume(context: &mut Context, answers: &TheftAnswers) -> Result<()> {
+pub(crate) fn resume_replacement(context: &mut CommandContext, answers: &TheftAnswers) -> Result<()> {
     let proposals = context.resume_key_replacement(answers)?;
     if context.json {
-        let remaining = remaining_json(context);
+        let remaining = remaining_problems_json(context);
         return output::print_json(
-            &json!({ "proposals": proposals_json(&proposals), "remaining": remaining }),
+            &json!({ "proposals": proposals_to_json(&proposals), "remaining": remaining }),
         );
     }
 
-    report(context, &proposals)
+    print_replacement_report(context, &proposals)
 }
 
-fn proposals_json(proposals: &[KeyProposal]) -> Vec<Value> {
+fn proposals_to_json(proposals: &[KeyProposal]) -> Vec<Value> {
     let row = |proposal: &KeyProposal| json!({ "page": proposal.page.to_string(), "id": proposal.id.to_string() });
     proposals.iter().map(row).collect()
 }
 
-fn remaining_json(context: &mut Context) -> Vec<String> {
+fn remaining_problems_json(context: &mut CommandContext) -> Vec<String> {
     context.old_key_problems().iter().map(|problem| problem.advice().fact).collect()
 }
 
 /// Prints the proposals of the new key, the machines that it keeps, and what else is left.
-pub(crate) fn report(context: &mut Context, proposals: &[KeyProposal]) -> Result<()> {
+pub(crate) fn print_replacement_report(context: &mut CommandContext, proposals: &[KeyProposal]) -> Result<()> {
     for proposal in proposals {
-        let club = typed_page(&proposal.page);
+        let club = quote_page_name(&proposal.page);
         output::print(&format!("you proposed to replace your key in {club}\n"))?;
         if proposal.needs_other_machine {
             context.show_note(format!(
@@ -123,7 +123,7 @@ pub(crate) fn report(context: &mut Context, proposals: &[KeyProposal]) -> Result
         context.show_note(format!(
             "your new key keeps your other machines: {}\n\
              To vote there, run `djdns join INVITATION --recover` with the new recovery code",
-            output::clean(&kept.join(", "))
+            output::sanitize(&kept.join(", "))
         ));
     }
 
@@ -142,15 +142,15 @@ pub(crate) fn report(context: &mut Context, proposals: &[KeyProposal]) -> Result
 }
 
 /// Switches this machine to a new key whose proposal has become final. After a failure, the next command tries again.
-pub(crate) fn finish_replacements(context: &mut Context) {
+pub(crate) fn finish_replacements(context: &mut CommandContext) {
     for club in context.finish_key_replacements().unwrap_or_default() {
-        context.show_note(format!("your new key has replaced your old key in {}", typed_page(&club)));
+        context.show_note(format!("your new key has replaced your old key in {}", quote_page_name(&club)));
     }
     context.disconnect();
 }
 
 /// Reports requests to join that were not sent, and reminds a user at a terminal once to write down the recovery code.
-pub(crate) fn remind(context: &mut Context) {
+pub(crate) fn print_reminders(context: &mut CommandContext) {
     let early = copies::read_recovery_state(context).early_requests;
     let is_read = io::stderr().is_terminal() && !context.json;
     if (early.is_empty() && !is_read) || !context.daemon_runs().unwrap_or(false) {

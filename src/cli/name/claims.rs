@@ -7,16 +7,16 @@ use serde::Serialize;
 
 use crate::{
     cli::{
-        args::{self, Author},
-        context::Context,
+        args::{self, SignerArgs},
+        context::CommandContext,
         output, propose,
-        table::{Table, text},
+        table::{TextTable, text_cell},
     },
     client::{
         ClaimOptions, ClaimState, ClaimedName, FollowedName, Name, Proposal, ReleaseOptions,
         Result, Scope,
     },
-    text::{people::People, shell_word::typed_page},
+    text::{people::DisplayNames, shell_word::quote_page_name},
 };
 
 /// Claim a name, so that this machine can change it without further votes.
@@ -28,7 +28,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns name claim home.ff.ct --as demo:alice\n  djdns name claim --page homelab"
 )]
-pub(crate) struct Claim {
+pub(crate) struct ClaimCommand {
     /// A name directly below a page, such as home.ourclub
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
@@ -39,13 +39,13 @@ pub(crate) struct Claim {
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// List the names that this machine has claimed, and the addresses that they follow.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name list")]
-pub(crate) struct List {}
+pub(crate) struct ListClaimsCommand {}
 
 /// Keep the A and AAAA records of a claimed name at this machine's addresses.
 ///
@@ -55,7 +55,7 @@ pub(crate) struct List {}
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name follow nas.homelab --lan"
 )]
-pub(crate) struct Follow {
+pub(crate) struct FollowAddressCommand {
     /// A claimed name, or a name below it
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
@@ -75,7 +75,7 @@ pub(crate) struct Follow {
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name release homelab --yes"
 )]
-pub(crate) struct Release {
+pub(crate) struct ReleaseCommand {
     /// A claimed name
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
@@ -83,39 +83,39 @@ pub(crate) struct Release {
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output of a claimed name.
 #[derive(Serialize)]
-struct Row<'a> {
+struct ClaimedNameJson<'a> {
     name: String,
     page_id: String,
     key: String,
     state: ClaimState,
     proposal: Option<String>,
     petition: Option<String>,
-    followed: Vec<FollowedRow<'a>>,
+    followed: Vec<FollowedNameJson<'a>>,
     trouble: Option<&'a str>,
 }
 
 #[derive(Serialize)]
-struct FollowedRow<'a> {
+struct FollowedNameJson<'a> {
     name: String,
     scope: Scope,
     addresses: &'a [IpAddr],
     trouble: Option<&'a str>,
 }
 
-impl<'a> Row<'a> {
-    fn of(claimed: &'a ClaimedName) -> Row<'a> {
-        let followed = claimed.followed.iter().map(|followed| FollowedRow {
+impl<'a> ClaimedNameJson<'a> {
+    fn new(claimed: &'a ClaimedName) -> ClaimedNameJson<'a> {
+        let followed = claimed.followed.iter().map(|followed| FollowedNameJson {
             name: followed.name.to_string(),
             scope: followed.scope,
             addresses: &followed.addresses,
             trouble: followed.trouble.as_deref(),
         });
-        Row {
+        ClaimedNameJson {
             name: claimed.name.to_string(),
             page_id: claimed.page.to_string(),
             key: claimed.key.to_string(),
@@ -128,13 +128,13 @@ impl<'a> Row<'a> {
     }
 }
 
-impl Claim {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let name = typed_page(&self.name);
+impl ClaimCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let name = quote_page_name(&self.name);
         if self.page {
             let claimed = context.claim_page(&self.name)?;
             if context.json {
-                return output::print_json(&Row::of(&claimed));
+                return output::print_json(&ClaimedNameJson::new(&claimed));
             }
             output::print(&format!("{}\n", claimed.page))?;
             context.show_note(format!(
@@ -149,15 +149,15 @@ impl Claim {
         let proposal = claim.proposal.as_ref().map(|proposal| proposal.id);
         let petition = claim.petition.as_ref().map(|petition| petition.id);
         if context.json {
-            return output::print_json(&Row {
+            return output::print_json(&ClaimedNameJson {
                 proposal: proposal.map(|id| id.to_string()),
                 petition: petition.map(|id| id.to_string()),
-                ..Row::of(&claim.claimed)
+                ..ClaimedNameJson::new(&claim.claimed)
             });
         }
-        let parent = typed_page(self.name.parent().unwrap_or(Name::root()));
+        let parent = quote_page_name(self.name.parent().unwrap_or(Name::root()));
         if let Some(proposal) = &claim.proposal {
-            propose::show(context, &parent, proposal)?;
+            propose::print_proposal(context, &parent, proposal)?;
         }
         if let Some(id) = petition {
             output::print(&format!("{id}\n"))?;
@@ -181,51 +181,51 @@ impl Claim {
     }
 }
 
-impl List {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let List {} = self;
+impl ListClaimsCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let ListClaimsCommand {} = self;
         let names = context.claimed_names()?;
         if context.json {
-            return output::print_json(&names.iter().map(Row::of).collect::<Vec<_>>());
+            return output::print_json(&names.iter().map(ClaimedNameJson::new).collect::<Vec<_>>());
         }
         if names.is_empty() {
             context
                 .show_note("this machine has claimed no names. `djdns name claim NAME` claims a name");
             return Ok(());
         }
-        let mut table = Table::new(["NAME", "STATE", "FOLLOWS", "ADDRESSES"]);
+        let mut table = TextTable::new(["NAME", "STATE", "FOLLOWS", "ADDRESSES"]);
         let follows = |followed: &FollowedName| {
             let scope = if followed.scope == Scope::Lan { "lan" } else { "public" };
-            [text(scope), text(addresses(followed))]
+            [text_cell(scope), text_cell(format_addresses(followed))]
         };
         for claimed in &names {
             let (own, below): (Vec<_>, Vec<_>) =
                 claimed.followed.iter().partition(|followed| followed.name == claimed.name);
             let [scope, list] =
-                own.first().map_or_else(|| [text("-"), text("-")], |followed| follows(followed));
-            table.row([text(&claimed.name), text(state_words(claimed)), scope, list]);
+                own.first().map_or_else(|| [text_cell("-"), text_cell("-")], |followed| follows(followed));
+            table.add_row([text_cell(&claimed.name), text_cell(describe_claim_state(claimed)), scope, list]);
             for one in below {
                 let [scope, list] = follows(one);
-                table.row([text(&one.name), text(format!("in {}", claimed.name)), scope, list]);
+                table.add_row([text_cell(&one.name), text_cell(format!("in {}", claimed.name)), scope, list]);
             }
         }
         output::print(&table.render(context.style))?;
         for claimed in &names {
             match &claimed.trouble {
                 Some(trouble) => context.show_note(format!("warning: {trouble}")),
-                None => claimed.followed.iter().for_each(|followed| warn(context, followed)),
+                None => claimed.followed.iter().for_each(|followed| warn_of_follow_problem(context, followed)),
             }
         }
         Ok(())
     }
 }
 
-impl Follow {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl FollowAddressCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let scope = if self.lan { Scope::Lan } else { Scope::Public };
         let claimed = context.follow_name(&self.name, (!self.stop).then_some(scope))?;
         if context.json {
-            return output::print_json(&Row::of(&claimed));
+            return output::print_json(&ClaimedNameJson::new(&claimed));
         }
         let Some(followed) = claimed.followed.iter().find(|followed| followed.name == self.name) else {
             return output::print(&format!(
@@ -236,9 +236,9 @@ impl Follow {
         let which = if self.lan { "local" } else { "public" };
         let has_daemon = context.daemon_runs()?;
         let is_current = has_daemon && followed.trouble.is_none();
-        let list = if is_current { format!(": {}", addresses(followed)) } else { String::new() };
+        let list = if is_current { format!(": {}", format_addresses(followed)) } else { String::new() };
         output::print(&format!("{} follows this machine's {which} addresses{list}\n", self.name))?;
-        warn(context, followed);
+        warn_of_follow_problem(context, followed);
         if !has_daemon {
             context.show_note("note: the records are set once `djdns serve` runs");
         }
@@ -249,21 +249,21 @@ impl Follow {
     }
 }
 
-impl Release {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ReleaseCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let options = ReleaseOptions { key: self.author.key, force: self.yes };
         let release = context.release_name(&self.name, &options)?;
         if context.json {
             let proposal = release.proposal.as_ref().map(|proposal| proposal.id.to_string());
-            return output::print_json(&Row { proposal, ..Row::of(&release.released) });
+            return output::print_json(&ClaimedNameJson { proposal, ..ClaimedNameJson::new(&release.released) });
         }
         output::print(&format!("released {}\n", self.name))?;
         if let Some(proposal @ Proposal { id, .. }) = &release.proposal {
-            let parent = typed_page(self.name.parent().unwrap_or(Name::root()));
+            let parent = quote_page_name(self.name.parent().unwrap_or(Name::root()));
             context.show_note(format!(
                 "proposed {}: {}",
                 id.short(),
-                propose::tally(proposal, &People::unnamed())
+                propose::describe_proposal_state(proposal, &DisplayNames::unnamed())
             ));
             if proposal.votes_needed.is_some() {
                 context.show_note(format!(
@@ -286,7 +286,7 @@ impl Release {
     }
 }
 
-fn state_words(claimed: &ClaimedName) -> String {
+fn describe_claim_state(claimed: &ClaimedName) -> String {
     match (claimed.state, claimed.proposal) {
         (ClaimState::Granted, _) => "granted".to_owned(),
         (ClaimState::Trusted, _) => "whole page".to_owned(),
@@ -296,12 +296,12 @@ fn state_words(claimed: &ClaimedName) -> String {
     }
 }
 
-fn addresses(followed: &FollowedName) -> String {
+fn format_addresses(followed: &FollowedName) -> String {
     let texts: Vec<String> = followed.addresses.iter().map(IpAddr::to_string).collect();
     if texts.is_empty() { "none".to_owned() } else { texts.join(", ") }
 }
 
-fn warn(context: &Context, followed: &FollowedName) {
+fn warn_of_follow_problem(context: &CommandContext, followed: &FollowedName) {
     if let Some(trouble) = &followed.trouble {
         context.show_note(format!("note: {} may be out of date: {trouble}", followed.name));
     }

@@ -6,14 +6,14 @@ use serde::Serialize;
 use crate::{
     api::request::PageSelector,
     cli::{
-        args::{self, Author},
-        context::Context,
+        args::{self, SignerArgs},
+        context::CommandContext,
         output,
     },
     client::{Acceptance, Result},
     governance::operation,
     key::Signature,
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
     util::pasted,
 };
 
@@ -23,34 +23,34 @@ use crate::{
 /// only, and it is not secret. Once you are admitted and this machine has the page, it seals changes for you.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page accept ff.ct --as frank")]
-pub(crate) struct Accept {
+pub(crate) struct AcceptCommand {
     /// The page: its whole id, or its name if the page is on this machine
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 #[derive(Serialize)]
-struct Accepted {
+struct AcceptJson {
     page_id: String,
     key: String,
     acceptance: String,
 }
 
-impl Accept {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl AcceptCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let Acceptance { page, name, key: author, code } =
             context.accept_page(&self.page, self.author.key.as_deref())?;
         let called = name.map_or(self.page, |name| name.to_string());
         if context.json {
             let page_id = page.to_string();
             let key = author.to_string();
-            return output::print_json(&Accepted { page_id, key, acceptance: code });
+            return output::print_json(&AcceptJson { page_id, key, acceptance: code });
         }
         output::print(&format!("{code}\n"))?;
         context.show_note(format!("a participant of {called} proposes you with this line:"));
-        let page = typed(&called);
+        let page = shell_quote(&called);
         context
             .suggest_command(&format!("djdns propose {page} participant add {author} --acceptance {code}"));
         Ok(())
@@ -61,7 +61,7 @@ impl Accept {
 ///
 /// # Errors
 /// If the text is not an acceptance code.
-pub(crate) fn read(code: &str) -> Result<Signature, String> {
+pub(crate) fn parse_acceptance_code(code: &str) -> Result<Signature, String> {
     operation::read_acceptance(&pasted::code(code)).ok_or_else(|| {
         format!("`{code}` is not an acceptance code: expected accept:… from `djdns page accept`")
     })
@@ -76,10 +76,10 @@ mod tests {
         let signature = Signature(std::array::from_fn(|n| n as u8));
         let code = operation::write_acceptance(&signature);
         for text in pasted::tests::forms(&code) {
-            assert_eq!(read(&text).map(|read| read.0), Ok(signature.0), "{text}");
+            assert_eq!(parse_acceptance_code(&text).map(|read| read.0), Ok(signature.0), "{text}");
         }
         for wrong in ["", "accept:", &code[7..], &code[..code.len() - 2], &format!("{code}AA")] {
-            assert!(read(wrong).is_err(), "{wrong}");
+            assert!(parse_acceptance_code(wrong).is_err(), "{wrong}");
         }
     }
 }

@@ -6,8 +6,8 @@ use serde::Serialize;
 use crate::{
     api::request::PageSelector,
     cli::{
-        args::{self, Author},
-        context::Context,
+        args::{self, SignerArgs},
+        context::CommandContext,
         output,
     },
     client::{Result, links::LinkSubmission},
@@ -26,30 +26,30 @@ use crate::{
 /// Prints the id of the proposal or request.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page ask-parent ff.ct")]
-pub(crate) struct AskParent {
+pub(crate) struct AskParentCommand {
     /// The old or the new page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Asked {
+struct AskParentJson {
     id: String,
     /// False for a request.
     is_proposal: bool,
 }
 
-impl AskParent {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl AskParentCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let asked = context.request_parent_link_update(&self.page, self.author.key.as_deref())?;
         let id = asked.id().to_string();
 
         if context.json {
             let is_proposal = matches!(asked, LinkSubmission::Proposed(_));
-            return output::print_json(&Asked { id, is_proposal });
+            return output::print_json(&AskParentJson { id, is_proposal });
         }
         output::print(&format!("{id}\n"))
     }

@@ -7,7 +7,7 @@ use clap::Args;
 use super::visit;
 use crate::{
     api::report::{Carried, PageSummary, states::CarryOutcome},
-    cli::{anchor, context::Context, output, zone},
+    cli::{anchor, context::CommandContext, output, zone},
     client::{
         ClientError, Result,
         bundle::{import_incremental_bundle, check_page_id},
@@ -18,7 +18,7 @@ use crate::{
     governance::increment::IncrementalBundle,
     id::Id,
     page::{bundle, name::Name},
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
     util::plural::counted,
 };
 
@@ -35,7 +35,7 @@ use crate::{
 /// says whose machine the file should visit next. In this way a club decides without any network.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page carry ct.bundle")]
-pub(crate) struct Carry {
+pub(crate) struct ImportBundleCommand {
     /// The file; `-` is standard input
     file: PathBuf,
     /// Also trust the page for its name, in place of the page that the name comes from now
@@ -46,10 +46,10 @@ pub(crate) struct Carry {
     id: Option<Id>,
 }
 
-impl Carry {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ImportBundleCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         context.allow_creating_data_dir();
-        let Some(bytes) = zone::read_if(&self.file, bundle::is_bundle)? else {
+        let Some(bytes) = zone::read_if_header_matches(&self.file, bundle::is_bundle)? else {
             if self.file.as_os_str() == "-" {
                 return Err(ClientError::refused(
                     "standard input is not a bundle\nIf noise has damaged its beginning, ask for the same file again",
@@ -74,30 +74,30 @@ impl Carry {
             return visit::report_import(context, &report, &self.file);
         }
         if tree_file::is_tree_file(&bytes) {
-            return carry_tree(context, &bytes, self.replace);
+            return import_tree(context, &bytes, self.replace);
         }
 
         let mut carried = crate::client::bundle::import_bundle(context, &bytes, |_| Ok(()))?;
         if !self.replace || CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
-            return report(context, &carried);
+            return print_import_result(context, &carried);
         }
-        let (name, page) = name_and_id(&carried.page)?;
+        let (name, page) = parse_name_and_id(&carried.page)?;
         let anchor = NewAnchor { name: &name, page, replaces: true };
         let trusted = anchor.trust(context)?;
         carried.page = context.page_report(&page.to_string())?.summary;
-        report(context, &carried)?;
-        if context.json { Ok(()) } else { anchor::report(context, &trusted) }
+        print_import_result(context, &carried)?;
+        if context.json { Ok(()) } else { anchor::print_trusted_page(context, &trusted) }
     }
 }
 
-fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> {
+fn import_tree(context: &mut CommandContext, file: &[u8], replaces: bool) -> Result<()> {
     let tree = tree_file::import_tree(context, file)?;
     if context.json {
         output::print_json(&tree)?;
     } else {
         for carried in &tree.pages {
             let is_new = CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::New);
-            let line = sentence(carried)
+            let line = describe_import_outcome(carried)
                 .filter(|_| !is_new)
                 .unwrap_or_else(|| format!("{} is added", carried.page.name));
             output::print(&(line + "\n"))?;
@@ -113,10 +113,10 @@ fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> 
 
     if let Some(top) = tree.pages.first() {
         if replaces {
-            let (name, page) = name_and_id(&top.page)?;
+            let (name, page) = parse_name_and_id(&top.page)?;
             NewAnchor { name: &name, page, replaces }.trust(context)?;
-        } else if let Some(hint) = hint(&top.page) {
-            let hint = rivalry(context, &top.page).unwrap_or(hint);
+        } else if let Some(hint) = suggest_link_commands(&top.page) {
+            let hint = describe_replaced_page(context, &top.page).unwrap_or(hint);
             context.show_note(hint);
         }
     }
@@ -132,21 +132,21 @@ fn carry_tree(context: &mut Context, file: &[u8], replaces: bool) -> Result<()> 
     )))
 }
 
-fn name_and_id(page: &PageSummary) -> Result<(Name, Id)> {
+fn parse_name_and_id(page: &PageSummary) -> Result<(Name, Id)> {
     let name = Name::parse(&page.name).map_err(ClientError::refused)?;
     Ok((name, Id::from_hex(&page.page_id).ok_or(ClientError::UnexpectedResponse)?))
 }
 
 /// The comparison with the page in use, if the imported page would replace one.
-fn rivalry(context: &mut Context, imported: &PageSummary) -> Option<String> {
-    let (name, page) = name_and_id(imported).ok()?;
+fn describe_replaced_page(context: &mut CommandContext, imported: &PageSummary) -> Option<String> {
+    let (name, page) = parse_name_and_id(imported).ok()?;
     let anchor = NewAnchor { name: &name, page, replaces: false };
     // The import has succeeded, with or without a comparison.
     let comparison = anchor.compare_with_current(context).ok()?.filter(|comparison| comparison.needs_consent)?;
     Some(format!(
         "{}\nThe page in use stays in use.\nTo replace it: djdns page join {} {page}",
         anchor.describe_comparison(context, &comparison),
-        typed(&name)
+        shell_quote(&name)
     ))
 }
 
@@ -154,24 +154,24 @@ fn rivalry(context: &mut Context, imported: &PageSummary) -> Option<String> {
 ///
 /// # Errors
 /// When the bundle contradicts the page on this machine.
-pub(crate) fn report(context: &mut Context, carried: &Carried) -> Result<()> {
+pub(crate) fn print_import_result(context: &mut CommandContext, carried: &Carried) -> Result<()> {
     if context.json {
         output::print_json(carried)?;
-    } else if let Some(sentence) = sentence(carried) {
+    } else if let Some(sentence) = describe_import_outcome(carried) {
         output::print(&(sentence + "\n"))?;
     }
     let outcome = CarryOutcome::parse(&carried.outcome);
     if outcome == Some(CarryOutcome::Fork) {
-        return Err(ClientError::refused(contradiction(carried)));
+        return Err(ClientError::refused(describe_history_conflict(carried)));
     }
-    if let Some(hint) = hint(&carried.page).filter(|_| outcome == Some(CarryOutcome::New)) {
-        let hint = rivalry(context, &carried.page).unwrap_or(hint);
+    if let Some(hint) = suggest_link_commands(&carried.page).filter(|_| outcome == Some(CarryOutcome::New)) {
+        let hint = describe_replaced_page(context, &carried.page).unwrap_or(hint);
         context.show_note(hint);
     }
     Ok(())
 }
 
-fn sentence(carried: &Carried) -> Option<String> {
+fn describe_import_outcome(carried: &Carried) -> Option<String> {
     let Carried { page, statements, seals, brought, .. } = carried;
     let name = &page.name;
     Some(match CarryOutcome::parse(&carried.outcome)? {
@@ -187,7 +187,7 @@ fn sentence(carried: &Carried) -> Option<String> {
     })
 }
 
-fn contradiction(carried: &Carried) -> String {
+fn describe_history_conflict(carried: &Carried) -> String {
     format!(
         "the bundle has another history of {} than this machine\n\
          The page is unchanged, and the history from the bundle is kept as evidence.\n\
@@ -197,9 +197,9 @@ fn contradiction(carried: &Carried) -> String {
 }
 
 /// The commands that make an unlinked page resolve.
-fn hint(page: &PageSummary) -> Option<String> {
+fn suggest_link_commands(page: &PageSummary) -> Option<String> {
     let PageSummary { name, page_id, linked: false, .. } = page else { return None };
-    let typed = |name: &str| typed(if name == "." { "." } else { name.trim_end_matches('.') });
+    let typed = |name: &str| shell_quote(if name == "." { "." } else { name.trim_end_matches('.') });
     let join = format!("djdns page join {} {page_id}", typed(name));
     let above = Name::parse(name).ok().and_then(|name| {
         let above = name.parent()?;
@@ -227,7 +227,7 @@ mod tests {
     #[test]
     fn the_result_of_an_import_is_one_sentence() {
         let check = |carried: Carried, expect: Option<&str>| {
-            assert_eq!(sentence(&carried).as_deref(), expect, "{carried:?}");
+            assert_eq!(describe_import_outcome(&carried).as_deref(), expect, "{carried:?}");
         };
         check(carried("new", 5, 2, 2), Some("5f0c"));
         check(carried("newer", 5, 1, 2), Some("ct. is updated with 6 new statements"));
@@ -237,14 +237,14 @@ mod tests {
         let same = "nothing is new: ct. already has all of this bundle";
         check(carried("nothing", 0, 0, 2), Some(same));
         check(carried("fork", 0, 0, 2), None);
-        assert!(contradiction(&carried("fork", 0, 0, 2)).contains("another history of ct."));
+        assert!(describe_history_conflict(&carried("fork", 0, 0, 2)).contains("another history of ct."));
     }
 
     #[test]
     fn an_unlinked_page_comes_with_a_hint() {
         let check = |name: &str, linked: bool, expect: Option<&str>| {
             let page = PageSummary { linked, ..PageSummary::example(name) };
-            assert_eq!(hint(&page).as_deref(), expect, "{name}");
+            assert_eq!(suggest_link_commands(&page).as_deref(), expect, "{name}");
         };
         let begin = "its names do not resolve yet\nTo use it on this machine: ";
         check("a.ct.", true, None);

@@ -5,9 +5,9 @@ use serde_json::json;
 
 use crate::{
     api::{carry_over::PageBoundItem, request::PageSelector},
-    cli::{args, context::Context, output},
+    cli::{args, context::CommandContext, output},
     client::Result,
-    text::carry_over::noun,
+    text::carry_over::describe_bound_item,
 };
 
 /// Move this machine's services and agents to a page's successor.
@@ -19,7 +19,7 @@ use crate::{
 /// going back. `djdns status` prints it when it is needed.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page carry-over 3fa2c1d0 ff.ct")]
-pub(crate) struct CarryOver {
+pub(crate) struct CarryOverCommand {
     /// The replaced page: the first digits of its id, or its name after a renaming
     #[arg(value_name = "OLD", value_parser = args::parse_page_selector)]
     old: PageSelector,
@@ -28,12 +28,12 @@ pub(crate) struct CarryOver {
     new: PageSelector,
 }
 
-impl CarryOver {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl CarryOverCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let carried = context.carry_over_by_name(&self.old, &self.new)?;
 
         if context.json {
-            let nouns = |bindings: &[PageBoundItem]| bindings.iter().map(noun).collect::<Vec<_>>();
+            let nouns = |bindings: &[PageBoundItem]| bindings.iter().map(describe_bound_item).collect::<Vec<_>>();
             return output::print_json(&json!({
                 "old": carried.pages.old.id.to_string(),
                 "new": carried.pages.new.id.to_string(),

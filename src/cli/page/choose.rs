@@ -4,10 +4,10 @@ use clap::Args;
 
 use crate::{
     api::{report::Chosen, request::PageSelector},
-    cli::{args, context::Context, output},
+    cli::{args, context::CommandContext, output},
     client::{Result, pages::known_seal},
     governance::known_seal::{KnownSealAgreement, KnownSeal},
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
 };
 
 /// Decide between two histories of a page.
@@ -38,7 +38,7 @@ use crate::{
 /// public domain, transfer the zone again there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page choose ff.ct 3fa2c1")]
-pub(crate) struct Choose {
+pub(crate) struct ChooseHistoryCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -56,7 +56,7 @@ enum SealArgument {
 fn parse_seal(text: &str) -> Result<SealArgument, String> {
     match args::parse_id_prefix(text) {
         Err(_) if text.contains(':') => {
-            args::known_seal(text).map(SealArgument::Known).map_err(|error| error.to_string())
+            args::parse_known_seal(text).map(SealArgument::Known).map_err(|error| error.to_string())
         }
         digits => digits.map(SealArgument::OfFork),
     }
@@ -64,17 +64,17 @@ fn parse_seal(text: &str) -> Result<SealArgument, String> {
 
 /// The JSON output for a known seal.
 #[derive(serde::Serialize)]
-struct ChosenKnownSeal {
+struct KnownSealChoiceJson {
     known_seal: String,
     /// Whether the stored history was deleted.
     replaced: bool,
 }
 
-fn choose_known(context: &mut Context, page: &str, known: KnownSeal) -> Result<()> {
+fn choose_by_known_seal(context: &mut CommandContext, page: &str, known: KnownSeal) -> Result<()> {
     let before = known_seal::choose_history(context, page, known)?;
     let replaced = before.as_ref().is_some_and(|copy| copy.agreement != KnownSealAgreement::Agrees);
     if context.json {
-        return output::print_json(&ChosenKnownSeal { known_seal: known.to_string(), replaced });
+        return output::print_json(&KnownSealChoiceJson { known_seal: known.to_string(), replaced });
     }
 
     output::print(&match before {
@@ -86,18 +86,18 @@ fn choose_known(context: &mut Context, page: &str, known: KnownSeal) -> Result<(
     })
 }
 
-impl Choose {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ChooseHistoryCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let chosen = match &self.seal {
             SealArgument::OfFork(digits) => context.choose_fork_with_report(&self.page, digits)?,
-            SealArgument::Known(known) => return choose_known(context, &self.page, *known),
+            SealArgument::Known(known) => return choose_by_known_seal(context, &self.page, *known),
         };
         if context.json {
             output::print_json(&chosen)?;
         } else {
-            output::print(&(sentence(&chosen) + "\n"))?;
+            output::print(&(describe_choice(&chosen) + "\n"))?;
         }
-        if let Some(hint) = hint(&chosen) {
+        if let Some(hint) = suggest_next_step(&chosen) {
             context.show_note(hint);
         }
         Ok(())
@@ -105,7 +105,7 @@ impl Choose {
 }
 
 /// The result for the page, in a sentence.
-fn sentence(Chosen { page, at, gone }: &Chosen) -> String {
+fn describe_choice(Chosen { page, at, gone }: &Chosen) -> String {
     let name = &page.name;
     let seal = at.seal.get(..12).unwrap_or(&at.seal);
     match gone {
@@ -120,10 +120,10 @@ fn sentence(Chosen { page, at, gone }: &Chosen) -> String {
 }
 
 /// The user's next step, if there is one.
-fn hint(Chosen { page, at, .. }: &Chosen) -> Option<String> {
+fn suggest_next_step(Chosen { page, at, .. }: &Chosen) -> Option<String> {
     if page.forked.is_some() {
         let name = &page.name;
-        let page = typed(&page.name);
+        let page = shell_quote(&page.name);
         return Some(format!("{name} has another fork: see `djdns page history {page}`"));
     }
     (page.height < at.height).then(|| {
@@ -144,8 +144,8 @@ mod tests {
                 let page = PageSummary { height, forked, ..PageSummary::example("ff.ct.") };
                 let at = Decided { height: 5, seal: "ab".repeat(32) };
                 let chosen = Chosen { page, at, gone };
-                assert!(sentence(&chosen).contains(said), "{}", sentence(&chosen));
-                let hint = hint(&chosen);
+                assert!(describe_choice(&chosen).contains(said), "{}", describe_choice(&chosen));
+                let hint = suggest_next_step(&chosen);
                 assert_eq!(hint.is_some(), hinted.is_some(), "{hint:?}");
                 assert!(hint.is_none_or(|hint| hint.contains(hinted.unwrap_or_default())));
             };

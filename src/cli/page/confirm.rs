@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::{
     api::request::PageSelector,
-    cli::{args, context::Context, output},
+    cli::{args, context::CommandContext, output},
     client::Result,
 };
 
@@ -20,7 +20,7 @@ use crate::{
 /// `djdns status` names. Only --accept-fork-risk ends that wait.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page confirm ff.ct")]
-pub(crate) struct Confirm {
+pub(crate) struct ConfirmCurrentCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -31,18 +31,18 @@ pub(crate) struct Confirm {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Confirmed {
+struct PageConfirmJson {
     was_waiting: bool,
 }
 
-impl Confirm {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ConfirmCurrentCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let was_waiting = match self.accept_fork_risk {
             true => context.accept_fork_risk(&self.page)?,
             false => context.confirm_page(&self.page)?,
         };
         if context.json {
-            return output::print_json(&Confirmed { was_waiting });
+            return output::print_json(&PageConfirmJson { was_waiting });
         }
 
         output::print(match (self.accept_fork_risk, was_waiting) {

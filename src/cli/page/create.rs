@@ -11,10 +11,10 @@ use serde::Serialize;
 use crate::{
     api::{report::PageSummary, request::PageSelector},
     cli::{
-        args::{self, Author},
-        context::Context,
+        args::{self, SignerArgs},
+        context::CommandContext,
         input,
-        output::{self, clean},
+        output::{self, sanitize},
         zone,
     },
     client::{
@@ -27,7 +27,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
-    text::shell_word::{typed, typed_page},
+    text::shell_word::{shell_quote, quote_page_name},
     util::plural::{agree, counted},
 };
 
@@ -48,7 +48,7 @@ use crate::{
                   bob=2\n  djdns page create friends.ct --participant alice --zone friends.zone \
                   --parent ct --as alice\n  djdns page create ourtown --participants members.csv"
 )]
-pub(crate) struct Create {
+pub(crate) struct CreatePageCommand {
     /// The page's name
     #[arg(value_parser = args::parse_name)]
     name: Name,
@@ -62,18 +62,18 @@ pub(crate) struct Create {
     #[arg(long, value_name = "FILE")]
     zone: Option<PathBuf>,
     /// A parameter, such as seal_interval=5m; `djdns page show --help` explains them; may be repeated
-    #[arg(long, value_name = "NAME=VALUE", value_parser = args::assignment)]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = args::parse_assignment)]
     param: Vec<(String, String)>,
     /// The parent page, in which the link is proposed
     #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector)]
     parent: Option<PageSelector>,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output of `page create`.
 #[derive(Serialize)]
-struct Created {
+struct CreatePageJson {
     #[serde(flatten)]
     page: PageSummary,
     /// Lost keys, and participants who lie together, that the page survives.
@@ -86,15 +86,15 @@ struct Created {
     link: Option<String>,
 }
 
-impl Create {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl CreatePageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         context.allow_creating_data_dir();
         if self.parent.is_none() && self.author.key.is_some() {
             context.show_note("note: --as has no effect without --parent");
         }
         let mut new = NewPage::new(self.name.clone());
-        new.parameters = parameters(&self.param)?;
-        new.participants = participants(context, &self.participant)?;
+        new.parameters = parse_parameters(&self.param)?;
+        new.participants = resolve_participants(context, &self.participant)?;
         if let Some(file) = &self.participants {
             new.participants.extend(read_founders(context, file)?);
         }
@@ -107,16 +107,16 @@ impl Create {
             context.show_note(format!(
                 "{} is founded with {} and {}\n{}",
                 page.name,
-                entries(page.entries),
+                format_entry_count(page.entries),
                 counted(page.participants, "participant"),
                 survival.describe()
             ));
         }
         let summary = context.json.then(|| context.new_page_summary(&page)).transpose()?;
-        let link = link(context, &self.name, page.id, self.parent, &self.author)?;
+        let link = propose_or_suggest_link(context, &self.name, page.id, self.parent, &self.author)?;
         if let Some(page) = summary {
             let Survival { track1, track2 } = survival;
-            let created = Created {
+            let created = CreatePageJson {
                 page,
                 survives_track1: track1.absent,
                 survives_track2: track2.absent,
@@ -132,11 +132,11 @@ impl Create {
 }
 
 /// A number of entries, in words.
-pub(crate) fn entries(count: usize) -> String {
+pub(crate) fn format_entry_count(count: usize) -> String {
     format!("{count} {}", agree(count, "entry", "entries"))
 }
 
-fn parameters(given: &[(String, String)]) -> Result<Parameters> {
+fn parse_parameters(given: &[(String, String)]) -> Result<Parameters> {
     let mut parameters = Parameters::default();
     for (name, value) in given {
         parameters.set(name, value).map_err(ClientError::invalid)?;
@@ -145,7 +145,7 @@ fn parameters(given: &[(String, String)]) -> Result<Parameters> {
     Ok(parameters)
 }
 
-fn participants(context: &mut Context, given: &[(String, u32)]) -> Result<Vec<(PublicKey, u32)>> {
+fn resolve_participants(context: &mut CommandContext, given: &[(String, u32)]) -> Result<Vec<(PublicKey, u32)>> {
     let mut participants: Vec<(PublicKey, u32)> = Vec::new();
     let mut seen = HashSet::new();
     for (key, power) in given {
@@ -167,14 +167,14 @@ fn participants(context: &mut Context, given: &[(String, u32)]) -> Result<Vec<(P
 /// The bytes of a file of founders (choice: a million rows with a key, a power and some other columns).
 const FOUNDERS_BYTES_MAX: u64 = 256 << 20;
 
-fn read_founders(context: &Context, file: &Path) -> Result<Vec<(PublicKey, u32)>> {
+fn read_founders(context: &CommandContext, file: &Path) -> Result<Vec<(PublicKey, u32)>> {
     let limit = InputLimit {
         bytes: FOUNDERS_BYTES_MAX,
         of: "a list of participants",
         remedy: "Keep only the columns of keys and powers",
     };
     let founders = founders::parse_founders(&input::read(file, limit)?).map_err(|refusal| {
-        ClientError::invalid(format!("nothing was founded: {}", clean(&refusal.to_string())))
+        ClientError::invalid(format!("nothing was founded: {}", sanitize(&refusal.to_string())))
     })?;
 
     for warning in &founders.warnings {
@@ -197,24 +197,24 @@ fn read_founders(context: &Context, file: &Path) -> Result<Vec<(PublicKey, u32)>
 ///
 /// # Errors
 /// When the daemon cannot be asked.
-pub(crate) fn link(
-    context: &mut Context,
+pub(crate) fn propose_or_suggest_link(
+    context: &mut CommandContext,
     name: &Name,
     page: Id,
     parent: Option<PageSelector>,
-    author: &Author,
+    author: &SignerArgs,
 ) -> Result<Option<String>> {
     let Some(above) = name.parent() else {
         context.show_note(format!("to use it as your root page: djdns page join . {page}"));
         return Ok(None);
     };
-    let label = typed(name.relative_to(&above).map(|owner| owner.to_string()).unwrap_or_default());
+    let label = shell_quote(name.relative_to(&above).map(|owner| owner.to_string()).unwrap_or_default());
     let by_command = |command: &str, parent: &str| {
-        format!("djdns {command} {} link {label} {page}", typed_page(parent))
+        format!("djdns {command} {} link {label} {page}", quote_page_name(parent))
     };
     let by_hand = |parent: &str| by_command("propose", parent);
     let Some(parent) = parent else {
-        let name = typed_page(name);
+        let name = quote_page_name(name);
         context.show_note(format!("to use it on this machine: djdns page join {name} {page}"));
         let above = above.to_string();
         if lookup::list_all_pages(context)?.iter().any(|page| page.name == above) {
@@ -244,11 +244,11 @@ pub(crate) fn link(
 }
 
 fn propose_link(
-    context: &mut Context,
+    context: &mut CommandContext,
     parent: &str,
     name: &Name,
     page: Id,
-    author: &Author,
+    author: &SignerArgs,
 ) -> Result<String> {
     let key = signing::unlock_signer(context, author.key.as_deref())?;
     let draft = signing::fetch_draft_unchecked(context, parent, &key.public(), Vec::new(), 0)?;
@@ -271,7 +271,7 @@ mod tests {
         let check = |given: &[(&str, &str)], expect: bool| {
             let given: Vec<(String, String)> =
                 given.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
-            match parameters(&given) {
+            match parse_parameters(&given) {
                 Ok(_) => assert!(expect, "{given:?}"),
                 Err(error) => {
                     assert_eq!((output::exit_code(&error), expect), (2, false), "{given:?}");

@@ -7,7 +7,7 @@ use clap::{Args, ValueEnum, builder::ArgPredicate};
 use super::visit;
 use crate::{
     api::request::PageSelector,
-    cli::{args, context::Context, out::Out},
+    cli::{args, context::CommandContext, out::OutputDestination},
     client::{ClientError, ExportFormat, ExportOptions, Result, bundle, tree_file},
 };
 
@@ -28,7 +28,7 @@ use crate::{
                   --format bundle -o ff.ct.bundle\n  djdns page export ff.ct --height 41 -o before.zone\n  \
                   djdns page export ff.ct --since 0 -o news.bundle"
 )]
-pub(crate) struct Export {
+pub(crate) struct ExportPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -66,8 +66,8 @@ enum Format {
     Json,
 }
 
-impl Export {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ExportPageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let format = match if context.json { Format::Json } else { self.format } {
             Format::Zone => ExportFormat::Zone,
             Format::Bundle => ExportFormat::Bundle,
@@ -84,7 +84,7 @@ impl Export {
         if self.since.is_some() && format != ExportFormat::Bundle {
             return Err(ClientError::invalid("--since writes a bundle. Omit --format and --json"));
         }
-        let mut out = Out::open(self.output.as_deref())?;
+        let mut out = OutputDestination::open(self.output.as_deref())?;
         if matches!(format, ExportFormat::Bundle | ExportFormat::Snapshot) && out.is_terminal() {
             return Err(ClientError::refused(
                 "a bundle is binary and cannot be shown on a terminal\nWrite it to a file with `-o FILE`",

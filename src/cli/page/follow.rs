@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 
 use crate::{
     api::{report::Following, request::PageSelector},
-    cli::{args, context::Context, output},
+    cli::{args, context::CommandContext, output},
     client::{FollowOptions, Result, text::abbreviate_id},
     sync::Pace,
 };
@@ -14,7 +14,7 @@ use crate::{
 /// The options that apply to one page, and not to a tree.
 const PAGE_OPTIONS: [&str; 5] = ["pace", "max_rate", "announcing", "copy", "history"];
 
-const IGNORED: &str = "ignored: this node signs the page's seals, so it updates live";
+const SETTING_IGNORED_NOTE: &str = "ignored: this node signs the page's seals, so it updates live";
 
 /// Set how often this machine updates its copy of a page, or show it.
 ///
@@ -25,7 +25,7 @@ const IGNORED: &str = "ignored: this node signs the page's seals, so it updates 
 #[command(
     after_help = "EXAMPLE\n  djdns page follow music.ct\n  djdns page follow music.ct --every 6h --max-size 500M\n  djdns page follow ct --tree --max-size 2G"
 )]
-pub(crate) struct Follow {
+pub(crate) struct FollowPageCommand {
     /// The page: its name, or the first digits of its id; all digits if it is not on this machine yet
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -60,7 +60,7 @@ pub(crate) struct Follow {
     whole: bool,
     /// How much of the page's history this machine keeps
     #[arg(long, value_name = "H")]
-    history: Option<History>,
+    history: Option<HistoryRetentionArg>,
     /// Also keep every page below this page, now and later, and serve them to other readers. --max-size then limits the whole
     /// tree, by default to 1G
     #[arg(long, conflicts_with_all = PAGE_OPTIONS)]
@@ -77,7 +77,7 @@ pub(crate) struct Follow {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum History {
+enum HistoryRetentionArg {
     /// Keep every change
     Whole,
     /// Delete old changes from time to time. The names stay as they are
@@ -86,8 +86,8 @@ enum History {
     Auto,
 }
 
-impl Follow {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl FollowPageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.reverse_names || self.no_reverse_names {
             context.set_reverse_names(&self.page, self.reverse_names)?;
             let state = if self.reverse_names { "used" } else { "not used" };
@@ -115,7 +115,7 @@ impl Follow {
         };
         let (following, copy) = context.follow_with_report(&self.page, &options)?;
         if let Some(history) = self.history {
-            let is_whole = (history != History::Auto).then_some(history == History::Whole);
+            let is_whole = (history != HistoryRetentionArg::Auto).then_some(history == HistoryRetentionArg::Whole);
             let part = if context.keep_history(&self.page, is_whole)? { "whole" } else { "recent" };
             context.show_note(format!("this node keeps the page's {part} history"));
         }
@@ -124,7 +124,7 @@ impl Follow {
             && context.page_report(&following.page_id).is_ok_and(|report| report.own_seats > 0);
         if context.json {
             if is_signer {
-                context.warn(format!("the pace is {IGNORED}"));
+                context.warn(format!("the pace is {SETTING_IGNORED_NOTE}"));
             }
             copy.into_iter().for_each(|words| context.show_note(format!("this node keeps {words}")));
             return output::print_json(&following);
@@ -133,21 +133,21 @@ impl Follow {
         let page =
             name.map_or_else(|| format!("the page {}", abbreviate_id(&following.page_id)), str::to_owned);
         if let Some(words) = copy {
-            output::print(&format!("{page}: this node keeps {}\n", output::clean(&words)))?;
+            output::print(&format!("{page}: this node keeps {}\n", output::sanitize(&words)))?;
         }
-        output::print(&format!("{page}: updates {}\n", words(&following, is_signer)))
+        output::print(&format!("{page}: updates {}\n", describe_follow_settings(&following, is_signer)))
     }
 }
 
-/// The settings of [`Follow`] in a few words, after "updates". `is_signer`: this node signs the page's seals.
-pub(crate) fn words(following: &Following, is_signer: bool) -> String {
+/// The settings of [`FollowPageCommand`] in a few words, after "updates". `is_signer`: this node signs the page's seals.
+pub(crate) fn describe_follow_settings(following: &Following, is_signer: bool) -> String {
     let mut words = match following.pace() {
         Pace::Live => "live, as soon as the page changes".to_owned(),
         Pace::Paused => "paused".to_owned(),
         Pace::Every(every) => format!("every {}", args::format_duration(every.as_secs())),
     };
     if is_signer && following.pace() != Pace::Live {
-        words += &format!(" ({IGNORED})");
+        words += &format!(" ({SETTING_IGNORED_NOTE})");
     }
     if let Some(limit) = following.bytes_max {
         words += &format!("; up to a size of {}", args::size_words(limit));

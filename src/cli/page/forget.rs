@@ -4,9 +4,9 @@ use clap::Args;
 
 use crate::{
     api::{report::Forgotten, request::PageSelector},
-    cli::{args, context::Context, output},
+    cli::{args, context::CommandContext, output},
     client::{ForgetOptions, Result},
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
 };
 
 /// Delete a page from this machine.
@@ -19,7 +19,7 @@ use crate::{
 /// needs --yes.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page forget music.ct")]
-pub(crate) struct Forget {
+pub(crate) struct ForgetPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -31,16 +31,16 @@ pub(crate) struct Forget {
     yes: bool,
 }
 
-impl Forget {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ForgetPageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let options = ForgetOptions { untrust: self.untrust, force: self.yes };
         let forgotten = context.forget_with_report(&self.page, &options)?;
         if context.json {
             output::print_json(&forgotten)?;
         } else {
-            output::print(&deleted(&forgotten))?;
+            output::print(&describe_deleted_page(&forgotten))?;
         }
-        if let Some(warning) = warning(&forgotten) {
+        if let Some(warning) = describe_unresolvable_names(&forgotten) {
             context.show_note(warning);
         }
         Ok(())
@@ -48,7 +48,7 @@ impl Forget {
 }
 
 /// The deleted page, in a line.
-fn deleted(forgotten: &Forgotten) -> String {
+fn describe_deleted_page(forgotten: &Forgotten) -> String {
     let Forgotten { name, page_id, .. } = forgotten;
     match (name, forgotten.unfinished) {
         (Some(name), false) => format!("{name} ({page_id}) is deleted\n"),
@@ -59,7 +59,7 @@ fn deleted(forgotten: &Forgotten) -> String {
 }
 
 /// A warning about names that do not resolve without the deleted page.
-fn warning(forgotten: &Forgotten) -> Option<String> {
+fn describe_unresolvable_names(forgotten: &Forgotten) -> Option<String> {
     let back = match forgotten.demonstration {
         false => "The page is fetched again from a node that has it",
         true => "A demonstration page is created again only in a new data directory (`--data-dir`)",
@@ -70,7 +70,7 @@ fn warning(forgotten: &Forgotten) -> Option<String> {
              {back}.\n\
              To stop trusting the page: `djdns page forget {0} --untrust`\n\
              To trust another page: `djdns page join {0} PAGE-ID`",
-            typed(trusted)
+            shell_quote(trusted)
         ));
     }
     let name = forgotten.name.as_ref().filter(|_| forgotten.linked)?;
@@ -95,7 +95,7 @@ mod tests {
                 demonstration,
                 unfinished: false,
             };
-            let warning = warning(&forgotten);
+            let warning = describe_unresolvable_names(&forgotten);
             assert_eq!(warning.is_some(), expect.is_some());
             assert!(expect.is_none_or(|expect| warning.unwrap_or_default().contains(expect)));
         };
@@ -118,8 +118,8 @@ mod tests {
                 demonstration: false,
                 unfinished,
             };
-            assert!(deleted(&forgotten).starts_with(expect), "{forgotten:?}");
-            let is_fetched = warning(&forgotten).is_some_and(|said| said.contains("fetched again"));
+            assert!(describe_deleted_page(&forgotten).starts_with(expect), "{forgotten:?}");
+            let is_fetched = describe_unresolvable_names(&forgotten).is_some_and(|said| said.contains("fetched again"));
             assert_eq!(is_fetched, name.is_some());
         };
         check(Some("ct."), false, "ct. (5f0c) is deleted");

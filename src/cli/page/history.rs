@@ -16,11 +16,11 @@ use crate::{
     },
     cli::{
         args,
-        context::Context,
-        output::{self, Paint, Style, clean},
-        proposals::{cards::Cards, diff_line, single},
+        context::CommandContext,
+        output::{self, TextColor, TerminalStyle, sanitize},
+        proposals::{cards::TerminalCardRenderer, render_diff_line, single},
         sentences,
-        table::{Table, text},
+        table::{TextTable, text_cell},
     },
     client::{
         HistoryOptions, Result, attendance, pages::history::HistoryPager, review::ReviewsById,
@@ -28,7 +28,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    text::{plain_text::one_line, review::standing},
+    text::{plain_text::join_lines, review::standing},
     util::{
         collect::CollectTree as _,
         plural::{agree, counted, joined},
@@ -42,7 +42,7 @@ use crate::{
 /// event. A seal there is the signed record that makes changes final; its height is its number.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page history ff.ct --diff --limit 20")]
-pub(crate) struct History {
+pub(crate) struct HistoryCommand {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -54,8 +54,8 @@ pub(crate) struct History {
     limit: Option<usize>,
 }
 
-impl History {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl HistoryCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(place) = context.named_proposal(&self.page, None)? {
             return single::show(context, &place);
         }
@@ -69,20 +69,20 @@ impl History {
             return output::print_json(&Vec::from_iter(events.into_iter().map(Event::from)));
         }
 
-        let mut listing = Listing::new(&self.page, context.style);
-        let is_short = context.listing() == attendance::MemberListLength::Short;
-        let mut render = |context: &mut Context, mut events: Vec<HistoryRow>, is_last: bool| {
+        let mut listing = HistoryRenderer::new(&self.page, context.style);
+        let is_short = context.list_length() == attendance::MemberListLength::Short;
+        let mut render = |context: &mut CommandContext, mut events: Vec<HistoryRow>, is_last: bool| {
             if context.details {
-                return listing.table(context, &events);
+                return listing.render_table(context, &events);
             }
             let mut unlisted = HashMap::new();
             if is_short {
-                unlisted = listing.drop_settings(&mut events);
+                unlisted = listing.collapse_member_settings(&mut events);
             }
 
-            let mut out = listing.cards(context, &events, &unlisted);
+            let mut out = listing.render_cards(context, &events, &unlisted);
             if is_last {
-                out += &more_settings(listing.settings_in_a_row.saturating_sub(SETTINGS_SHOWN));
+                out += &describe_omitted_settings(listing.settings_in_a_row.saturating_sub(SETTINGS_IN_A_ROW_MAX));
             }
             Ok(out)
         };
@@ -103,7 +103,7 @@ impl History {
 }
 
 /// The keys that these events and their cards name.
-fn mentioned(events: &[HistoryRow], cards: &EventCards) -> BTreeSet<String> {
+fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet<String> {
     let mut keys: BTreeSet<&PublicKey> =
         events.iter().flat_map(|event| &event.author).collect_tree();
     for seal in events.iter().flat_map(|event| &event.seal) {
@@ -113,14 +113,14 @@ fn mentioned(events: &[HistoryRow], cards: &EventCards) -> BTreeSet<String> {
         }
     }
 
-    let on_cards = cards.cards.iter().flat_map(|(_, review)| review.people()).map(str::to_owned);
+    let on_cards = cards.cards.iter().flat_map(|(_, review)| review.mentioned_keys()).map(str::to_owned);
     keys.into_iter().map(PublicKey::to_string).chain(on_cards).collect_tree()
 }
 
 /// Renders the parts of a history as cards, or with `--details` as rows of one table.
-struct Listing<'a> {
+struct HistoryRenderer<'a> {
     page: &'a str,
-    style: Style,
+    style: TerminalStyle,
     /// The proposals and settings that have had their card.
     shown: HashSet<Id>,
     /// The settings of members since the last other event.
@@ -131,9 +131,9 @@ struct Listing<'a> {
     widest: Option<[String; 5]>,
 }
 
-impl<'a> Listing<'a> {
-    fn new(page: &'a str, style: Style) -> Listing<'a> {
-        Listing {
+impl<'a> HistoryRenderer<'a> {
+    fn new(page: &'a str, style: TerminalStyle) -> HistoryRenderer<'a> {
+        HistoryRenderer {
             page,
             style,
             shown: HashSet::new(),
@@ -144,25 +144,25 @@ impl<'a> Listing<'a> {
     }
 
     /// Removes all but the first settings of members in a row. Returns how many were removed before each remaining event.
-    fn drop_settings(&mut self, events: &mut Vec<HistoryRow>) -> HashMap<Id, usize> {
+    fn collapse_member_settings(&mut self, events: &mut Vec<HistoryRow>) -> HashMap<Id, usize> {
         let mut unlisted = HashMap::new();
         events.retain(|event| {
             if event.kind == RowKind::Presence {
                 self.settings_in_a_row += 1;
-                return self.settings_in_a_row <= SETTINGS_SHOWN;
+                return self.settings_in_a_row <= SETTINGS_IN_A_ROW_MAX;
             }
 
             let count = std::mem::take(&mut self.settings_in_a_row);
-            unlisted.insert(event.id, count.saturating_sub(SETTINGS_SHOWN));
+            unlisted.insert(event.id, count.saturating_sub(SETTINGS_IN_A_ROW_MAX));
             true
         });
         unlisted
     }
 
     /// A card for each proposal, and a line for each other event.
-    fn cards(
+    fn render_cards(
         &mut self,
-        context: &mut Context,
+        context: &mut CommandContext,
         events: &[HistoryRow],
         unlisted: &HashMap<Id, usize>,
     ) -> String {
@@ -177,9 +177,9 @@ impl<'a> Listing<'a> {
         }
         let found = found.unwrap_or_default();
 
-        let known = KeyNames::for_keys(context, self.page, &mentioned(events, &found));
+        let known = KeyNames::for_keys(context, self.page, &collect_mentioned_keys(events, &found));
         let known = &known.with_replaced_keys(&found.replaced_keys);
-        let cards = Cards::new(known, self.style);
+        let cards = TerminalCardRenderer::new(known, self.style);
 
         let failures = HashMap::<_, _>::from_iter(found.failures.iter().copied());
         let mut by_event: HashMap<Id, Vec<&ChangeReview>> = HashMap::new();
@@ -189,10 +189,10 @@ impl<'a> Listing<'a> {
 
         let mut out = String::new();
         for event in events {
-            out += &more_settings(unlisted.get(&event.id).copied().unwrap_or(0));
+            out += &describe_omitted_settings(unlisted.get(&event.id).copied().unwrap_or(0));
 
             let when =
-                event.time.map(|time| self.style.paint(Paint::Dim, &time.to_string()) + "  ");
+                event.time.map(|time| self.style.paint(TextColor::Dim, &time.to_string()) + "  ");
             let when = when.unwrap_or_default();
 
             let reviews = by_event.remove(&event.id).filter(|_| event.kind != RowKind::Fork);
@@ -204,45 +204,45 @@ impl<'a> Listing<'a> {
             };
             for review in reviews.into_iter().flatten() {
                 if self.shown.insert(review.id) {
-                    out += &format!("{when}{}", card(&cards, review, failures.get(&review.id)));
+                    out += &format!("{when}{}", render_card(&cards, review, failures.get(&review.id)));
                 }
             }
             if !is_on_card {
-                out += &format!("{when}{}\n", line(event, known));
+                out += &format!("{when}{}\n", render_event_line(event, known));
             }
 
             for line in &event.diff {
-                out += &format!("    {}\n", diff_line(line, self.style));
+                out += &format!("    {}\n", render_diff_line(line, self.style));
             }
             for node in event.seal.iter().flat_map(|seal| &seal.voted_twice) {
-                out += &format!("    {}\n", voted_twice(node, known));
+                out += &format!("    {}\n", describe_double_vote(node, known));
             }
-            out += &evidence(event, known);
+            out += &render_fork_evidence(event, known);
         }
         out
     }
 
-    fn table(&mut self, context: &mut Context, events: &[HistoryRow]) -> Result<String> {
-        let changes = events.iter().flat_map(|event| event.described(APPLIED_SHOWN));
+    fn render_table(&mut self, context: &mut CommandContext, events: &[HistoryRow]) -> Result<String> {
+        let changes = events.iter().flat_map(|event| event.described(SEAL_DETAILS_MAX));
         let reviews = &context.fetch_reviews(self.page, changes)?;
-        let known = &context.people();
+        let known = &context.load_key_names();
 
         let style = self.style;
         let is_first = self.widest.is_none();
         let widest = self.widest.get_or_insert_default();
-        let mut table = Table::new(["WHEN", "WHAT", "ID", "BY", "CONTENT"]);
+        let mut table = TextTable::new(["WHEN", "WHAT", "ID", "BY", "CONTENT"]);
         let mut add = |[when, kind, id, by, content]: [String; 5]| {
-            table.row([
-                text(when),
-                text(kind),
-                text(id).painted(Paint::Bold),
-                text(by),
-                text(content),
+            table.add_row([
+                text_cell(when),
+                text_cell(kind),
+                text_cell(id).with_color(TextColor::Bold),
+                text_cell(by),
+                text_cell(content),
             ]);
         };
         add(widest.clone());
         let describe = |event: &HistoryRow| match reviews.get(event.id) {
-            Some(review) => sentences::lines(review, ChangeTense::Wanted, known),
+            Some(review) => sentences::render_review_lines(review, ChangeTense::Wanted, known),
             None => vec![event.summary(known.people())],
         };
         let mut descriptions: Vec<Vec<String>> = events.iter().map(describe).collect();
@@ -256,7 +256,7 @@ impl<'a> Listing<'a> {
             ];
             // The last column moves no other column.
             for (widest, cell) in widest.iter_mut().zip(&cells).take(4) {
-                if crate::cli::wrap::seen(cell) > crate::cli::wrap::seen(widest) {
+                if crate::cli::wrap::display_width(cell) > crate::cli::wrap::display_width(widest) {
                     widest.clone_from(cell);
                 }
             }
@@ -268,22 +268,22 @@ impl<'a> Listing<'a> {
             out += &(row + "\n");
             out.extend(lines.iter().flat_map(|line| ["    ", line, "\n"]));
             for line in &event.diff {
-                out += &format!("    {}\n", diff_line(line, style));
+                out += &format!("    {}\n", render_diff_line(line, style));
             }
             if let Some(seal) = &event.seal {
-                out += &sealed(seal, known, reviews);
+                out += &render_seal_details(seal, known, reviews);
             }
-            out += &evidence(event, known);
+            out += &render_fork_evidence(event, known);
         }
         Ok(out)
     }
 }
 
 /// The settings of members in a row that a terminal lists (choice: a club's founding).
-const SETTINGS_SHOWN: usize = 10;
+const SETTINGS_IN_A_ROW_MAX: usize = 10;
 
 /// The line for settings that are not listed. Empty if there are none.
-fn more_settings(count: usize) -> String {
+fn describe_omitted_settings(count: usize) -> String {
     if count == 0 {
         return String::new();
     }
@@ -291,18 +291,18 @@ fn more_settings(count: usize) -> String {
 }
 
 /// The card of a proposal, with its id, or of a member's settings, which have no votes.
-fn card(cards: &Cards<'_>, review: &ChangeReview, failure: Option<&ProposalState>) -> String {
-    let mut title = sentences::line(&review.sentence(cards.known.reader()), cards.known);
+fn render_card(cards: &TerminalCardRenderer<'_>, review: &ChangeReview, failure: Option<&ProposalState>) -> String {
+    let mut title = sentences::render_text(&review.sentence(cards.known.reader()), cards.known);
     if review.votes.is_some() {
         title += &format!(" (proposal {})", review.id.short());
     }
 
-    let failure = failure.map(|state| format!("  It {}.\n", standing::state(*state, None)));
-    format!("{title}\n{}{}", cards.body(review), failure.unwrap_or_default())
+    let failure = failure.map(|state| format!("  It {}.\n", standing::describe_proposal_state(*state, None)));
+    format!("{title}\n{}{}", cards.render_body(review), failure.unwrap_or_default())
 }
 
 /// An event that is on no card.
-fn line(event: &HistoryRow, known: &KeyNames) -> String {
+fn render_event_line(event: &HistoryRow, known: &KeyNames) -> String {
     match (event.kind, &event.author, &event.seal) {
         (RowKind::Presence, Some(key), _) => {
             format!("{} updated their name, machines or lent vote", known.display_name(key))
@@ -322,46 +322,46 @@ fn line(event: &HistoryRow, known: &KeyNames) -> String {
         _ => {
             let kind = String::from(event.kind);
             let summary = event.summary(known.people());
-            one_line(&clean(&format!("{kind} {}: {summary}", event.id.short())))
+            join_lines(&sanitize(&format!("{kind} {}: {summary}", event.id.short())))
         }
     }
 }
 
 /// Operations and signers of a seal that are listed one by one (choice: a few lines; `--json` has all).
-const APPLIED_SHOWN: usize = 10;
+const SEAL_DETAILS_MAX: usize = 10;
 
 /// The signers and operations of a seal, below its row.
-fn sealed(seal: &SealEffect, known: &KeyNames, reviews: &ReviewsById) -> String {
+fn render_seal_details(seal: &SealEffect, known: &KeyNames, reviews: &ReviewsById) -> String {
     let mut signers: Vec<String> =
         seal.signed.signers.iter().map(|key| known.display_name(key)).collect();
-    if signers.len() > APPLIED_SHOWN {
-        let more = signers.split_off(APPLIED_SHOWN).len();
+    if signers.len() > SEAL_DETAILS_MAX {
+        let more = signers.split_off(SEAL_DETAILS_MAX).len();
         signers.push(format!("{more} more"));
     }
     let mut out = format!("    sealed {} for {}\n", seal.time, signers.join(", "));
     for node in &seal.voted_twice {
-        out += &format!("    {}\n", voted_twice(node, known));
+        out += &format!("    {}\n", describe_double_vote(node, known));
     }
-    for (id, contents) in seal.applied.iter().take(APPLIED_SHOWN) {
+    for (id, contents) in seal.applied.iter().take(SEAL_DETAILS_MAX) {
         let description = match reviews.get(*id) {
-            Some(review) => sentences::lines(review, ChangeTense::Done, known).join("\n      "),
-            None => clean(&contents.summary(known.people())),
+            Some(review) => sentences::render_review_lines(review, ChangeTense::Done, known).join("\n      "),
+            None => sanitize(&contents.summary(known.people())),
         };
         out += &format!("    {} {description}\n", id.short());
     }
-    if seal.applied.len() > APPLIED_SHOWN {
-        out += &format!("    and {} more\n", seal.applied.len() - APPLIED_SHOWN);
+    if seal.applied.len() > SEAL_DETAILS_MAX {
+        out += &format!("    and {} more\n", seal.applied.len() - SEAL_DETAILS_MAX);
     }
     out
 }
 
-fn voted_twice(node: &PublicKey, known: &KeyNames) -> String {
+fn describe_double_vote(node: &PublicKey, known: &KeyNames) -> String {
     let node = known.display_name(node);
     format!("{node} voted for two seals: the node is dishonest, or two nodes share its key")
 }
 
 /// Both seals of a fork, with their signers and nodes.
-fn evidence(event: &HistoryRow, known: &KeyNames) -> String {
+fn render_fork_evidence(event: &HistoryRow, known: &KeyNames) -> String {
     let Some(seal) = &event.seal else { return String::new() };
     let Some((held_id, held)) = &seal.contradicts else { return String::new() };
     let line = |seal: &Id, which: &str, SealSignatures { signers, nodes }: &SealSignatures| {

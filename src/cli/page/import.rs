@@ -9,8 +9,8 @@ use crate::{
     api::request::PageSelector,
     cli::{
         args,
-        context::Context,
-        propose::{self, Casting},
+        context::CommandContext,
+        propose::{self, ProposerArgs},
         zone,
     },
     client::{
@@ -32,7 +32,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns page import ff.ct ff.ct.zone --as alice\n  djdns page import ct ct.bundle"
 )]
-pub(crate) struct Import {
+pub(crate) struct ImportPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -45,11 +45,11 @@ pub(crate) struct Import {
     #[arg(long)]
     prune: bool,
     #[command(flatten)]
-    casting: Casting,
+    casting: ProposerArgs,
 }
 
-impl Import {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ImportPageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let bytes = zone::read(&self.file)?;
         if IncrementalBundle::matches_file_header(&bytes) {
             let report = import_incremental_bundle(context, &bytes, Some(&self.page))?;
@@ -57,12 +57,12 @@ impl Import {
         }
         if bundle::is_bundle(&bytes) {
             let imported = context.import_with_report(&bytes, Some(&self.page))?;
-            return carry::report(context, &imported);
+            return carry::print_import_result(context, &imported);
         }
         let propose = ProposeOptions { list_changes: !context.json, ..self.casting.options() };
         let options = ApplyOptions { propose, dry_run: false, yes: self.yes };
         let ending = SuffixPolicy::from_options(None, self.yes);
         let import = apply::FileImport { file: &self.file, text: &bytes, prune: self.prune, ending };
-        propose::apply(context, &self.page, &import, &options)
+        propose::apply_zone_file(context, &self.page, &import, &options)
     }
 }

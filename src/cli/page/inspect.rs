@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::{
     follow,
-    light::{self, Listed},
+    light::{self, PageListRow},
 };
 use crate::{
     api::{
@@ -15,10 +15,10 @@ use crate::{
     },
     cli::{
         anchor, args,
-        context::Context,
+        context::CommandContext,
         members,
-        output::{self, Paint, clean},
-        table::{Table, key, label, number, text},
+        output::{self, TextColor, sanitize},
+        table::{TextTable, key_cell, label_cell, number_cell, text_cell},
     },
     client::{
         ClientError, Result,
@@ -30,7 +30,7 @@ use crate::{
     clock,
     governance::known_seal::KnownSeal,
     page::name::Name,
-    text::{bare, pages as remarks, trust::heights},
+    text::{display_domain, pages as remarks, trust::format_height_ranges},
     time::{date, since},
     util::plural::{counted, padded_percent, percent},
 };
@@ -45,7 +45,7 @@ use crate::{
 /// with `djdns page join`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page list --json\n  djdns page list --tree")]
-pub(crate) struct List {
+pub(crate) struct ListPagesCommand {
     /// List the hierarchy: the trusted pages and the pages that they link to, with what is stored and how fresh it is
     #[arg(long)]
     tree: bool,
@@ -76,7 +76,7 @@ pub(crate) struct List {
 /// - open_operations_max: how many changes one participant may have pending until they are final
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page show ff.ct")]
-pub(crate) struct Show {
+pub(crate) struct ShowPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -92,7 +92,7 @@ pub(crate) struct Show {
 /// Of more than 200 participants, a terminal shows the 20 who carry the most votes. --details and --json list all.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page participants ff.ct")]
-pub(crate) struct Participants {
+pub(crate) struct ParticipantsCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -109,7 +109,7 @@ pub(crate) struct Participants {
 /// heights. If they follow seals that are stored, --full first asks peers for them, and fails if no peer has them.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page verify ff.ct --full")]
-pub(crate) struct Verify {
+pub(crate) struct VerifyPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -132,7 +132,7 @@ pub(crate) struct Verify {
 /// --replace. The command warns if the page replaces names of the public DNS, or special names such as lan.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1 12:9b41…64-digits…07")]
-pub(crate) struct Join {
+pub(crate) struct TrustPageCommand {
     /// The name
     #[arg(value_parser = args::parse_name)]
     name: Name,
@@ -140,7 +140,7 @@ pub(crate) struct Join {
     #[arg(value_name = "PAGE-ID", value_parser = args::parse_id_prefix)]
     page: String,
     /// The known seal, from which all later seals are proved
-    #[arg(value_name = "HEIGHT:SEAL", value_parser = args::known_seal)]
+    #[arg(value_name = "HEIGHT:SEAL", value_parser = args::parse_known_seal)]
     known: Option<KnownSeal>,
     /// Replace the page that the name comes from now, or its stored history, without asking
     #[arg(long)]
@@ -154,7 +154,7 @@ pub(crate) struct Join {
 ///
 /// `state` is `held`, or that of [`Joining`](crate::api::report::peers::Joining).
 #[derive(serde::Serialize)]
-struct Joined {
+struct PageJoinJson {
     name: String,
     page_id: String,
     state: String,
@@ -164,7 +164,7 @@ struct Joined {
 
 /// The JSON output of `page show`.
 #[derive(serde::Serialize)]
-struct Shown<'r> {
+struct PageShowJson<'r> {
     #[serde(flatten)]
     report: &'r PageReport,
     known_seal: Option<String>,
@@ -172,23 +172,23 @@ struct Shown<'r> {
 
 /// The JSON output of `page verify`.
 #[derive(serde::Serialize)]
-struct Checked<'r> {
+struct PageVerifyJson<'r> {
     #[serde(flatten)]
     report: &'r Verified,
     /// The first and the last height of each range of seals that a snapshot has skipped.
     skipped: Vec<(u64, u64)>,
 }
 
-impl List {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ListPagesCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.tree {
             return super::tree::list(context);
         }
-        let mut pages: Vec<Listed> =
-            lookup::list_page_rows(context)?.into_iter().map(Listed::whole).collect();
-        let name = |row: &Listed| Name::parse(&row.page.name).unwrap_or_else(|_| Name::root());
-        for copy in context.light_copy_reports(None)?.into_iter().map(Listed::of) {
-            let is_after = |row: &Listed| name(row).labels().rev().gt(name(&copy).labels().rev());
+        let mut pages: Vec<PageListRow> =
+            lookup::list_page_rows(context)?.into_iter().map(PageListRow::for_full_copy).collect();
+        let name = |row: &PageListRow| Name::parse(&row.page.name).unwrap_or_else(|_| Name::root());
+        for copy in context.light_copy_reports(None)?.into_iter().map(PageListRow::for_light_copy) {
+            let is_after = |row: &PageListRow| name(row).labels().rev().gt(name(&copy).labels().rev());
             pages.insert(pages.iter().position(is_after).unwrap_or(pages.len()), copy);
         }
         if context.json {
@@ -202,36 +202,36 @@ impl List {
         let details = context.details;
         let (names, members) = if details { ("ENTRIES", "PEOPLE") } else { ("NAMES", "MEMBERS") };
         let mut table =
-            Table::new(["NAME", "PAGE", names, "NOT FINAL", "PROPOSALS", members, "REMARKS"]);
+            TextTable::new(["NAME", "PAGE", names, "NOT FINAL", "PROPOSALS", members, "REMARKS"]);
         for row in &pages {
             let page = &row.page;
             // A light copy knows none of these numbers.
             let is_known = page.damaged.is_none() && row.light.is_none();
             let proposals = context.count_proposals(Some(&page.page_id), page.open_operations);
-            let figure = |n: String| number(if is_known { n } else { String::new() });
-            table.row([
-                text(if details { page.name.clone() } else { bare(&page.name) })
-                    .painted(Paint::Bold),
-                text(abbreviate_id(&page.page_id)),
+            let figure = |n: String| number_cell(if is_known { n } else { String::new() });
+            table.add_row([
+                text_cell(if details { page.name.clone() } else { display_domain(&page.name) })
+                    .with_color(TextColor::Bold),
+                text_cell(abbreviate_id(&page.page_id)),
                 figure(page.entries.to_string()),
                 figure(page.soft_entries.to_string()),
                 figure(proposals.to_string()),
                 figure(page.participants.to_string()),
-                text(row.remarks()).painted(Paint::Notice),
+                text_cell(row.remarks()).with_color(TextColor::Notice),
             ]);
         }
         // Only the id tells two pages of one name apart.
         let names: HashSet<&String> = pages.iter().map(|row| &row.page.name).collect();
         if !details && !self.all && names.len() == pages.len() {
-            table.remove("PAGE");
+            table.remove_column("PAGE");
         }
         let text = table.render(context.style);
         context.print_paged(&text)
     }
 }
 
-impl Show {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl ShowPageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         // Only JSON has the participants.
         let listing = if context.json { MemberListLength::All } else { MemberListLength::Short };
         let report = match context.page_report_with_members(&self.page, listing) {
@@ -244,12 +244,12 @@ impl Show {
         };
         let known_seal = known_seal::fetch_own_known_seal(context, &self.page).map(|known| known.to_string());
         if context.json {
-            return output::print_json(&Shown { report: &report, known_seal });
+            return output::print_json(&PageShowJson { report: &report, known_seal });
         }
         context.show_founding_notice(&self.page)?;
         let page = &report.summary;
-        let mut table = Table::new(["", ""]);
-        let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
+        let mut table = TextTable::new(["", ""]);
+        let mut row = |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
         row("name", page.name.clone());
         row("page id", page.page_id.clone());
         if let Some(known) = known_seal {
@@ -280,7 +280,7 @@ impl Show {
         }
         // A demonstration is never synced (P6).
         if !page.demonstration {
-            row("updates", follow::words(&report.following, report.own_seats > 0));
+            row("updates", follow::describe_follow_settings(&report.following, report.own_seats > 0));
         }
         if let Some(kept) = page.kept {
             row("kept because", remarks::kept(kept));
@@ -293,9 +293,9 @@ impl Show {
             row("your decision", format!("the seal {seal} at height {}", decided.height));
         }
         for (name, value) in &report.parameters {
-            row(name, with_unit(name, *value));
+            row(name, format_parameter_value(name, *value));
         }
-        let remarks = remarks::of(page);
+        let remarks = remarks::format_page_remarks(page);
         if !remarks.is_empty() {
             row("remarks", remarks);
         }
@@ -304,7 +304,7 @@ impl Show {
 }
 
 /// A parameter's value with its unit.
-fn with_unit(name: &str, value: u32) -> String {
+fn format_parameter_value(name: &str, value: u32) -> String {
     match name {
         "track1_bp" | "track2_bp" => format!("{value} ({})", padded_percent(value)),
         "seal_interval" | "soft_ttl_max" => format!("{value} s"),
@@ -312,38 +312,38 @@ fn with_unit(name: &str, value: u32) -> String {
     }
 }
 
-impl Participants {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
-        let listing = context.listing();
+impl ParticipantsCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let listing = context.list_length();
         let report = context.page_report_with_members(&self.page, listing)?;
         if context.json {
             return output::print_json(&report.roster);
         }
         context.show_founding_notice(&self.page)?;
-        let known = context.people();
-        let mut table = Table::new(["KEY", "POWER", "SHARE", "NAME", "NODE", "LENDS TO"]);
+        let known = context.load_key_names();
+        let mut table = TextTable::new(["KEY", "POWER", "SHARE", "NAME", "NODE", "LENDS TO"]);
         for participant in &report.roster {
             let share = participant.share_bp;
-            table.row([
-                key(&participant.key, &KeyNames::abbreviate_key(&participant.key)),
-                number(participant.power),
-                number(padded_percent(share)),
-                text(known.name(&participant.key).unwrap_or_default()),
-                text(nodes(participant, &known)),
-                text(lending(participant, &known)),
+            table.add_row([
+                key_cell(&participant.key, &KeyNames::abbreviate_key(&participant.key)),
+                number_cell(participant.power),
+                number_cell(padded_percent(share)),
+                text_cell(known.name(&participant.key).unwrap_or_default()),
+                text_cell(describe_sealing_nodes(participant, &known)),
+                text_cell(describe_delegates(participant, &known)),
             ]);
         }
         let mut text = table.render(context.style);
-        text += &members::unlisted(report.roster.len(), report.summary.participants);
+        text += &members::describe_unlisted(report.roster.len(), report.summary.participants);
         for participant in &report.roster {
-            text += &context.style.paint(Paint::Notice, &contradiction(participant, &known));
+            text += &context.style.paint(TextColor::Notice, &describe_contradiction(participant, &known));
         }
         context.print_paged(&text)
     }
 }
 
 /// The node that signs for a participant, whether it is missing, and the node that takes over from it.
-fn nodes(participant: &Participant, known: &KeyNames) -> String {
+fn describe_sealing_nodes(participant: &Participant, known: &KeyNames) -> String {
     let Participant { node, voting_node, there, last_met, .. } = participant;
     let missing = match (there, last_met) {
         (Some(false), Some(met)) => format!(" (last seen {})", since(*met, clock::now())),
@@ -357,7 +357,7 @@ fn nodes(participant: &Participant, known: &KeyNames) -> String {
 }
 
 /// The line about a participant who signed two contradictory statements (G11); empty for others.
-fn contradiction(participant: &Participant, known: &KeyNames) -> String {
+fn describe_contradiction(participant: &Participant, known: &KeyNames) -> String {
     let Some([one, other]) = &participant.contradiction else { return String::new() };
     let who = known.name_or_abbreviation(&participant.key);
     let one = abbreviate_id(one);
@@ -366,7 +366,7 @@ fn contradiction(participant: &Participant, known: &KeyNames) -> String {
 }
 
 /// The delegates of a participant who is away, with their shares.
-fn lending(participant: &Participant, known: &KeyNames) -> String {
+fn describe_delegates(participant: &Participant, known: &KeyNames) -> String {
     let share = |(key, bp): &(String, u16)| format!("{} {}", known.name_or_abbreviation(key), percent(*bp));
     let mut text = participant.away.iter().map(share).collect::<Vec<_>>().join(", ");
     if let Some(until) = participant.until {
@@ -375,14 +375,14 @@ fn lending(participant: &Participant, known: &KeyNames) -> String {
     text
 }
 
-impl Verify {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl VerifyPageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let verified = context.verify_with_report(&self.page, self.full)?;
         let forked = verified.forked.clone().map(ClientError::refused);
         let skipped = context.skipped_heights(&verified);
         if context.json {
             let skipped = skipped.into_iter().map(RangeInclusive::into_inner).collect();
-            output::print_json(&Checked { report: &verified, skipped })?;
+            output::print_json(&PageVerifyJson { report: &verified, skipped })?;
             return forked.map_or(Ok(()), Err);
         }
         let signatures = match verified.full {
@@ -422,7 +422,7 @@ impl Verify {
             let page = abbreviate_id(&verified.page_id);
             output::print(&format!(
                 "not checked: the proposals and votes at {}\n",
-                heights(&skipped)
+                format_height_ranges(&skipped)
             ))?;
             context.show_note(format!(
                 "`djdns page follow {page} --history whole` fetches and checks them"
@@ -431,17 +431,17 @@ impl Verify {
         if let Some(cut) = verified.cut {
             output::print(&format!(
                 "problem at the end of the page's log file: {}\n",
-                clean(&cut)
+                sanitize(&cut)
             ))?;
         }
         forked.map_or(Ok(()), Err)
     }
 }
 
-impl Join {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl TrustPageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         context.allow_creating_data_dir();
-        let Join { name, page, known, replace, light } = self;
+        let TrustPageCommand { name, page, known, replace, light } = self;
         check_name(&name)?;
         let page = lookup::find_by_id_prefix(context, &page)?.id;
         if let Some(known) = known {
@@ -456,13 +456,13 @@ impl Join {
             let page_id = page.to_string();
             let replaced = trusted.replaced.map(|before| before.to_string());
             let state = trusted.joining.map_or_else(|| "held".to_owned(), |joining| joining.state);
-            return output::print_json(&Joined { name, page_id, state, replaced });
+            return output::print_json(&PageJoinJson { name, page_id, state, replaced });
         }
         // The user has chosen the page by its id, and compares it.
         context.details = true;
-        anchor::report(context, &trusted)?;
+        anchor::print_trusted_page(context, &trusted)?;
         if let Some(joining) = trusted.joining {
-            output::print(&format!("{}: {}\n", joining.state, clean(&joining.words)))?;
+            output::print(&format!("{}: {}\n", joining.state, sanitize(&joining.words)))?;
         }
         Ok(())
     }

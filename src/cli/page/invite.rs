@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::{
     api::request::PageSelector,
-    cli::{args, context::Context, output, qr},
+    cli::{args, context::CommandContext, output, qr},
     client::{Invitation, Result},
 };
 
@@ -17,7 +17,7 @@ use crate::{
 /// Requests go to the nodes that host the page. If there is no such node, this machine hosts the page for you.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page invite ff.ct")]
-pub(crate) struct Invite {
+pub(crate) struct PageInviteCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     pub page: PageSelector,
@@ -27,19 +27,19 @@ pub(crate) struct Invite {
 }
 
 #[derive(Serialize)]
-struct Invited {
+struct InviteJson {
     page: String,
     page_id: String,
     invitation: String,
 }
 
-impl Invite {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl PageInviteCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let Invitation { name, page, line, .. } = context.invite(&self.page)?;
         if context.json {
             let page_id = page.to_string();
             let page = name.to_string();
-            return output::print_json(&Invited { page, page_id, invitation: line });
+            return output::print_json(&InviteJson { page, page_id, invitation: line });
         }
         if self.qr {
             output::print(&qr::draw(&line, context.style)?)?;

@@ -10,19 +10,19 @@ use crate::{
         report::PageSummary,
     },
     cli::{
-        context::Context,
+        context::CommandContext,
         output,
-        table::{Table, label, text},
+        table::{TextTable, label_cell, text_cell},
     },
     client::Result,
-    text::{pages as remarks, shell_word::typed},
+    text::{pages as remarks, shell_word::shell_quote},
     time::date,
     util::plural::{counted, progress_percent},
 };
 
 /// A row of `page list`.
 #[derive(Serialize)]
-pub(crate) struct Listed {
+pub(crate) struct PageListRow {
     #[serde(flatten)]
     pub page: PageSummary,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,13 +31,13 @@ pub(crate) struct Listed {
     is_too_large: bool,
 }
 
-impl Listed {
-    pub(crate) fn of(report: LightCopyReport) -> Listed {
-        Listed { page: report.summary, light: Some(report.light), is_too_large: false }
+impl PageListRow {
+    pub(crate) fn for_light_copy(report: LightCopyReport) -> PageListRow {
+        PageListRow { page: report.summary, light: Some(report.light), is_too_large: false }
     }
 
-    pub(crate) fn whole(row: PageRow) -> Listed {
-        Listed { is_too_large: row.is_too_large(), page: row.summary, light: None }
+    pub(crate) fn for_full_copy(row: PageRow) -> PageListRow {
+        PageListRow { is_too_large: row.is_too_large(), page: row.summary, light: None }
     }
 
     pub(crate) fn remarks(&self) -> String {
@@ -50,35 +50,35 @@ impl Listed {
             }
             None => "light copy".to_owned(),
         });
-        let others = Some(remarks::of(&self.page)).filter(|words| !words.is_empty());
+        let others = Some(remarks::format_page_remarks(&self.page)).filter(|words| !words.is_empty());
         light.into_iter().chain(others).collect::<Vec<_>>().join(", ")
     }
 }
 
 /// The stored part of a page, such as `2 buckets with 610 of about 10000000 entries`.
-pub(crate) fn stored(page: &PageSummary, light: &LightCopyDetails) -> String {
+pub(crate) fn describe_stored_part(page: &PageSummary, light: &LightCopyDetails) -> String {
     let buckets = counted(light.buckets, "bucket");
     let entries = page.entries;
     match light.page_entries {
-        Some(all) => format!("{buckets} with {entries} of about {} entries", rounded(all)),
+        Some(all) => format!("{buckets} with {entries} of about {} entries", round_estimate(all)),
         None => buckets,
     }
 }
 
 /// An estimate with two significant digits.
-fn rounded(number: u64) -> u64 {
+fn round_estimate(number: u64) -> u64 {
     let unit = 10u64.pow(number.max(1).ilog10().saturating_sub(1));
     number.saturating_add(unit / 2) / unit * unit
 }
 
 /// Prints `page show`.
-pub(crate) fn show(context: &Context, report: &LightCopyReport) -> Result<()> {
+pub(crate) fn show(context: &CommandContext, report: &LightCopyReport) -> Result<()> {
     if context.json {
         return output::print_json(report);
     }
     let LightCopyReport { summary: page, light, following } = report;
-    let mut table = Table::new(["", ""]);
-    let mut row = |what: &str, value: String| table.row([label(what), text(value)]);
+    let mut table = TextTable::new(["", ""]);
+    let mut row = |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
     row("name", page.name.clone());
     row("page id", page.page_id.clone());
     let why = if light.chosen { "as you chose" } else { "because the page is large" };
@@ -91,8 +91,8 @@ pub(crate) fn show(context: &Context, report: &LightCopyReport) -> Result<()> {
         None => row("fresh", "its signers confirmed the seal within 24 hours".to_owned()),
     }
     row("state root", light.state_root.clone());
-    row("stored", format!("{}, {} KiB", stored(page, light), light.bytes.div_ceil(1024)));
-    row("updates", follow::words(following, false));
+    row("stored", format!("{}, {} KiB", describe_stored_part(page, light), light.bytes.div_ceil(1024)));
+    row("updates", follow::describe_follow_settings(following, false));
     if let Some(kept) = page.kept {
         row("kept because", remarks::kept(kept));
     }
@@ -107,7 +107,7 @@ pub(crate) fn show(context: &Context, report: &LightCopyReport) -> Result<()> {
         "whole page",
         match light.whole_thousandths {
             Some(done) => format!("being fetched, {}", progress_percent(done)),
-            None => format!("`djdns page follow {} --whole` fetches it", typed(&page.name)),
+            None => format!("`djdns page follow {} --whole` fetches it", shell_quote(&page.name)),
         },
     );
     output::print(&table.render(context.style))

@@ -7,13 +7,13 @@ use super::create;
 use crate::{
     api::{report::PageSummary, request::PageSelector, successors::SuccessorDetailLevel},
     cli::{
-        args::{self, Author},
-        context::Context,
+        args::{self, SignerArgs},
+        context::CommandContext,
         output,
     },
     client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite},
     page::name::Name,
-    text::shell_word::typed_page,
+    text::shell_word::quote_page_name,
     util::plural::counted,
 };
 
@@ -44,7 +44,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns page renew ff.ct --without cleo --without dan\n  djdns page renew ff.ct --only-active\n  djdns page renew ff.ct\n  djdns page renew ff --rename ff.ct"
 )]
-pub(crate) struct Renew {
+pub(crate) struct RenewPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -64,12 +64,12 @@ pub(crate) struct Renew {
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Renewed {
+struct RenewJson {
     #[serde(flatten)]
     page: PageSummary,
     /// The id of the page before.
@@ -82,8 +82,8 @@ struct Renewed {
     link_request: Option<String>,
 }
 
-impl Renew {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl RenewPageCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let mut options = RenewOptions {
             without: context.resolve_members(&self.page, &self.without)?,
             replace: self.replace,
@@ -102,7 +102,7 @@ impl Renew {
             output::print(&format!("{}\n", page.id))?;
             context.show_note(format!(
                 "{name} is renewed with {} and {}\nThis machine now resolves its names from the new page",
-                create::entries(page.entries),
+                create::format_entry_count(page.entries),
                 counted(page.participants, "participant"),
             ));
         }
@@ -115,7 +115,7 @@ impl Renew {
                 Some(LinkSubmission::Requested(request)) => (None, Some(request.id.to_string())),
                 None => (None, None),
             };
-            let renewed = Renewed { page: summary, instead_of, invitation, link, link_request };
+            let renewed = RenewJson { page: summary, instead_of, invitation, link, link_request };
             return output::print_json(&renewed);
         }
         output::print(&format!("{invitation}\n"))?;
@@ -123,7 +123,7 @@ impl Renew {
         let succession = context.fetch_succession(&previous.to_string(), SuccessorDetailLevel::Summary)?;
         let by_invitation = format!(
             "runs `djdns join` with this line, and a participant then `djdns host {}`",
-            typed_page(name)
+            quote_page_name(name)
         );
         let older = if context.has_peer_before_0_5() {
             format!("\nA user of djdns 0.4 {by_invitation}")

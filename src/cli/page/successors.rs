@@ -10,9 +10,9 @@ use crate::{
         successors::{SuccessorDetailLevel, Succession, Successor},
     },
     cli::{
-        args::{self, Author},
-        context::Context,
-        output::{self, Paint, Style, clean},
+        args::{self, SignerArgs},
+        context::CommandContext,
+        output::{self, TextColor, TerminalStyle, sanitize},
         terminal,
     },
     client::{
@@ -24,9 +24,9 @@ use crate::{
     id::Id,
     text::{
         absence::removal_command,
-        bare,
-        shell_word::typed_page,
-        successors::{Card, CardLine, CardWriter, switch_command},
+        display_domain,
+        shell_word::quote_page_name,
+        successors::{SuccessorCard, CardLine, CardWriter, switch_command},
     },
     time::Timestamp,
     util::plural::counted,
@@ -46,7 +46,7 @@ pub(in crate::cli) use json::SuccessionJson;
 /// page has accepted since.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page successors ff.ct")]
-pub(crate) struct Successors {
+pub(crate) struct SuccessorsCommand {
     /// The old or the new page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -70,7 +70,7 @@ pub(crate) struct Successors {
     after_help = "EXAMPLE\n  djdns page switch ourclub\n  djdns page switch ourclub 5f0c7a21 --decline",
     group = clap::ArgGroup::new("instead").args(["decline", "rejoin", "back", "propose_changes", "dismiss_changes"])
 )]
-pub(crate) struct Switch {
+pub(crate) struct SwitchCommand {
     /// The old page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
@@ -100,12 +100,12 @@ pub(crate) struct Switch {
     #[arg(long)]
     dismiss_changes: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 /// The JSON output of `page switch`.
 #[derive(Serialize)]
-struct Outcome {
+struct SwitchJson {
     old_page_id: String,
     /// The successor that this machine uses now.
     switched_to: Option<String>,
@@ -113,15 +113,15 @@ struct Outcome {
     vote_on: Vec<String>,
 }
 
-impl Successors {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl SuccessorsCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let succession =
             context.fetch_succession(&self.page, if self.all { SuccessorDetailLevel::All } else { SuccessorDetailLevel::Card })?;
         if context.json {
             return output::print_json(&SuccessionJson::new(&succession));
         }
         if succession.successors.count == 0 {
-            context.show_note(format!("no member of {} endorses a successor", bare(&succession.name)));
+            context.show_note(format!("no member of {} endorses a successor", display_domain(&succession.name)));
             return Ok(());
         }
 
@@ -129,17 +129,17 @@ impl Successors {
         if succession.switched_to.is_some() {
             let history =
                 format!("the old page's history: djdns page history {}", succession.page.short());
-            text += &(context.style.paint(Paint::Dim, &history) + "\n");
+            text += &(context.style.paint(TextColor::Dim, &history) + "\n");
         }
         context.print_paged(&text)
     }
 }
 
-impl Switch {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+impl SwitchCommand {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let succession = context.fetch_succession(&self.page, SuccessorDetailLevel::Summary)?;
         let old = succession.page;
-        let name = bare(&succession.name);
+        let name = display_domain(&succession.name);
         let key = self.author.key.as_deref();
         let mut vote_on = Vec::new();
 
@@ -173,14 +173,14 @@ impl Switch {
         } else {
             context.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?.switched_to
         };
-        output::print_json(&Outcome {
+        output::print_json(&SwitchJson {
             old_page_id: old.to_string(),
             switched_to: switched_to.map(|id| id.to_string()),
             vote_on: vote_on.iter().map(Id::to_string).collect(),
         })
     }
 
-    fn switch(&self, context: &mut Context, summary: &Succession) -> Result<()> {
+    fn switch(&self, context: &mut CommandContext, summary: &Succession) -> Result<()> {
         let old = summary.page;
         let new = summary.select_successor(self.successor.as_deref())?.page;
         if !summary.is_light {
@@ -200,7 +200,7 @@ impl Switch {
             accept_split: self.replace,
         };
         if self.rejoin && successor.leaves_user_out() {
-            let name = bare(&context.rejoin_successor(old, new, &options)?);
+            let name = display_domain(&context.rejoin_successor(old, new, &options)?);
             context.show_note(format!("you have asked the members of {name} to admit you again. Its names now come from the new page"));
             return Ok(());
         }
@@ -209,17 +209,17 @@ impl Switch {
 
     fn get_consent(
         &self,
-        context: &mut Context,
+        context: &mut CommandContext,
         succession: &Succession,
         successor: &Successor,
     ) -> Result<()> {
-        let people = context.people();
+        let people = context.load_key_names();
         let writer = CardWriter {
             people: people.people(),
             now: Timestamp(clock::now()),
             is_complete: false,
         };
-        let card = card_text(&writer.card(succession, successor), Style::plain());
+        let card = render_card(&writer.build_card(succession, successor), TerminalStyle::plain());
 
         if let Err(refusal) = check_successor_support(
             succession,
@@ -248,9 +248,9 @@ impl Switch {
     }
 }
 
-fn switch(context: &mut Context, old: Id, new: Id, options: &SwitchOptions) -> Result<()> {
+fn switch(context: &mut CommandContext, old: Id, new: Id, options: &SwitchOptions) -> Result<()> {
     let switched = context.switch_to_successor(old, new, options)?;
-    let name = bare(&switched.name);
+    let name = display_domain(&switched.name);
 
     context.show_note(match switched.member {
         Some(_) => format!("you have switched to the new page of {name}, and the other members see that you endorse it"),
@@ -258,14 +258,14 @@ fn switch(context: &mut Context, old: Id, new: Id, options: &SwitchOptions) -> R
     });
     context.show_note(match &switched.light_copy {
         Some(name) => {
-            format!("To go back: `djdns page join {} {old} --light --replace`", typed_page(name))
+            format!("To go back: `djdns page join {} {old} --light --replace`", quote_page_name(name))
         }
         None => format!("To go back: `djdns page switch {} --back`", old.short()),
     });
     Ok(())
 }
 
-fn decline(context: &mut Context, old: Id, successor: Id) -> Result<()> {
+fn decline(context: &mut CommandContext, old: Id, successor: Id) -> Result<()> {
     context.decline_successor(old, successor)?;
     context.show_note(format!(
         "you have declined the new page {}\n`djdns page successors {}` still shows it",
@@ -276,7 +276,7 @@ fn decline(context: &mut Context, old: Id, successor: Id) -> Result<()> {
 }
 
 /// The pages on which something about a successor waits in the inbox. `key` is the value of `--as`.
-pub(in crate::cli) fn waiting(context: &mut Context, key: Option<&str>) -> Result<Vec<Succession>> {
+pub(in crate::cli) fn find_waiting_successions(context: &mut CommandContext, key: Option<&str>) -> Result<Vec<Succession>> {
     let mut waiting = context.waiting_successions()?;
     if key.is_some() {
         let key = signing::signer_public_key(context, key)?;
@@ -287,15 +287,15 @@ pub(in crate::cli) fn waiting(context: &mut Context, key: Option<&str>) -> Resul
 
 /// The cards of these pages, for the inbox.
 pub(in crate::cli) fn render_waiting(
-    context: &mut Context,
+    context: &mut CommandContext,
     waiting: &[Succession],
 ) -> Result<String> {
     waiting.iter().map(|succession| render(context, succession, false)).collect()
 }
 
 /// Asks a user at a terminal about each successor that waits. She has just read the cards.
-pub(in crate::cli) fn review(
-    context: &mut Context,
+pub(in crate::cli) fn prompt_for_successors(
+    context: &mut CommandContext,
     waiting: &[Succession],
     key: Option<&str>,
 ) -> Result<()> {
@@ -307,7 +307,7 @@ pub(in crate::cli) fn review(
         {
             let question = format!(
                 "Switch {} to the new page {}?\nApprove, reject, skip or quit? [a/r/S/q]",
-                bare(&succession.name),
+                display_domain(&succession.name),
                 successor.page.short()
             );
             context.disconnect();
@@ -327,17 +327,17 @@ pub(in crate::cli) fn review(
 }
 
 /// The card of each successor that was compared, and the missed changes, with their commands.
-fn render(context: &mut Context, succession: &Succession, is_complete: bool) -> Result<String> {
-    let people = context.people();
+fn render(context: &mut CommandContext, succession: &Succession, is_complete: bool) -> Result<String> {
+    let people = context.load_key_names();
     let writer = CardWriter { people: people.people(), now: Timestamp(clock::now()), is_complete };
     let style = context.style;
-    let step = |text: String| style.paint(Paint::Dim, &clean(&text)) + "\n";
+    let step = |text: String| style.paint(TextColor::Dim, &sanitize(&text)) + "\n";
     let mut text = String::new();
 
     let is_compared =
         |successor: &&Successor| successor.stored.as_ref().is_none_or(|stored| stored.comparison.is_some());
     for successor in succession.successors.first.iter().filter(is_compared) {
-        text += &card_text(&writer.card(succession, successor), style);
+        text += &render_card(&writer.build_card(succession, successor), style);
 
         if succession.switched_to != Some(successor.page) {
             let verb = if succession.is_member() && !successor.leaves_user_out() {
@@ -360,8 +360,8 @@ fn render(context: &mut Context, succession: &Succession, is_complete: bool) -> 
 
     if succession.missed_changes > 0 {
         let changes = context.missed_changes(succession.page)?;
-        let command = format!("djdns page switch {}", typed_page(&succession.selector));
-        text += &card_text(&writer.missed_changes(&succession.name, &changes), style);
+        let command = format!("djdns page switch {}", quote_page_name(&succession.selector));
+        text += &render_card(&writer.build_missed_changes_card(&succession.name, &changes), style);
         text += &step(format!(
             "propose them: {command} --propose-changes; dismiss them: {command} --dismiss-changes"
         ));
@@ -370,26 +370,26 @@ fn render(context: &mut Context, succession: &Succession, is_complete: bool) -> 
     let removed = &succession.missed_removals.first;
     let chosen = succession.chosen_successor().and_then(|successor| successor.stored.as_ref());
     if let Some(new) = chosen.filter(|_| !removed.is_empty()) {
-        text += &card_text(&writer.missed_removals(succession), style);
+        text += &render_card(&writer.build_missed_removals_card(succession), style);
         text += &step(format!(
             "propose the removal: {}; dismiss it: djdns page switch {} --dismiss-changes",
             removal_command(&new.name, removed, people.people()),
-            typed_page(&succession.selector)
+            quote_page_name(&succession.selector)
         ));
     }
     Ok(text)
 }
 
-fn card_text(card: &Card, style: Style) -> String {
-    let mut text = style.paint(Paint::Bold, &clean(&card.title)) + "\n";
+fn render_card(card: &SuccessorCard, style: TerminalStyle) -> String {
+    let mut text = style.paint(TextColor::Bold, &sanitize(&card.title)) + "\n";
     for line in &card.lines {
         text += &match line {
-            CardLine::Fact(fact) => format!("  {}\n", clean(fact)),
+            CardLine::Fact(fact) => format!("  {}\n", sanitize(fact)),
             CardLine::Warning(warning) => format!(
                 "  {}\n",
-                style.paint(Paint::Notice, &format!("warning: {}", clean(warning)))
+                style.paint(TextColor::Notice, &format!("warning: {}", sanitize(warning)))
             ),
-            CardLine::Record(record) => format!("    {}\n", clean(record)),
+            CardLine::Record(record) => format!("    {}\n", sanitize(record)),
         };
     }
     text

@@ -5,47 +5,47 @@ use serde_json::{Value, json};
 use crate::{
     api::tree::{TreeRow, TreeSummary},
     cli::{
-        context::Context,
-        output::{self, Paint},
-        table::{Table, number, text},
+        context::CommandContext,
+        output::{self, TextColor},
+        table::{TextTable, number_cell, text_cell},
     },
     client::Result,
     clock,
-    text::{bare, tree},
+    text::{display_domain, tree},
     time::Timestamp,
     util::plural::size,
 };
 
-pub(super) fn list(context: &mut Context) -> Result<()> {
+pub(super) fn list(context: &mut CommandContext) -> Result<()> {
     let hierarchy = context.fetch_page_hierarchy()?;
     if context.json {
-        let pages: Vec<Value> = hierarchy.pages.iter().map(page_json).collect();
+        let pages: Vec<Value> = hierarchy.pages.iter().map(page_to_json).collect();
         return output::print_json(
-            &json!({ "pages": pages, "trees": trees_json(&hierarchy.trees) }),
+            &json!({ "pages": pages, "trees": trees_to_json(&hierarchy.trees) }),
         );
     }
 
     let now = Timestamp(clock::now());
-    let mut table = Table::new(["NAME", "PAGE", "STORED", "SIZE", "STATE", "REMARKS"]);
+    let mut table = TextTable::new(["NAME", "PAGE", "STORED", "SIZE", "STATE", "REMARKS"]);
     for row in &hierarchy.pages {
-        table.row([
-            text(bare(&row.name)).indented(2 * row.depth).painted(Paint::Bold),
-            text(row.page.short()),
-            text(tree::storage(row)),
-            number(row.bytes.map(size).unwrap_or_default()),
-            text(tree::freshness(row, now)),
-            text(tree::remark(row)).painted(Paint::Notice),
+        table.add_row([
+            text_cell(display_domain(&row.name)).indented(2 * row.depth).with_color(TextColor::Bold),
+            text_cell(row.page.short()),
+            text_cell(tree::storage_label(row)),
+            number_cell(row.bytes.map(size).unwrap_or_default()),
+            text_cell(tree::describe_freshness(row, now)),
+            text_cell(tree::page_remark(row)).with_color(TextColor::Notice),
         ]);
     }
     if !context.details {
-        table.remove("PAGE");
+        table.remove_column("PAGE");
     }
 
-    let text = table.render(context.style) + &summaries(&hierarchy.trees);
+    let text = table.render(context.style) + &render_tree_summaries(&hierarchy.trees);
     context.print_paged(&text)
 }
 
-pub(super) fn follow(context: &mut Context, page: &str, max_size: Option<u64>) -> Result<()> {
+pub(super) fn follow(context: &mut CommandContext, page: &str, max_size: Option<u64>) -> Result<()> {
     let trees = context.follow_tree(page, max_size)?.trees;
     if !context.daemon_runs()? {
         context.warn(
@@ -53,18 +53,18 @@ pub(super) fn follow(context: &mut Context, page: &str, max_size: Option<u64>) -
         );
     }
     if context.json {
-        return output::print_json(&json!({ "trees": trees_json(&trees) }));
+        return output::print_json(&json!({ "trees": trees_to_json(&trees) }));
     }
 
-    output::print(&summaries(&trees))?;
+    output::print(&render_tree_summaries(&trees))?;
     context.show_note("the daemon fetches all pages below it, also later pages. `djdns page list --tree` shows them");
     Ok(())
 }
 
-pub(super) fn unfollow(context: &mut Context, page: &str) -> Result<()> {
+pub(super) fn unfollow(context: &mut CommandContext, page: &str) -> Result<()> {
     let trees = context.unfollow_tree(page)?.trees;
     if context.json {
-        return output::print_json(&json!({ "trees": trees_json(&trees) }));
+        return output::print_json(&json!({ "trees": trees_to_json(&trees) }));
     }
 
     output::print(
@@ -72,11 +72,11 @@ pub(super) fn unfollow(context: &mut Context, page: &str) -> Result<()> {
     )
 }
 
-fn summaries(trees: &[TreeSummary]) -> String {
-    trees.iter().map(|followed_tree| tree::summary(followed_tree) + "\n").collect()
+fn render_tree_summaries(trees: &[TreeSummary]) -> String {
+    trees.iter().map(|followed_tree| tree::summarize_tree(followed_tree) + "\n").collect()
 }
 
-fn page_json(row: &TreeRow) -> Value {
+fn page_to_json(row: &TreeRow) -> Value {
     json!({
         "name": row.name.to_string(),
         "page_id": row.page.to_string(),
@@ -91,7 +91,7 @@ fn page_json(row: &TreeRow) -> Value {
     })
 }
 
-fn trees_json(trees: &[TreeSummary]) -> Vec<Value> {
+fn trees_to_json(trees: &[TreeSummary]) -> Vec<Value> {
     let one = |tree: &TreeSummary| {
         json!({
             "name": tree.name.to_string(),

@@ -6,15 +6,15 @@ use serde::Serialize;
 
 use crate::{
     api::increment::IncrementReport,
-    cli::{context::Context, output},
+    cli::{context::CommandContext, output},
     client::Result,
     governance::route::BundleTask,
-    text::{increment as text, shell_word::typed},
+    text::{increment as text, shell_word::shell_quote},
 };
 
 /// The result of an import as JSON.
 #[derive(Serialize)]
-struct Imported {
+struct IncrementImportJson {
     page: String,
     page_id: String,
     height: u64,
@@ -25,13 +25,13 @@ struct Imported {
     /// Whether this machine has voted on the next seal.
     signed: bool,
     /// The best stop first.
-    next: Vec<NextStop>,
+    next: Vec<NextRecipientJson>,
     /// The value of `--since` for the next file.
     since: u64,
 }
 
 #[derive(Serialize)]
-struct NextStop {
+struct NextRecipientJson {
     participant: String,
     name: Option<String>,
     purpose: &'static str,
@@ -39,12 +39,12 @@ struct NextStop {
 
 /// Prints what an import has changed, and how to go from there. The next file is meant to replace `file`.
 pub(super) fn report_import(
-    context: &mut Context,
+    context: &mut CommandContext,
     report: &IncrementReport,
     file: &Path,
 ) -> Result<()> {
-    let known = context.people();
-    if let Some(silence) = text::silence(report) {
+    let known = context.load_key_names();
+    if let Some(silence) = text::explain_not_signing(report) {
         context.warn(silence);
     }
 
@@ -53,11 +53,11 @@ pub(super) fn report_import(
         for stop in &report.route.stops {
             let participant = stop.member.to_string();
             let name = known.people().known(&participant).map(str::to_owned);
-            next.push(NextStop { participant, name, purpose: purpose(stop.errand) });
+            next.push(NextRecipientJson { participant, name, purpose: errand_label(stop.errand) });
         }
 
         let received = report.received.unwrap_or_default();
-        return output::print_json(&Imported {
+        return output::print_json(&IncrementImportJson {
             page: report.name.to_string(),
             page_id: report.page.to_string(),
             height: report.height,
@@ -70,18 +70,18 @@ pub(super) fn report_import(
         });
     }
 
-    let mut lines = text::changes(report);
+    let mut lines = text::describe_changes(report);
     if report.route.lacks_own_vote {
         lines.push(
             "A proposal waits for your vote. Before you write the file, run: djdns inbox"
                 .to_owned(),
         );
     }
-    lines.extend(text::next_stops(report, known.people()));
+    lines.extend(text::describe_next_recipients(report, known.people()));
 
     let mut command = text::export_command(report);
     if file.as_os_str() != "-" {
-        command += &format!(" -o {}", typed(file.display()));
+        command += &format!(" -o {}", shell_quote(file.display()));
     }
     let is_idle = report.route.stops.is_empty() && report.next_seal.is_none();
     lines.push(match is_idle {
@@ -92,18 +92,18 @@ pub(super) fn report_import(
 }
 
 /// Says on standard error where a written file should go. A vote since the import may have changed that.
-pub(super) fn report_export(context: &mut Context, report: &IncrementReport) {
-    let known = context.people();
-    if let Some(silence) = text::silence(report) {
+pub(super) fn report_export(context: &mut CommandContext, report: &IncrementReport) {
+    let known = context.load_key_names();
+    if let Some(silence) = text::explain_not_signing(report) {
         context.warn(silence);
     }
 
-    let mut lines = text::changes(report);
-    lines.extend(text::next_stops(report, known.people()));
+    let mut lines = text::describe_changes(report);
+    lines.extend(text::describe_next_recipients(report, known.people()));
     context.show_note(lines.join("\n"));
 }
 
-fn purpose(errand: BundleTask) -> &'static str {
+fn errand_label(errand: BundleTask) -> &'static str {
     match errand {
         BundleTask::Propose => "propose",
         BundleTask::Sign => "sign",

@@ -4,32 +4,32 @@ use serde::Serialize;
 
 use crate::{
     api::grants::{AccessGrant, GrantHolder, MemberGrants},
-    cli::{context::Context, members, output, propose, seats},
+    cli::{context::CommandContext, members, output, propose, seats},
     client::{
         ClientError, ProposeOptions, QuestionKind, Result, grants::RevocationResult, seats::LeavingMember,
         signing::KeyNames,
     },
     text::{
-        bare,
-        grants::{describe, held, kind},
-        plain_text::list_item,
-        shell_word::{typed, typed_page},
+        display_domain,
+        grants::{describe, describe_member_grant, right_label},
+        plain_text::format_list_item,
+        shell_word::{shell_quote, quote_page_name},
     },
 };
 
 /// The JSON output of `show`.
 #[derive(Serialize)]
-struct Report {
+struct MemberGrantsJson {
     page: String,
     key: String,
     is_member: bool,
-    grants: Vec<Row>,
+    grants: Vec<MemberGrantJson>,
     /// The number of further grants.
     unlisted: usize,
 }
 
 #[derive(Serialize)]
-struct Row {
+struct MemberGrantJson {
     kind: &'static str,
     name: String,
     page: Option<String>,
@@ -40,22 +40,22 @@ struct Row {
 
 /// A row of the JSON output of `end`.
 #[derive(Serialize)]
-struct EndedRow {
+struct RevokedGrantJson {
     #[serde(flatten)]
-    grant: Row,
+    grant: MemberGrantJson,
     proposal: Option<String>,
     error: Option<String>,
 }
 
-impl Row {
-    fn new(grant: &AccessGrant) -> Row {
+impl MemberGrantJson {
+    fn new(grant: &AccessGrant) -> MemberGrantJson {
         let holder = match grant.holder {
             GrantHolder::Key(key) | GrantHolder::Node(key) => Some(key.to_string()),
             GrantHolder::Anyone | GrantHolder::Unknown => None,
         };
 
-        Row {
-            kind: kind(&grant.right),
+        MemberGrantJson {
+            kind: right_label(&grant.right),
             name: grant.selector(),
             page: grant.page.as_ref().map(|page| page.name.to_string()),
             holder,
@@ -64,50 +64,50 @@ impl Row {
     }
 }
 
-pub(super) fn show(context: &mut Context, club: &str, name: &str) -> Result<()> {
+pub(super) fn show(context: &mut CommandContext, club: &str, name: &str) -> Result<()> {
     let MemberGrants { page, member, takes_part, grants } = context.list_member_grants(club, name)?;
     if context.json {
-        return output::print_json(&Report {
+        return output::print_json(&MemberGrantsJson {
             page: page.name.to_string(),
             key: member.to_string(),
             is_member: takes_part,
-            grants: grants.listed.iter().map(Row::new).collect(),
+            grants: grants.listed.iter().map(MemberGrantJson::new).collect(),
             unlisted: grants.unlisted,
         });
     }
 
-    let known = context.people();
-    let person = known.people().brief(&member);
-    let club = typed_page(&page.name);
+    let known = context.load_key_names();
+    let person = known.people().brief_name(&member);
+    let club = quote_page_name(&page.name);
     let mut out = match (grants.listed.is_empty(), takes_part) {
         (true, _) => format!("{person} holds nothing in {club}\n"),
         (false, true) => format!("{person} holds:\n"),
         (false, false) => format!("{person} is not a member of {club}, and holds:\n"),
     };
     for grant in &grants.listed {
-        out += &list_item(&held(grant, &member.to_string()).line(known.reader()));
+        out += &format_list_item(&describe_member_grant(grant, &member.to_string()).line(known.reader()));
     }
     if grants.unlisted > 0 {
-        out += &list_item(&format!("{} more", grants.unlisted));
+        out += &format_list_item(&format!("{} more", grants.unlisted));
     }
 
     context.print_paged(&out)
 }
 
-pub(super) fn remove_many(
-    context: &mut Context,
+pub(super) fn remove_members(
+    context: &mut CommandContext,
     club: &str,
     names: &[String],
     ends_grants: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
     let keys = context.find_members_by_name(club, names)?;
-    if !seats::before_removal(context, club, LeavingMember::Several(&keys), options.key.as_deref())? {
+    if !seats::confirm_removal(context, club, LeavingMember::Several(&keys), options.key.as_deref())? {
         return Ok(());
     }
 
     let proposed = context.remove_members(club, &keys, options)?;
-    members::show(context, club, &proposed)?;
+    members::print_proposed_members(context, club, &proposed)?;
 
     if ends_grants {
         context.schedule_revocations(club, &keys, &proposed.proposals, options)?;
@@ -118,19 +118,19 @@ pub(super) fn remove_many(
     Ok(())
 }
 
-pub(super) fn remove(
-    context: &mut Context,
+pub(super) fn remove_member(
+    context: &mut CommandContext,
     club: &str,
     name: &str,
     mut ends_grants: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
-    if !seats::before_removal(context, club, LeavingMember::Member(name), options.key.as_deref())? {
+    if !seats::confirm_removal(context, club, LeavingMember::Member(name), options.key.as_deref())? {
         return Ok(());
     }
 
     let proposal = context.remove_member(club, name, options)?;
-    propose::show(context, club, &proposal)?;
+    propose::print_proposal(context, club, &proposal)?;
 
     let holdings = context.list_member_grants(club, name)?;
     let grants = holdings.revocable_grants();
@@ -138,15 +138,15 @@ pub(super) fn remove(
         return Ok(());
     }
 
-    let known = context.people();
+    let known = context.load_key_names();
     let certain = grants.iter().filter(|grant| grant.is_sure);
     let certain: Vec<String> = certain.map(|grant| describe(grant, known.people())).collect();
     if !ends_grants && !certain.is_empty() && context.may_ask(QuestionKind::Dialogue) {
-        let list: String = certain.iter().map(|line| list_item(line)).collect();
+        let list: String = certain.iter().map(|line| format_list_item(line)).collect();
         ends_grants = context.confirm(&format!("{list}End these once the removal is final?"))?;
     }
 
-    let person = known.people().brief(&holdings.member);
+    let person = known.people().brief_name(&holdings.member);
     if ends_grants {
         context.schedule_revocation(&holdings, proposal.id, options)?;
         context.show_note(format!(
@@ -156,41 +156,41 @@ pub(super) fn remove(
     } else {
         context.show_note(format!(
             "to end what {person} holds, run this once the removal is final: `djdns people {} end {}`",
-            typed_page(&holdings.page.name),
-            typed(name)
+            quote_page_name(&holdings.page.name),
+            shell_quote(name)
         ));
     }
     Ok(())
 }
 
-pub(super) fn end(
-    context: &mut Context,
+pub(super) fn revoke_grants(
+    context: &mut CommandContext,
     club: &str,
     name: &str,
     only: &[String],
     options: &ProposeOptions,
 ) -> Result<()> {
     let holdings = context.list_member_grants(club, name)?;
-    let known = context.people();
-    let person = known.people().brief(&holdings.member);
-    let command = format!("djdns people {}", typed_page(&holdings.page.name));
+    let known = context.load_key_names();
+    let person = known.people().brief_name(&holdings.member);
+    let command = format!("djdns people {}", quote_page_name(&holdings.page.name));
     if holdings.takes_part {
         return Err(ClientError::refused(format!(
             "{person} is still a member, so nothing was ended\n\
              To propose the removal first: `{command} remove {} --end-grants`",
-            typed(name)
+            shell_quote(name)
         )));
     }
 
     let grants = holdings.revocable_grants();
     let is_meant = |grant: &AccessGrant, word: &String| {
         let word = word.trim_end_matches('.');
-        word.eq_ignore_ascii_case(&grant.selector()) || word.to_lowercase() == bare(grant.selector())
+        word.eq_ignore_ascii_case(&grant.selector()) || word.to_lowercase() == display_domain(grant.selector())
     };
     if let Some(word) = only.iter().find(|word| !grants.iter().any(|grant| is_meant(grant, word))) {
         return Err(ClientError::not_found(format!(
             "{person} holds nothing called {word}\nTo see the list: `{command} show {}`",
-            typed(name)
+            shell_quote(name)
         )));
     }
     if grants.is_empty() {
@@ -210,8 +210,8 @@ pub(super) fn end(
             context.show_note(format!(
                 "it is unsure whether {what} is {person}'s, so it stays\n\
                  To end it: `{command} end {} {}`",
-                typed(name),
-                typed(grant.selector())
+                shell_quote(name),
+                shell_quote(grant.selector())
             ));
             false
         };
@@ -222,7 +222,7 @@ pub(super) fn end(
     }
 
     let ended = context.revoke_grants(&chosen, options);
-    print_ended(context, &ended, &known)?;
+    print_revoked_grants(context, &ended, &known)?;
     if ended.iter().any(|ended| ended.outcome.is_err()) {
         return Err(ClientError::refused(format!("not all that {person} holds could be ended")));
     }
@@ -230,30 +230,30 @@ pub(super) fn end(
 }
 
 /// Ends what the user wanted to end after a removal that has become final. After a failure, the next command tries again.
-pub(in crate::cli) fn finish_removals(context: &mut Context) {
+pub(in crate::cli) fn finish_removals(context: &mut CommandContext) {
     let ended = context.run_due_revocations().unwrap_or_default();
     if !ended.is_empty() {
-        let known = context.people();
-        let lines: String = ended.iter().map(|ended| list_item(&line(ended, &known))).collect();
+        let known = context.load_key_names();
+        let lines: String = ended.iter().map(|ended| format_list_item(&describe_revoked_grant(ended, &known))).collect();
         context.show_note(format!("a removal that you proposed is final:\n{}", lines.trim_end()));
     }
 }
 
-fn print_ended(context: &Context, ended: &[RevocationResult], known: &KeyNames) -> Result<()> {
+fn print_revoked_grants(context: &CommandContext, ended: &[RevocationResult], known: &KeyNames) -> Result<()> {
     if !context.json {
-        let lines: String = ended.iter().map(|ended| list_item(&line(ended, known))).collect();
+        let lines: String = ended.iter().map(|ended| format_list_item(&describe_revoked_grant(ended, known))).collect();
         return output::print(&lines);
     }
 
-    let row = |ended: &RevocationResult| EndedRow {
-        grant: Row::new(&ended.grant),
+    let row = |ended: &RevocationResult| RevokedGrantJson {
+        grant: MemberGrantJson::new(&ended.grant),
         proposal: ended.outcome.as_ref().ok().and_then(|id| id.map(|id| id.to_string())),
         error: ended.outcome.as_ref().err().map(ToString::to_string),
     };
     output::print_json(&ended.iter().map(row).collect::<Vec<_>>())
 }
 
-fn line(ended: &RevocationResult, known: &KeyNames) -> String {
+fn describe_revoked_grant(ended: &RevocationResult, known: &KeyNames) -> String {
     let what = describe(&ended.grant, known.people());
 
     match &ended.outcome {

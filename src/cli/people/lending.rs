@@ -9,33 +9,33 @@ use crate::{
         vote_flow::{VoteDistribution, OutgoingLoan, LoanFault, LoanSummary},
     },
     cli::{
-        context::Context,
-        output::{self, Paint, Style},
-        table::{Table, number, text},
+        context::CommandContext,
+        output::{self, TextColor, TerminalStyle},
+        table::{TextTable, number_cell, text_cell},
     },
     client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key},
     key::PublicKey,
-    text::{plain_text::list_item, sentence::Reader, shell_word::typed_page},
+    text::{plain_text::format_list_item, sentence::ReaderContext, shell_word::quote_page_name},
     util::plural::{counted, padded_percent},
 };
 
 /// The JSON output. Shares are in basis points.
 #[derive(Serialize)]
-struct Report {
+struct LendingJson {
     page: String,
     page_id: String,
     members: usize,
     lenders: usize,
     /// The strongest members who do not lend.
-    carriers: Vec<CarrierRow>,
+    carriers: Vec<VoteHolderJson>,
     abstains_bp: u16,
-    faults: Vec<FaultRow>,
-    own_loans: Vec<LoanRow>,
-    own_votes: Vec<VoteRow>,
+    faults: Vec<LoanFaultJson>,
+    own_loans: Vec<LoanJson>,
+    own_votes: Vec<LentVoteJson>,
 }
 
 #[derive(Serialize)]
-struct CarrierRow {
+struct VoteHolderJson {
     key: String,
     own_bp: u16,
     share_bp: u16,
@@ -44,29 +44,29 @@ struct CarrierRow {
 }
 
 #[derive(Serialize)]
-struct FaultRow {
+struct LoanFaultJson {
     kind: &'static str,
     keys: Vec<String>,
 }
 
 #[derive(Serialize)]
-struct LoanRow {
+struct LoanJson {
     lender: String,
     ends: Vec<(String, u16)>,
     abstains_bp: u16,
-    faults: Vec<FaultRow>,
+    faults: Vec<LoanFaultJson>,
 }
 
 #[derive(Serialize)]
-struct VoteRow {
+struct LentVoteJson {
     proposal: String,
     lender: String,
     agreed_bp: u16,
     against_bp: u16,
 }
 
-impl FaultRow {
-    fn new(fault: &LoanFault) -> FaultRow {
+impl LoanFaultJson {
+    fn new(fault: &LoanFault) -> LoanFaultJson {
         let (kind, keys) = match fault {
             LoanFault::Circle { members, .. } => ("circle", members.clone()),
             LoanFault::TooManyHops => ("too_many_hops", Vec::new()),
@@ -74,22 +74,22 @@ impl FaultRow {
             LoanFault::Unseen(key, _) => ("unseen", vec![*key]),
             LoanFault::NotVoting(key, _) => ("not_voting", vec![*key]),
         };
-        FaultRow { kind, keys: keys.iter().map(ToString::to_string).collect() }
+        LoanFaultJson { kind, keys: keys.iter().map(ToString::to_string).collect() }
     }
 }
 
-impl LoanRow {
-    fn new(loan: &OutgoingLoan) -> LoanRow {
-        LoanRow {
+impl LoanJson {
+    fn new(loan: &OutgoingLoan) -> LoanJson {
+        LoanJson {
             lender: loan.lender.to_string(),
             ends: loan.ends.iter().map(|(key, share)| (key.to_string(), *share)).collect(),
             abstains_bp: loan.abstains,
-            faults: loan.faults.iter().map(FaultRow::new).collect(),
+            faults: loan.faults.iter().map(LoanFaultJson::new).collect(),
         }
     }
 }
 
-pub(super) fn show(context: &mut Context, club: &str, key: Option<&str>) -> Result<()> {
+pub(super) fn show(context: &mut CommandContext, club: &str, key: Option<&str>) -> Result<()> {
     let page = context.page_attendance(club, MemberListLength::Short)?;
     let carriers = context.fetch_vote_distribution(club)?;
     let keys = context.selected_or_own_keys(key)?;
@@ -108,67 +108,67 @@ pub(super) fn show(context: &mut Context, club: &str, key: Option<&str>) -> Resu
         .collect();
 
     if context.json {
-        let carrier_rows = carriers.strongest.iter().map(|carrier| CarrierRow {
+        let carrier_rows = carriers.strongest.iter().map(|carrier| VoteHolderJson {
             key: carrier.key.to_string(),
             own_bp: carrier.own,
             share_bp: carrier.share,
             lenders: carrier.lenders,
             is_silent: carrier.is_silent,
         });
-        let vote_rows = lent_votes.iter().map(|(review, vote)| VoteRow {
+        let vote_rows = lent_votes.iter().map(|(review, vote)| LentVoteJson {
             proposal: review.id.to_string(),
             lender: vote.lender.clone(),
             agreed_bp: vote.agreed.0,
             against_bp: vote.against.0,
         });
-        return output::print_json(&Report {
+        return output::print_json(&LendingJson {
             page: page.name.to_string(),
             page_id: page.id.to_string(),
             members: carriers.members,
             lenders: carriers.lenders,
             carriers: carrier_rows.collect(),
             abstains_bp: carriers.abstains,
-            faults: carriers.faults.iter().map(FaultRow::new).collect(),
-            own_loans: loans.iter().map(LoanRow::new).collect(),
+            faults: carriers.faults.iter().map(LoanFaultJson::new).collect(),
+            own_loans: loans.iter().map(LoanJson::new).collect(),
             own_votes: vote_rows.collect(),
         });
     }
 
-    let known = context.people();
+    let known = context.load_key_names();
     let own = sole_key(&keys);
-    let reader = Reader { people: known.people(), own: own.as_deref() };
+    let reader = ReaderContext { people: known.people(), own: own.as_deref() };
 
-    let mut out = format!("{}\n{}", carriers.summary(), table(&carriers, &known, context.style));
+    let mut out = format!("{}\n{}", carriers.summary(), render_vote_holders(&carriers, &known, context.style));
     for fault in &carriers.faults {
-        out += &context.style.paint(Paint::Notice, &list_item(&fault.clause(known.people())));
+        out += &context.style.paint(TextColor::Notice, &format_list_item(&fault.to_clause(known.people())));
     }
     for summary in standing.iter().flat_map(LoanSummary::summaries) {
         out += &format!("\n{}\n", summary.line(reader));
     }
     for (review, vote) in lent_votes {
         let sentence = review.sentence(reader).line(reader);
-        out += &list_item(&format!(
+        out += &format_list_item(&format!(
             "{sentence} ({})\n{}",
             review.id.short(),
-            vote.text().line(reader)
+            vote.describe().line(reader)
         ));
     }
     context.print_paged(&out)
 }
 
-fn table(carriers: &VoteDistribution, known: &KeyNames, style: Style) -> String {
-    let mut table = Table::new(["MEMBER", "CARRIES", "OWN", "LENDERS"]);
+fn render_vote_holders(carriers: &VoteDistribution, known: &KeyNames, style: TerminalStyle) -> String {
+    let mut table = TextTable::new(["MEMBER", "CARRIES", "OWN", "LENDERS"]);
     for carrier in &carriers.strongest {
-        table.row([
-            text(known.display_name(&carrier.key)),
-            number(padded_percent(carrier.share)),
-            number(padded_percent(carrier.own)),
-            number(carrier.lenders),
+        table.add_row([
+            text_cell(known.display_name(&carrier.key)),
+            number_cell(padded_percent(carrier.share)),
+            number_cell(padded_percent(carrier.own)),
+            number_cell(carrier.lenders),
         ]);
     }
 
     let mut rest = |label: String, share: u16| {
-        table.row([text(label), number(padded_percent(share)), text(""), text("")]);
+        table.add_row([text_cell(label), number_cell(padded_percent(share)), text_cell(""), text_cell("")]);
     };
     if carriers.others > 0 {
         rest(format!("({})", counted(carriers.others, "more member")), carriers.others_share);
@@ -180,13 +180,13 @@ fn table(carriers: &VoteDistribution, known: &KeyNames, style: Style) -> String 
 }
 
 /// The lines of `djdns status` about what the user lends and carries.
-pub(in crate::cli) fn status_lines(
+pub(in crate::cli) fn render_status_lines(
     standings: &[LoanSummary],
     keys: &[PublicKey],
     known: &KeyNames,
 ) -> String {
     let own = sole_key(keys);
-    let reader = Reader { people: known.people(), own: own.as_deref() };
+    let reader = ReaderContext { people: known.people(), own: own.as_deref() };
 
     let mut out = String::new();
     for standing in standings {
@@ -195,7 +195,7 @@ pub(in crate::cli) fn status_lines(
             out += &format!("{}\n", summary.line(reader));
         }
         if !summaries.is_empty() {
-            let club = typed_page(&standing.selector);
+            let club = quote_page_name(&standing.selector);
             out += &format!("  More about lent votes: `djdns people {club} lending`\n");
         }
     }

@@ -4,7 +4,7 @@
 
 use std::sync::LazyLock;
 
-use super::diff_paint;
+use super::diff_line_color;
 use crate::{
     api::{
         item::VotableItem,
@@ -15,8 +15,8 @@ use crate::{
         sentence::{ChangeReview, SentencePart},
     },
     cli::{
-        context::Context,
-        output::{Paint, Style, clean},
+        context::CommandContext,
+        output::{TextColor, TerminalStyle, sanitize},
         sentences,
     },
     client::{
@@ -26,32 +26,32 @@ use crate::{
     clock,
     limits::REVIEW_PARTS_MAX,
     text::{
-        change::{diff, key_text, own_proposal, quoted},
-        plain_text::list_item,
-        proposal::states,
+        change::{diff, format_key, own_proposal, quote_user_text},
+        plain_text::format_list_item,
+        proposal::format_state_counts,
         request,
         review::standing,
-        sentence::{Reader, words},
-        shell_word::typed_page,
+        sentence::{ReaderContext, words},
+        shell_word::quote_page_name,
     },
     time::{left, since},
 };
 
-pub(crate) struct Cards<'a> {
+pub(crate) struct TerminalCardRenderer<'a> {
     pub known: &'a KeyNames,
     pub reviews: &'a ReviewsById,
-    pub style: Style,
+    pub style: TerminalStyle,
 }
 
-impl<'a> Cards<'a> {
+impl<'a> TerminalCardRenderer<'a> {
     /// For cards whose reviews the caller passes.
-    pub(crate) fn new(known: &'a KeyNames, style: Style) -> Cards<'a> {
+    pub(crate) fn new(known: &'a KeyNames, style: TerminalStyle) -> TerminalCardRenderer<'a> {
         static NONE: LazyLock<ReviewsById> = LazyLock::new(ReviewsById::default);
-        Cards { known, reviews: &NONE, style }
+        TerminalCardRenderer { known, reviews: &NONE, style }
     }
 
     /// A card for each item. `None` if an item has no review.
-    pub(crate) fn all(
+    pub(crate) fn render_all(
         &self,
         page: &str,
         batches: &[Batch],
@@ -59,40 +59,40 @@ impl<'a> Cards<'a> {
         petitions: &[Petition],
     ) -> Option<String> {
         let card = |item| match item {
-            VotableItem::Batch(batch) => self.batch(page, batch),
-            VotableItem::Operation(operation) => self.alone(operation),
-            VotableItem::Petition(petition) => self.petition(petition),
+            VotableItem::Batch(batch) => self.render_batch(page, batch),
+            VotableItem::Operation(operation) => self.render_single_operation(operation),
+            VotableItem::Petition(petition) => self.render_petition(petition),
         };
         VotableItem::list_all(batches, operations, petitions).into_iter().map(card).collect()
     }
 
     /// The card of an operation outside a list. If a batch decides it, the card has the batch's id, and its review if that is loaded.
-    pub(crate) fn operation(&self, operation: &Proposal) -> Option<String> {
-        let Some(batch) = operation.deciding_batch() else { return self.alone(operation) };
+    pub(crate) fn render_operation(&self, operation: &Proposal) -> Option<String> {
+        let Some(batch) = operation.deciding_batch() else { return self.render_single_operation(operation) };
         let review = self.reviews.get(batch).or(self.reviews.get(operation.id))?;
 
         let state = if operation.is_stranded {
-            standing::INCOMPLETE
+            standing::INCOMPLETE_BATCH_LABEL
         } else {
             "is the batch with this change. One vote decides all its changes"
         };
-        Some(self.operation_with(operation, review, &format!("{} {state}", batch.short())))
+        Some(self.render_operation_with(operation, review, &format!("{} {state}", batch.short())))
     }
 
-    fn alone(&self, operation: &Proposal) -> Option<String> {
-        Some(self.operation_with(operation, self.reviews.get(operation.id)?, &state(operation)))
+    fn render_single_operation(&self, operation: &Proposal) -> Option<String> {
+        Some(self.render_operation_with(operation, self.reviews.get(operation.id)?, &format_id_and_state(operation)))
     }
 
-    fn operation_with(&self, operation: &Proposal, review: &ChangeReview, last_line: &str) -> String {
-        let mut out = self.change(review);
-        if let Some(warning) = warning(operation, self.known) {
-            out += &self.lines(Paint::Notice, &format!("Warning: {warning}"));
+    fn render_operation_with(&self, operation: &Proposal, review: &ChangeReview, last_line: &str) -> String {
+        let mut out = self.render_change(review);
+        if let Some(warning) = describe_quorum_warning(operation, self.known) {
+            out += &self.render_indented_lines(TextColor::Notice, &format!("Warning: {warning}"));
         }
-        out += &self.conflicts(VotableItem::Operation(operation));
-        out + &self.lines(Paint::Dim, last_line)
+        out += &self.render_conflicts(VotableItem::Operation(operation));
+        out + &self.render_indented_lines(TextColor::Dim, last_line)
     }
 
-    fn conflicts(&self, item: VotableItem<'_>) -> String {
+    fn render_conflicts(&self, item: VotableItem<'_>) -> String {
         let mut out = String::new();
         for rival in item.rivals() {
             let author = self.known.display_name(&rival.author);
@@ -100,130 +100,130 @@ impl<'a> Cards<'a> {
             let conflict = format!(
                 "This conflicts with {author}'s proposal {id}. Only one of them can become final."
             );
-            out += &self.lines(Paint::Notice, &conflict);
+            out += &self.render_indented_lines(TextColor::Notice, &conflict);
         }
         out
     }
 
-    fn batch(&self, page: &str, batch: &Batch) -> Option<String> {
-        let mut out = self.change(self.reviews.get(batch.id)?);
+    fn render_batch(&self, page: &str, batch: &Batch) -> Option<String> {
+        let mut out = self.render_change(self.reviews.get(batch.id)?);
         let id = batch.id.short();
         if batch.size() > REVIEW_PARTS_MAX {
             let all = format!(
                 "To list every change: `djdns proposals {} --batch {id}`",
-                typed_page(page)
+                quote_page_name(page)
             );
-            out += &self.lines(Paint::Dim, &all);
+            out += &self.render_indented_lines(TextColor::Dim, &all);
         }
-        out += &self.conflicts(VotableItem::Batch(batch));
+        out += &self.render_conflicts(VotableItem::Batch(batch));
 
         let has_effect = batch.states.iter().any(|(state, _)| state.is_accepted());
         let state = match batch.states[..] {
-            _ if batch.is_stranded && !has_effect => standing::INCOMPLETE.to_owned(),
+            _ if batch.is_stranded && !has_effect => standing::INCOMPLETE_BATCH_LABEL.to_owned(),
             [(only, _)] if only != ProposalState::Unknown => {
-                standing::state(only, batch.expires_in)
+                standing::describe_proposal_state(only, batch.expires_in)
             }
-            _ => format!("has changes in several states: {}", states(batch)),
+            _ => format!("has changes in several states: {}", format_state_counts(batch)),
         };
-        Some(out + &self.lines(Paint::Dim, &format!("{id} {state}")))
+        Some(out + &self.render_indented_lines(TextColor::Dim, &format!("{id} {state}")))
     }
 
-    fn petition(&self, petition: &Petition) -> Option<String> {
-        let mut out = self.change(self.reviews.get(petition.id)?);
-        out += &sentences::notes(&request::notes(petition), "  ", self.known, self.style);
+    fn render_petition(&self, petition: &Petition) -> Option<String> {
+        let mut out = self.render_change(self.reviews.get(petition.id)?);
+        out += &sentences::render_notes(&request::build_request_notes(petition), "  ", self.known, self.style);
         if !petition.message.is_empty() {
-            out += &self.remark(&petition.author.to_string(), &petition.message);
+            out += &self.render_request_message(&petition.author.to_string(), &petition.message);
         }
         let id = petition.id.short();
         let left = left(petition.expires_in.as_secs());
-        Some(out + &self.lines(Paint::Dim, &format!("{id} is a request, and expires in {left}")))
+        Some(out + &self.render_indented_lines(TextColor::Dim, &format!("{id} is a request, and expires in {left}")))
     }
 
     /// The sentence with its notes, the files of a site, and the votes.
-    pub(crate) fn change(&self, review: &ChangeReview) -> String {
-        let sentence = sentences::line(&review.sentence(self.known.reader()), self.known);
-        format!("{}\n{}", self.style.paint(Paint::Bold, &sentence), self.body(review))
+    pub(crate) fn render_change(&self, review: &ChangeReview) -> String {
+        let sentence = sentences::render_text(&review.sentence(self.known.reader()), self.known);
+        format!("{}\n{}", self.style.paint(TextColor::Bold, &sentence), self.render_body(review))
     }
 
     /// All that a card has below its first line: the changes, the notes, and the votes with their reasons.
-    pub(crate) fn body(&self, review: &ChangeReview) -> String {
-        let mut out = sentences::contents(review, self.known, self.style);
-        for line in review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::site_files) {
-            let line = self.style.paint(diff_paint(&line), &clean(line.to_string().trim_start()));
+    pub(crate) fn render_body(&self, review: &ChangeReview) -> String {
+        let mut out = sentences::render_review_body(review, self.known, self.style);
+        for line in review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::describe_site_files) {
+            let line = self.style.paint(diff_line_color(&line), &sanitize(line.to_string().trim_start()));
             out += &format!("  {line}\n");
         }
         let Some(votes) = &review.votes else { return out };
-        out += &self.lines(Paint::Plain, &votes.line(self.known.reader()));
-        for reason in votes.reasons() {
-            out += &self.lines(Paint::Plain, &sentences::line(&reason, self.known));
+        out += &self.render_indented_lines(TextColor::Plain, &votes.line(self.known.reader()));
+        for reason in votes.describe_reasons() {
+            out += &self.render_indented_lines(TextColor::Plain, &sentences::render_text(&reason, self.known));
         }
         out
     }
 
     /// A row of the timeline: the change, its votes, and when it became final.
-    pub(crate) fn final_change(&self, change: &FinalChange<ChangeReview>) -> String {
+    pub(crate) fn render_final_change(&self, change: &FinalChange<ChangeReview>) -> String {
         let since = since(change.time.0, clock::now());
         let state = format!("{} is final since {since}", change.review.id.short());
         let known = &self.known.with_replaced_keys(&change.replaced_keys);
-        Cards { known, ..*self }.change(&change.review) + &self.lines(Paint::Dim, &state)
+        TerminalCardRenderer { known, ..*self }.render_change(&change.review) + &self.render_indented_lines(TextColor::Dim, &state)
     }
 
     /// The user's proposal that has failed or is held up, with the cause and the command that takes it further.
-    pub(crate) fn setback(&self, own: &ProposalWithSetback) -> String {
-        let author = key_text(own.change.author);
-        let reader = Reader { people: self.known.people(), own: Some(&author) };
-        let lines = own_proposal::setback(own).into_iter().map(|text| text.line(reader));
+    pub(crate) fn render_setback(&self, own: &ProposalWithSetback) -> String {
+        let author = format_key(own.change.author);
+        let reader = ReaderContext { people: self.known.people(), own: Some(&author) };
+        let lines = own_proposal::describe_setback(own).into_iter().map(|text| text.line(reader));
         let lines = Vec::from_iter(lines).join("\n");
 
-        let mut out = self.style.paint(Paint::Notice, &list_item(&lines));
-        out += &self.body(&own_proposal::card(own));
-        out + &self.lines(Paint::Notice, &own_proposal::remedy(own).unwrap_or_default())
+        let mut out = self.style.paint(TextColor::Notice, &format_list_item(&lines));
+        out += &self.render_body(&own_proposal::build_review(own));
+        out + &self.render_indented_lines(TextColor::Notice, &own_proposal::suggest_remedy(own).unwrap_or_default())
     }
 
     /// The user's open proposal that a member has rejected.
-    pub(crate) fn objected(&self, ObjectedProposal { page, review, .. }: &ObjectedProposal) -> String {
+    pub(crate) fn render_objected_proposal(&self, ObjectedProposal { page, review, .. }: &ObjectedProposal) -> String {
         let id = review.id.short();
-        let withdraw = format!("djdns vote {} {id} --withdraw", typed_page(page));
+        let withdraw = format!("djdns vote {} {id} --withdraw", quote_page_name(page));
         let last_line = format!(
             "{id} waits for votes. Correct it with a new change, or take it back: `{withdraw}`"
         );
 
-        let mut out = self.style.paint(Paint::Notice, &list_item(own_proposal::OBJECTION));
-        out += &format!("  {}", self.change(review));
-        out + &self.lines(Paint::Dim, &last_line)
+        let mut out = self.style.paint(TextColor::Notice, &format_list_item(own_proposal::OBJECTION_HEADING));
+        out += &format!("  {}", self.render_change(review));
+        out + &self.render_indented_lines(TextColor::Dim, &last_line)
     }
 
     /// A proposal that waits for votes or for its seal, as an item of a list.
-    pub(crate) fn waiting(&self, review: &ChangeReview) -> String {
+    pub(crate) fn render_waiting_proposal(&self, review: &ChangeReview) -> String {
         let is_accepted = review.votes.as_ref().is_some_and(|votes| votes.is_accepted);
         let state =
             if is_accepted { "has its votes, and is not final yet" } else { "waits for votes" };
         let last_line = format!("{} {state}", review.id.short());
-        format!("- {}{}", self.change(review), self.lines(Paint::Dim, &last_line))
+        format!("- {}{}", self.render_change(review), self.render_indented_lines(TextColor::Dim, &last_line))
     }
 
     /// Lines below a card.
     pub(crate) fn footer(&self, text: &str) -> String {
-        self.lines(Paint::Dim, text)
+        self.render_indented_lines(TextColor::Dim, text)
     }
 
     /// The text that a person wrote with a request.
-    fn remark(&self, key: &str, text: &str) -> String {
-        let remark = words![SentencePart::Person(key.to_owned()), ": ", quoted(text)];
-        self.lines(Paint::Plain, &sentences::line(&remark, self.known))
+    fn render_request_message(&self, key: &str, text: &str) -> String {
+        let remark = words![SentencePart::Person(key.to_owned()), ": ", quote_user_text(text)];
+        self.render_indented_lines(TextColor::Plain, &sentences::render_text(&remark, self.known))
     }
 
-    fn lines(&self, paint: Paint, text: &str) -> String {
-        clean(text).lines().map(|line| format!("  {}\n", self.style.paint(paint, line))).collect()
+    fn render_indented_lines(&self, paint: TextColor, text: &str) -> String {
+        sanitize(text).lines().map(|line| format!("  {}\n", self.style.paint(paint, line))).collect()
     }
 }
 
 /// The id of a proposal and its state.
-pub(crate) fn state(operation: &Proposal) -> String {
+pub(crate) fn format_id_and_state(operation: &Proposal) -> String {
     let id = operation.id.short();
-    let state = standing::state(operation.state, operation.expires_in);
+    let state = standing::describe_proposal_state(operation.state, operation.expires_in);
     match operation.state {
-        ProposalState::Open if operation.is_stranded => format!("{id} {}", standing::WOULD_SPLIT),
+        ProposalState::Open if operation.is_stranded => format!("{id} {}", standing::WOULD_SPLIT_BATCH_LABEL),
         ProposalState::Faulty | ProposalState::Unknown => {
             format!("{id} {state}: {}", operation.cause)
         }
@@ -232,14 +232,14 @@ pub(crate) fn state(operation: &Proposal) -> String {
 }
 
 /// How a proposal would make it harder for changes to become final.
-pub(crate) fn warning(operation: &Proposal, known: &KeyNames) -> Option<String> {
+pub(crate) fn describe_quorum_warning(operation: &Proposal, known: &KeyNames) -> Option<String> {
     let warning = operation.quorum_warning.as_ref()?;
-    Some(standing::warning(warning, known.reader()).to_string())
+    Some(standing::describe_quorum_warning(warning, known.reader()).to_string())
 }
 
 /// The progress of the page's next seal, if one of these changes waits for it.
-pub(crate) fn next_seal(
-    context: &mut Context,
+pub(crate) fn fetch_next_seal_status(
+    context: &mut CommandContext,
     page: &str,
     batches: &[Batch],
     operations: &[Proposal],
@@ -251,12 +251,12 @@ pub(crate) fn next_seal(
 }
 
 /// Why accepted changes are not final yet, if there is a known reason.
-pub(crate) fn delay(machines: &PageMachines, known: &KeyNames) -> Option<String> {
+pub(crate) fn describe_finality_delay(machines: &PageMachines, known: &KeyNames) -> Option<String> {
     let seal = &machines.seal;
     let why = match seal.blocked(known.reader()).or_else(|| seal.held_back(known.people())) {
         Some(advice) => Some(advice.to_string()),
         None if seal.awaited.is_empty() => None,
-        None => standing::signatures(&machines.page, seal, clock::timestamp(), known.reader()),
+        None => standing::describe_awaited_signatures(&machines.page, seal, clock::timestamp(), known.reader()),
     };
-    why.map(|why| clean(&why))
+    why.map(|why| sanitize(&why))
 }

@@ -3,9 +3,9 @@
 use serde::Serialize;
 
 use super::{
-    Descriptions, Listing,
-    cards::{self, Cards},
-    list,
+    ProposalDisplayData, ProposalsJson,
+    cards::{self, TerminalCardRenderer},
+    render_proposal_list,
 };
 use crate::{
     api::{
@@ -13,7 +13,7 @@ use crate::{
         sentence::ChangeReview,
         timeline::{ProposalCard, ProposalPlace},
     },
-    cli::{context::Context, output},
+    cli::{context::CommandContext, output},
     client::{ErrorKind, ProposalList, ProposalState, Result},
     text::review::standing,
 };
@@ -29,10 +29,10 @@ struct SingleListing {
     not_voted: Vec<String>,
     not_voted_more: usize,
     #[serde(flatten)]
-    listing: Listing,
+    listing: ProposalsJson,
 }
 
-pub(crate) fn show(context: &mut Context, place: &ProposalPlace) -> Result<()> {
+pub(crate) fn show(context: &mut CommandContext, place: &ProposalPlace) -> Result<()> {
     let card = context.proposal_card(place)?;
     let page = place.page.to_string();
     let report = match context.find_proposal(&page, &place.id.to_string()) {
@@ -58,8 +58,8 @@ fn print_json(
         proposals: Vec::new(),
         more: 0,
     });
-    let batches = output::reports(&batches);
-    let operations = output::reports(&proposals);
+    let batches = output::to_json_reports(&batches);
+    let operations = output::to_json_reports(&proposals);
 
     output::print_json(&SingleListing {
         id: place.id.to_string(),
@@ -67,20 +67,20 @@ fn print_json(
         state: card.state.map(ProposalState::as_str),
         not_voted: card.not_voted.named.into_iter().map(|voter| voter.key).collect(),
         not_voted_more: card.not_voted.more,
-        listing: Listing { page, batches, operations, more },
+        listing: ProposalsJson { page, batches, operations, more },
     })
 }
 
 fn render(
-    context: &mut Context,
+    context: &mut CommandContext,
     place: &ProposalPlace,
     card: ProposalCard,
     report: Option<ProposalList>,
 ) -> Result<String> {
     let ProposalCard { change, state, is_open, final_since, not_voted, replaced_keys } = card;
     let review = ChangeReview::of(change);
-    let known = context.people().with_replaced_keys(&replaced_keys);
-    let cards = Cards::new(&known, context.style);
+    let known = context.load_key_names().with_replaced_keys(&replaced_keys);
+    let cards = TerminalCardRenderer::new(&known, context.style);
 
     let operation =
         report.iter().flat_map(|report| &report.proposals).find(|found| found.id == place.id);
@@ -94,16 +94,16 @@ fn render(
 
     let card = match (final_since, report) {
         (Some(time), report) if !context.details || report.is_none() => {
-            cards.final_change(&FinalChange { review, time, can_undo: false, replaced_keys })
+            cards.render_final_change(&FinalChange { review, time, can_undo: false, replaced_keys })
         }
         (_, Some(ProposalList { batches, mut proposals, .. })) => {
             // The card of a batch has its changes.
             proposals.retain(|proposal| proposal.id == place.id);
-            let next_seal = cards::next_seal(context, &place.selector, &batches, &proposals)?;
-            let descriptions = Descriptions { known, reviews: vec![review].into(), next_seal };
-            list(context, &place.selector, &batches, &proposals, &descriptions)
+            let next_seal = cards::fetch_next_seal_status(context, &place.selector, &batches, &proposals)?;
+            let descriptions = ProposalDisplayData { known, reviews: vec![review].into(), next_seal };
+            render_proposal_list(context, &place.selector, &batches, &proposals, &descriptions)
         }
-        (_, None) => cards.change(&review) + &cards.footer(&standing::forgotten(place.id)),
+        (_, None) => cards.render_change(&review) + &cards.footer(&standing::forgotten(place.id)),
     };
     Ok(card + &footer)
 }

@@ -4,14 +4,14 @@ use serde::Serialize;
 
 use crate::{
     cli::{
-        context::Context,
-        output::{self, Paint},
-        proposals::diff_line,
+        context::CommandContext,
+        output::{self, TextColor},
+        proposals::render_diff_line,
     },
     client::{ProposedBatch, Result, propose::batch::format_first_names},
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
-    text::shell_word::typed_page,
+    text::shell_word::quote_page_name,
     util::plural::{agree, joined, texts},
 };
 
@@ -33,7 +33,7 @@ struct ChangeJson<'a> {
     diff: &'a [String],
 }
 
-fn json(applied: &ProposedBatch) -> BatchJson<'_> {
+fn batch_to_json(applied: &ProposedBatch) -> BatchJson<'_> {
     let changes =
         applied.changes.iter().map(|change| ChangeJson { owner: &change.name, diff: &change.diff });
     BatchJson {
@@ -48,27 +48,27 @@ fn json(applied: &ProposedBatch) -> BatchJson<'_> {
 }
 
 /// Prints all differences, as the result of a dry run.
-pub(crate) fn show_differences(context: &mut Context, applied: &ProposedBatch) -> Result<()> {
+pub(crate) fn show_differences(context: &mut CommandContext, applied: &ProposedBatch) -> Result<()> {
     let fits = applied.changes.len() - applied.left_out;
     let mut text = String::new();
     for (n, change) in applied.changes.iter().enumerate() {
         if n == fits {
             let left = format!("; no slot is free for the {} changes below", applied.left_out);
-            text += &(context.style.paint(Paint::Notice, &left) + "\n");
+            text += &(context.style.paint(TextColor::Notice, &left) + "\n");
         }
-        text.extend(change.lines.iter().map(|line| diff_line(line, context.style) + "\n"));
+        text.extend(change.lines.iter().map(|line| render_diff_line(line, context.style) + "\n"));
     }
     context.print_paged(&text)
 }
 
 /// The first names of the changes without a free slot, and how many more there are.
-fn left_out(applied: &ProposedBatch) -> String {
+fn format_left_out_names(applied: &ProposedBatch) -> String {
     let left = &applied.changes[applied.changes.len() - applied.left_out..];
     format_first_names(left.iter().map(|change| change.name.as_str()))
 }
 
 /// The beginning of the advice on more slots. One slot stays free, and their number has a limit.
-fn slots_for(changes: usize) -> String {
+fn describe_slots_needed(changes: usize) -> String {
     let most = OPEN_OPERATIONS_MAX as usize - 1;
     match changes <= most {
         true => "To get a slot for each".to_owned(),
@@ -77,7 +77,7 @@ fn slots_for(changes: usize) -> String {
 }
 
 /// Says which changes have no free slot, and what to do.
-fn show_left_out(context: &Context, applied: &ProposedBatch, dry_run: bool) {
+fn show_left_out(context: &CommandContext, applied: &ProposedBatch, dry_run: bool) {
     let Some(raise) = applied.raise.as_ref().filter(|_| !context.json) else { return };
     let changes = applied.changes.len();
     let fits = changes - applied.left_out;
@@ -85,13 +85,13 @@ fn show_left_out(context: &Context, applied: &ProposedBatch, dry_run: bool) {
     context.show_note(format!(
         "{fits} of {changes} changes {are} proposed. You have no free slots for the rest\nLeft out: {}\n\
          {}: {raise}\nOr run this again when these changes are final",
-        left_out(applied),
-        slots_for(changes)
+        format_left_out_names(applied),
+        describe_slots_needed(changes)
     ));
 }
 
 /// Prints the ids to vote on, and notes about what was proposed.
-pub(crate) fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool) -> Result<()> {
+pub(crate) fn show(context: &mut CommandContext, applied: &ProposedBatch, dry_run: bool) -> Result<()> {
     if !dry_run {
         show_left_out(context, applied, dry_run);
     }
@@ -102,7 +102,7 @@ pub(crate) fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool
         ));
     }
     if context.json {
-        return output::print_json(&json(applied));
+        return output::print_json(&batch_to_json(applied));
     }
     let changes = applied.changes.len();
     if changes == 0 {
@@ -133,7 +133,7 @@ pub(crate) fn show(context: &mut Context, applied: &ProposedBatch, dry_run: bool
         "{} {are} proposed{}\nThe other members vote on {all} with `djdns vote {} {}`",
         applied.proposals.len(),
         if applied.has_voted { " with your vote" } else { "" },
-        typed_page(&applied.page),
+        quote_page_name(&applied.page),
         joined(applied.vote_on.iter().map(Id::short), " ")
     ));
     Ok(())

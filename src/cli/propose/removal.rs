@@ -1,19 +1,19 @@
 //! `djdns propose PAGE delete NAME`, which offers to delete the names below the name too.
 
-use super::{batch, show};
+use super::{batch, print_proposal};
 use crate::{
-    cli::context::Context,
+    cli::context::CommandContext,
     client::{
         Change, ProposeOptions, QuestionKind, Result,
         propose::{batch::format_first_names, entry},
     },
     page::name::Owner,
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
     util::plural::{agree, counted, texts},
 };
 
 pub(in crate::cli) fn run(
-    context: &mut Context,
+    context: &mut CommandContext,
     page: &str,
     name: String,
     with_below: bool,
@@ -26,7 +26,7 @@ pub(in crate::cli) fn run(
         // The proposal reports the error.
         Err(_) => Owner::apex(),
     };
-    let below = if with_below { None } else { describe_below(context, page, &owner) };
+    let below = if with_below { None } else { describe_names_below(context, page, &owner) };
     let can_ask = context.may_ask(QuestionKind::Dialogue);
     let is_accepted = match below.as_ref().filter(|_| can_ask) {
         Some(below) => {
@@ -39,20 +39,20 @@ pub(in crate::cli) fn run(
         return batch::show(context, &proposed, false);
     }
     let proposal = context.propose(page, &Change::Delete { name, rtype: None }, options)?;
-    show(context, page, &proposal)?;
+    print_proposal(context, page, &proposal)?;
     if let Some(below) = below.filter(|_| !can_ask && !context.json) {
-        let page = typed(page);
+        let page = shell_quote(page);
         let name = owner.to_string();
         context.show_note(format!(
             "{below}\nTo delete everything below it too: `djdns propose {page} delete {} --below`",
-            typed(&name)
+            shell_quote(&name)
         ));
     }
     Ok(())
 }
 
 /// `None` if no name is below `name`.
-fn describe_below(context: &mut Context, page: &str, name: &Owner) -> Option<String> {
+fn describe_names_below(context: &mut CommandContext, page: &str, name: &Owner) -> Option<String> {
     let below = texts(&context.names_below(page, name).ok().filter(|below| !below.is_empty())?);
     let count = below.len();
     let first = format_first_names(below.iter().map(String::as_str));

@@ -10,21 +10,21 @@ use clap::{
 
 use crate::cli::Cli;
 
-const APPROVE: &str = "to approve a request: `djdns requests PAGE ID --approve`";
-const SET: &str = "to request a record: `djdns request PAGE set NAME TYPE DATA`";
+const APPROVE_TIP: &str = "to approve a request: `djdns requests PAGE ID --approve`";
+const SET_TIP: &str = "to request a record: `djdns request PAGE set NAME TYPE DATA`";
 
 /// Adds the tip to an error of the command line, if the error is about the action of `djdns request`.
 pub(in crate::cli) fn add_tip(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
     if !matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument) {
         return error;
     }
-    let Some(tip) = tip(arguments) else { return error };
+    let Some(tip) = find_tip(arguments) else { return error };
 
     error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
     error
 }
 
-fn tip(arguments: &[OsString]) -> Option<&'static str> {
+fn find_tip(arguments: &[OsString]) -> Option<&'static str> {
     let program = Cli::command();
     let actions = program.find_subcommand("request")?.clone();
     let accept_any_action = |request: Command| request.allow_external_subcommands(true);
@@ -40,5 +40,5 @@ fn tip(arguments: &[OsString]) -> Option<&'static str> {
     // In `request approve ID`, the word stands in the place of the page.
     let page = request.get_raw("page")?.next()?.to_str()?;
     let is_approval = [page, action].iter().any(|word| matches!(*word, "approve" | "accept"));
-    Some(if is_approval { APPROVE } else { SET })
+    Some(if is_approval { APPROVE_TIP } else { SET_TIP })
 }

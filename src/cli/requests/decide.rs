@@ -6,22 +6,22 @@ use super::render;
 use crate::{
     api::petition::mark::TriageMark,
     cli::{
-        context::Context,
-        output::{self, clean},
+        context::CommandContext,
+        output::{self, sanitize},
     },
     client::{
         ClientError, Id, Petition, QuestionKind, Result, SignOptions,
         moderation::{DecisionReport, RequestFilter},
         signing::KeyNames,
     },
-    text::{request::counts, shell_word::typed},
+    text::{request::format_mark_counts, shell_word::shell_quote},
     util::plural::{agree, counted, texts},
 };
 
 /// The requests that are left out and listed with their cause (choice: a screen. `--json` has all).
 const FAILURES_SHOWN: usize = 10;
 
-pub(super) struct Decision {
+pub(super) struct BulkDecision {
     pub is_approval: bool,
     pub options: SignOptions,
     pub limit: usize,
@@ -31,7 +31,7 @@ pub(super) struct Decision {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Outcome {
+struct BulkDecisionJson {
     batch: Option<String>,
     /// The proposals outside that batch.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -39,20 +39,20 @@ struct Outcome {
     decided: Vec<String>,
     /// The requests that are decided only by their id or mark.
     skipped: Vec<String>,
-    failed: Vec<Failed>,
+    failed: Vec<FailedDecisionJson>,
 }
 
 #[derive(Serialize)]
-struct Failed {
+struct FailedDecisionJson {
     id: String,
     error: String,
 }
 
-impl Decision {
+impl BulkDecision {
     /// Decides the waiting requests that match `filter`.
     pub(super) fn run(
         &self,
-        context: &mut Context,
+        context: &mut CommandContext,
         page: &str,
         filter: &RequestFilter,
         matching: Vec<Petition>,
@@ -73,13 +73,13 @@ impl Decision {
         };
         if context.json {
             let failed = result.failed.iter();
-            output::print_json(&Outcome {
+            output::print_json(&BulkDecisionJson {
                 batch: result.batch.map(|batch| batch.to_string()),
                 proposals: texts(&result.proposals),
                 decided: texts(&result.decided),
                 skipped: texts(skipped.iter().map(|request| request.id)),
                 failed: failed
-                    .map(|(id, error)| Failed { id: id.to_string(), error: error.to_string() })
+                    .map(|(id, error)| FailedDecisionJson { id: id.to_string(), error: error.to_string() })
                     .collect(),
             })?;
         } else {
@@ -96,7 +96,7 @@ impl Decision {
     }
 
     /// Requests arrive at any time, so the user reads the very list that is decided.
-    fn confirm(&self, context: &mut Context, chosen: &[Petition]) -> Result<()> {
+    fn confirm(&self, context: &mut CommandContext, chosen: &[Petition]) -> Result<()> {
         let verb = if self.is_approval { "Approve" } else { "Refuse" };
         let requests = counted(chosen.len(), "request");
         if !context.may_ask(QuestionKind::Dialogue) {
@@ -115,13 +115,13 @@ impl Decision {
 
     fn show(
         &self,
-        context: &Context,
+        context: &CommandContext,
         page: &str,
         result: &DecisionReport,
         skipped: &[Petition],
     ) -> Result<()> {
         for (id, error) in result.failed.iter().take(FAILURES_SHOWN) {
-            context.show_note(clean(&format!("{} is left out: {error}", id.short())));
+            context.show_note(sanitize(&format!("{} is left out: {error}", id.short())));
         }
         let verb = if self.is_approval { "approved" } else { "refused" };
         if !result.decided.is_empty() {
@@ -131,7 +131,7 @@ impl Decision {
         }
         if let Some(batch) = result.batch {
             output::print(&format!("{batch}\n"))?;
-            let vote = format!("djdns vote {} {}", typed(page), batch.short());
+            let vote = format!("djdns vote {} {}", shell_quote(page), batch.short());
             context.show_note(format!("The other members vote on the batch with `{vote}`"));
         }
         for proposal in &result.proposals {
@@ -139,7 +139,7 @@ impl Decision {
         }
         if !result.proposals.is_empty() {
             let ids: Vec<String> = result.proposals.iter().map(Id::short).collect();
-            let vote = format!("djdns vote {} {}", typed(page), ids.join(" "));
+            let vote = format!("djdns vote {} {}", shell_quote(page), ids.join(" "));
             context.show_note(format!("The other members vote with `{vote}`"));
         }
         if !skipped.is_empty() {
@@ -148,7 +148,7 @@ impl Decision {
                 "{} still {} ({})\nDecide such a request by its id{}",
                 counted(skipped.len(), "request"),
                 agree(skipped.len(), "waits", "wait"),
-                counts(skipped),
+                format_mark_counts(skipped),
                 if needs_ids { "" } else { ", or with --only" }
             ));
         }

@@ -2,21 +2,21 @@
 
 use crate::{
     cli::{
-        context::Context,
+        context::CommandContext,
         output,
-        table::{Table, number, text},
+        table::{TextTable, number_cell, text_cell},
     },
     client::{ClientError, Result},
     simulation::laptops::{self, DAYS_MAX, Report, Rule},
 };
 
 /// Measures pages with these numbers of participants.
-pub(crate) fn run(participants: &[u32], seed: u64, seeds: u64, context: &mut Context) -> Result<()> {
+pub(crate) fn run(participants: &[u32], seed: u64, seeds: u64, context: &mut CommandContext) -> Result<()> {
     let settings = participants.iter().flat_map(|count| laptops::settings(*count));
     let reports: Vec<Report> = settings.map(|setting| laptops::run(setting, seed, seeds)).collect();
     match context.json {
         true => output::print_json(&reports)?,
-        false => context.print_paged(&table(&reports).render(context.style))?,
+        false => context.print_paged(&build_table(&reports).render(context.style))?,
     }
     let fork = reports
         .iter()
@@ -29,7 +29,7 @@ pub(crate) fn run(participants: &[u32], seed: u64, seeds: u64, context: &mut Con
     })
 }
 
-fn table(reports: &[Report]) -> Table {
+fn build_table(reports: &[Report]) -> TextTable {
     let heads = [
         "laptops",
         "mailbox",
@@ -42,20 +42,20 @@ fn table(reports: &[Report]) -> Table {
         "forks",
     ];
     let days = |days: Option<f64>| {
-        number(days.map_or(format!("over {DAYS_MAX}"), |days| format!("{days:.1}")))
+        number_cell(days.map_or(format!("over {DAYS_MAX}"), |days| format!("{days:.1}")))
     };
-    let mut table = Table::new(heads);
+    let mut table = TextTable::new(heads);
     for Report { setting, seeds, forks, undecided, median_days, worst_days, .. } in reports {
-        table.row([
-            number(setting.participants),
-            text(if setting.mailbox { "yes" } else { "no" }),
-            number(setting.liars),
-            number(setting.lost),
-            text(if setting.rule == Rule::Current { "current" } else { "0.2" }),
+        table.add_row([
+            number_cell(setting.participants),
+            text_cell(if setting.mailbox { "yes" } else { "no" }),
+            number_cell(setting.liars),
+            number_cell(setting.lost),
+            text_cell(if setting.rule == Rule::Current { "current" } else { "0.2" }),
             days(*median_days),
             days(*worst_days),
-            number(format!("{undecided} of {seeds}")),
-            number(forks.len()),
+            number_cell(format!("{undecided} of {seeds}")),
+            number_cell(forks.len()),
         ]);
     }
     table

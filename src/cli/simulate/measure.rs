@@ -2,16 +2,16 @@
 
 use crate::{
     cli::{
-        context::Context,
+        context::CommandContext,
         output,
-        table::{Table, number, text},
+        table::{TextTable, number_cell, text_cell},
     },
     client::{ClientError, Result},
     simulation::scale::{self, FullReport, Loads, Report, Spread},
 };
 
 /// Measures networks with these numbers of nodes.
-pub(crate) fn run(nodes: &[u32], seed: u64, context: &mut Context) -> Result<()> {
+pub(crate) fn run(nodes: &[u32], seed: u64, context: &mut CommandContext) -> Result<()> {
     let run = |nodes: &u32| scale::run_in_full(*nodes as usize, seed).map_err(ClientError::refused);
     let full = nodes.iter().map(run).collect::<Result<Vec<FullReport>>>()?;
     if context.json {
@@ -20,32 +20,32 @@ pub(crate) fn run(nodes: &[u32], seed: u64, context: &mut Context) -> Result<()>
 
     let reports: Vec<Report> = full.iter().map(|full| full.report.clone()).collect();
     let tables =
-        [spread(&reports), idle(&reports), eclipse(&reports), sybil(&reports), loads(&full)];
+        [build_propagation_table(&reports), build_idle_traffic_table(&reports), build_eclipse_table(&reports), build_sybil_table(&reports), build_node_load_table(&full)];
     let tables = tables.map(|(title, table)| format!("{title}\n{}", table.render(context.style)));
     context.print_paged(&tables.join("\n"))
 }
 
-fn seconds(seconds: f64) -> String {
+fn format_seconds(seconds: f64) -> String {
     format!("{seconds:.1}")
 }
 
-fn spread(reports: &[Report]) -> (&'static str, Table) {
+fn build_propagation_table(reports: &[Report]) -> (&'static str, TextTable) {
     let heads =
         ["nodes", "change", "hops", "most", "50 % s", "99 % s", "all s", "bytes", "flooding"];
-    let mut table = Table::new(heads);
+    let mut table = TextTable::new(heads);
     for report in reports {
         for (name, change) in [("ballot", &report.costs.ballot), ("seal", &report.costs.seal)] {
             let Spread { hops, hops_max, flooding, .. } = change;
-            table.row([
-                number(report.nodes),
-                text(name),
-                number(hops),
-                number(hops_max),
-                number(seconds(change.seconds)),
-                number(seconds(change.seconds_99)),
-                number(seconds(change.seconds_last)),
-                number(format!("{:.0}", change.bytes)),
-                number(format!("{:.0}", flooding.bytes)),
+            table.add_row([
+                number_cell(report.nodes),
+                text_cell(name),
+                number_cell(hops),
+                number_cell(hops_max),
+                number_cell(format_seconds(change.seconds)),
+                number_cell(format_seconds(change.seconds_99)),
+                number_cell(format_seconds(change.seconds_last)),
+                number_cell(format!("{:.0}", change.bytes)),
+                number_cell(format!("{:.0}", flooding.bytes)),
             ]);
         }
     }
@@ -55,23 +55,23 @@ fn spread(reports: &[Report]) -> (&'static str, Table) {
     )
 }
 
-fn idle(reports: &[Report]) -> (&'static str, Table) {
+fn build_idle_traffic_table(reports: &[Report]) -> (&'static str, TextTable) {
     let heads =
         ["nodes", "connections", "most", "messages", "bytes", "announced again", "sent again"];
-    let mut table = Table::new(heads);
+    let mut table = TextTable::new(heads);
     for report in reports {
         let costs = &report.costs;
         let changes = [&costs.ballot, &costs.seal];
         let announced_again =
             changes.iter().map(|change| change.announced_again).sum::<f64>() / 2.0;
-        table.row([
-            number(report.nodes),
-            number(format!("{:.0}", costs.connections)),
-            number(costs.connections_max),
-            number(format!("{:.0}", costs.idle_messages)),
-            number(format!("{:.0}", costs.idle_bytes)),
-            number(format!("{announced_again:.1}")),
-            number(changes.iter().map(|change| change.received_again).sum::<u64>()),
+        table.add_row([
+            number_cell(report.nodes),
+            number_cell(format!("{:.0}", costs.connections)),
+            number_cell(costs.connections_max),
+            number_cell(format!("{:.0}", costs.idle_messages)),
+            number_cell(format!("{:.0}", costs.idle_bytes)),
+            number_cell(format!("{announced_again:.1}")),
+            number_cell(changes.iter().map(|change| change.received_again).sum::<u64>()),
         ]);
     }
     (
@@ -80,51 +80,51 @@ fn idle(reports: &[Report]) -> (&'static str, Table) {
     )
 }
 
-fn eclipse(reports: &[Report]) -> (&'static str, Table) {
-    let mut table = Table::new(["nodes", "attackers", "chosen peers", "honest", "change after s"]);
+fn build_eclipse_table(reports: &[Report]) -> (&'static str, TextTable) {
+    let mut table = TextTable::new(["nodes", "attackers", "chosen peers", "honest", "change after s"]);
     for report in reports {
         let eclipse = &report.eclipse;
-        table.row([
-            number(report.nodes),
-            number(eclipse.attackers),
-            number(eclipse.outbound),
-            number(eclipse.outbound_honest),
-            number(eclipse.seconds.map_or("never".to_owned(), seconds)),
+        table.add_row([
+            number_cell(report.nodes),
+            number_cell(eclipse.attackers),
+            number_cell(eclipse.outbound),
+            number_cell(eclipse.outbound_honest),
+            number_cell(eclipse.seconds.map_or("never".to_owned(), format_seconds)),
         ]);
     }
     ("One node restarts, surrounded by attackers", table)
 }
 
-fn sybil(reports: &[Report]) -> (&'static str, Table) {
-    let mut table = Table::new(["nodes", "honest", "reached", "50 % s", "99 % s", "all s"]);
+fn build_sybil_table(reports: &[Report]) -> (&'static str, TextTable) {
+    let mut table = TextTable::new(["nodes", "honest", "reached", "50 % s", "99 % s", "all s"]);
     for report in reports {
         let sybil = &report.sybil;
-        table.row([
-            number(sybil.honest + sybil.withholding),
-            number(sybil.honest),
-            number(sybil.reached),
-            number(seconds(sybil.seconds)),
-            number(seconds(sybil.seconds_99)),
-            number(seconds(sybil.seconds_last)),
+        table.add_row([
+            number_cell(sybil.honest + sybil.withholding),
+            number_cell(sybil.honest),
+            number_cell(sybil.reached),
+            number_cell(format_seconds(sybil.seconds)),
+            number_cell(format_seconds(sybil.seconds_99)),
+            number_cell(format_seconds(sybil.seconds_last)),
         ]);
     }
     ("Nine of ten nodes withhold a change, and occupied all connection slots first", table)
 }
 
-fn loads(reports: &[FullReport]) -> (&'static str, Table) {
-    let mut table = Table::new(["nodes", "median", "peers", "idle MB a day", "change kB"]);
+fn build_node_load_table(reports: &[FullReport]) -> (&'static str, TextTable) {
+    let mut table = TextTable::new(["nodes", "median", "peers", "idle MB a day", "change kB"]);
     for FullReport { report, loads: Loads { reader, reachable_reader, host } } in reports {
         for (name, load) in [
             ("reader behind a router", reader),
             ("reachable reader", reachable_reader),
             ("host", host),
         ] {
-            table.row([
-                number(report.nodes),
-                text(name),
-                number(load.peers),
-                number(format!("{:.1}", load.idle_bytes_per_day as f64 / 1e6)),
-                number(format!("{:.1}", load.change_bytes as f64 / 1e3)),
+            table.add_row([
+                number_cell(report.nodes),
+                text_cell(name),
+                number_cell(load.peers),
+                number_cell(format!("{:.1}", load.idle_bytes_per_day as f64 / 1e6)),
+                number_cell(format!("{:.1}", load.change_bytes as f64 / 1e3)),
             ]);
         }
     }

@@ -21,7 +21,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     page::name::Name,
-    text::bare,
+    text::display_domain,
     util::collect::CollectTree as _,
 };
 
@@ -125,7 +125,7 @@ impl Client {
         }
 
         for name in finished {
-            self.show_note(format!("this machine now makes changes of {} final for you", bare(&name)));
+            self.show_note(format!("this machine now makes changes of {} final for you", display_domain(&name)));
         }
     }
 

@@ -16,7 +16,7 @@ use crate::{
     governance::{ballot::Choice, presence::is_name},
     id::Id,
     key::{PublicKey, SecretKey},
-    text::bare,
+    text::display_domain,
 };
 
 /// The pause between two checks of the page (choice).
@@ -138,7 +138,7 @@ impl Client {
             self.vote_with_key(id, &[handover.to_string()], Choice::Approve, "", key)?;
             self.show_note(format!(
                 "you approved the end of the founding of {}: every member gets one vote",
-                bare(&page.summary.name)
+                display_domain(&page.summary.name)
             ));
         }
         if page.roster.iter().any(|seat| seat.node.is_none()) {

@@ -24,7 +24,7 @@ use crate::{
         platform::Platform,
     },
     store::disk::sync_dir,
-    text::shortened,
+    text::truncate_with_length,
 };
 
 const EXTENSION: &str = "key";
@@ -281,7 +281,7 @@ impl Keyring {
 /// A usage error.
 pub(crate) fn check_name(name: &str) -> Result<()> {
     if !is_valid_key_name(name) {
-        let shown = shortened(name.to_owned(), NAME_CHARS_MAX);
+        let shown = truncate_with_length(name.to_owned(), NAME_CHARS_MAX);
         return Err(ClientError::invalid(format!(
             "`{shown}` cannot be the name of a key\n\
                  Use up to {NAME_CHARS_MAX} letters, digits, `.`, `_` \

@@ -15,7 +15,7 @@ use crate::{
     clock,
     os::{launcher, platform::Platform, process},
     store::lock::{Holder, Lock, LockError},
-    text::error::action::WATCHER,
+    text::error::action::WATCHER_LOCK_HOLDER,
 };
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -46,7 +46,7 @@ impl LoginWatcherLock {
         let file = client.login_lock_file()?;
 
         for _ in 0..LOCK_POLLS {
-            match Lock::take(&file, WATCHER) {
+            match Lock::take(&file, WATCHER_LOCK_HOLDER) {
                 Ok(lock) => {
                     let mut login = LoginWatcherLock { lock, published: None };
                     login.publish_problems(Vec::new());
@@ -189,7 +189,7 @@ mod tests {
         let file = dir.path().join("lock");
         assert_eq!(Lock::holder(&file).unwrap(), None);
 
-        let mut lock = Lock::take(&file, WATCHER).unwrap();
+        let mut lock = Lock::take(&file, WATCHER_LOCK_HOLDER).unwrap();
         lock.publish("a long state").unwrap();
         lock.publish("short").unwrap();
 

@@ -113,7 +113,7 @@ impl Client {
         }
         let has_new_topic = settings.url != before.url || settings.token != before.token;
         if has_new_topic && let Some(channel) = settings.ntfy_channel()? {
-            channel.send(&crate::text::news::Notice::test(), &mut |_| Ok(()))?;
+            channel.send(&crate::text::news::Notice::test_notice(), &mut |_| Ok(()))?;
         }
 
         let _lock = UserFilesLock::acquire_or_explain(&self.key_dir()?)?;

@@ -322,7 +322,7 @@ impl ChannelSender {
             SendAction::Idle => return Ok(Duration::MAX),
             SendAction::Wait(time) => return Ok(time),
             SendAction::SendEach => (client.build_notices(&unsent, keys)?, 1),
-            SendAction::SendSummary => (vec![Notice::summary(&unsent)], unsent.len()),
+            SendAction::SendSummary => (vec![Notice::summarize_items(&unsent)], unsent.len()),
         };
         let link_for = Features::club_links(client)?;
         let program = program.filter(|_| *channel == NoticeChannel::Desktop);

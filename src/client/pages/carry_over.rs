@@ -45,11 +45,11 @@ impl Client {
 
     /// Tells the user what has moved, and what she has to do herself. Says nothing if there is neither.
     pub(crate) fn show_carried_over(&mut self, carried: &CarryOverReport) {
-        if let Some(moved) = text::carry_over::moved(carried) {
+        if let Some(moved) = text::carry_over::describe_moved_items(carried) {
             self.show_note(moved);
         }
         if !carried.left.is_empty() {
-            self.warn_with_remedy(text::carry_over::left(&carried.pages, &carried.left, None));
+            self.warn_with_remedy(text::carry_over::describe_leftover_items(&carried.pages, &carried.left, None));
         }
     }
 
@@ -90,7 +90,7 @@ impl Client {
         };
 
         if !sealer.has_page {
-            self.show_note(text::carry_over::sealer_replaced(new, &sealer.key));
+            self.show_note(text::carry_over::describe_sealer_replaced(new, &sealer.key));
             return Ok(false);
         }
 

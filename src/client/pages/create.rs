@@ -119,7 +119,7 @@ impl Client {
         if name.is_root() {
             let public = self.call(calls::tree::root_names(page.id, None))?.public;
             if !public.is_empty() {
-                self.warn_with_remedy(root_names::not_for_readers(&public));
+                self.warn_with_remedy(root_names::warn_unserved_for_readers(&public));
             }
         }
         Ok(CreatedPage {

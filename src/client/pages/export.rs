@@ -18,7 +18,7 @@ use crate::{
         record::RecordType,
         zonefile,
     },
-    text::change::diff::data_text,
+    text::change::diff::format_rdata,
 };
 
 /// The file format of an export.
@@ -268,7 +268,7 @@ fn to_record_rows(part: &PageEntriesChunk) -> Result<Vec<AnswerRow>> {
         let name = owner.at(&part.name).map_err(ClientError::refused)?.to_string();
         for set in sets {
             for data in &set.rdata {
-                let text = data_text(set.rtype, &data.0);
+                let text = format_rdata(set.rtype, &data.0);
                 rows.push(AnswerRow {
                     name: name.clone(),
                     rtype: set.rtype.to_string(),

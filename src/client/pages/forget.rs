@@ -7,7 +7,7 @@ use crate::{
     id::Id,
     node::log::replay::Cause,
     page::name::Name,
-    text::error::action::keep_a_copy,
+    text::error::action::suggest_exporting_copy,
     util::plural::counted,
 };
 
@@ -101,7 +101,7 @@ fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String,
     }
     let rows = client.audit_log(page)?.rows;
     let lost = describe_unshared_data(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
-    Ok(lost.map(|lost| (lost, keep_a_copy(page))))
+    Ok(lost.map(|lost| (lost, suggest_exporting_copy(page))))
 }
 
 /// [`describe_data_loss`] for a damaged page, whose log cannot say where its statements were made.

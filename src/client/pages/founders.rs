@@ -6,7 +6,7 @@ use crate::{
     client::parse,
     key::PublicKey,
     limits::TOTAL_POWER_MAX,
-    text::{plain_text::one_line, shortened},
+    text::{plain_text::join_lines, truncate_with_length},
     util::{pasted, plural::counted, text_file},
 };
 
@@ -342,7 +342,7 @@ fn parse_power(cell: Option<&String>, line: usize) -> Result<u32, FoundersFileEr
 }
 
 fn format_cell(cell: &str) -> String {
-    shortened(one_line(&cell.replace(char::is_control, " ")), CELL_CHARS_MAX)
+    truncate_with_length(join_lines(&cell.replace(char::is_control, " ")), CELL_CHARS_MAX)
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use crate::{
     control::calls,
     id::Id,
     key::PublicKey,
-    text::{change::diff::strings, people::People},
+    text::{change::diff::lines_to_strings, people::DisplayNames},
 };
 
 /// Options for [`Client::page_history`].
@@ -85,10 +85,10 @@ impl HistoryEvent {
             kind,
             id: row.id,
             author: row.author,
-            summary: row.summary(&People::unnamed()),
+            summary: row.summary(&DisplayNames::unnamed()),
             time: row.time.map(|time| time.0),
             height: row.seal.map(|seal| seal.height),
-            diff: strings(row.diff),
+            diff: lines_to_strings(row.diff),
         }
     }
 }

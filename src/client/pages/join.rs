@@ -30,8 +30,8 @@ use crate::{
     page::{entry::Rdata, name::Name},
     random,
     text::{
-        bare,
-        newcomers::{member_without_node, name_unchanged},
+        display_domain,
+        newcomers::{advise_member_without_node, explain_unchanged_name},
     },
 };
 
@@ -151,7 +151,7 @@ impl Client {
                 .iter()
                 .find(|member| named.is_none_or(|named| named == member.file.public()))
             {
-                self.show_note(format!("you are already a member of {}", bare(&trusted.name)));
+                self.show_note(format!("you are already a member of {}", display_domain(&trusted.name)));
                 self.finish_invited_switch(trusted, options.key.as_deref());
                 self.complete_join(trusted, member, options)?;
                 return Ok(None);
@@ -184,7 +184,7 @@ impl Client {
         let is_new = presence.as_ref().is_none_or(|own| own.sequence == 0);
         if let Some(own) = presence.filter(|own| !own.node.is_empty()) {
             if let Some(name) = options.name.as_deref().filter(|name| own.name() != Some(*name)) {
-                self.warn_with_remedy(name_unchanged(&trusted.name, name));
+                self.warn_with_remedy(explain_unchanged_name(&trusted.name, name));
             }
             return Ok(());
         }
@@ -196,7 +196,7 @@ impl Client {
             && options.hosts_member
             && let Err(error) = self.host_for_member(trusted, member, options)
         {
-            self.warn_with_remedy(member_without_node(&trusted.name, &error));
+            self.warn_with_remedy(advise_member_without_node(&trusted.name, &error));
         }
         Ok(())
     }
@@ -213,7 +213,7 @@ impl Client {
         if update.seat_lent_to.is_none() {
             self.show_note(format!(
                 "this machine now makes changes of {} final for you",
-                bare(&trusted.name)
+                display_domain(&trusted.name)
             ));
         }
         Ok(())

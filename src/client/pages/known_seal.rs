@@ -6,7 +6,7 @@ use crate::{
     control::calls::trust,
     governance::known_seal::{KnownSealAgreement, KnownSeal},
     id::Id,
-    text::trust::{OLDER_DAEMON, before_switch},
+    text::trust::{OLDER_DAEMON_MESSAGE, warn_before_history_switch},
 };
 
 /// Makes the node prove a page from a known seal. Call it before the page is trusted or fetched.
@@ -22,7 +22,7 @@ pub(crate) fn require_known_seal(
 ) -> Result<()> {
     let offered = match client.call(trust::offer(&page.to_string(), known)) {
         Err(ClientError::OlderDaemon) => {
-            client.warn(OLDER_DAEMON);
+            client.warn(OLDER_DAEMON_MESSAGE);
             return Ok(());
         }
         result => result?,
@@ -50,7 +50,7 @@ fn switch_with_consent(
     known: KnownSeal,
     replaces: bool,
 ) -> Result<()> {
-    let facts = before_switch(copy);
+    let facts = warn_before_history_switch(copy);
     let unconfirmed = |message| Err(ClientError::WouldReplacePage { current: copy.page, message });
 
     if !replaces && !client.may_ask(QuestionKind::Consent) {

@@ -10,7 +10,7 @@ use crate::{
     control::calls,
     id::Id,
     page::name::Name,
-    text::bare,
+    text::display_domain,
     util::plural::joined,
 };
 
@@ -35,7 +35,7 @@ pub(crate) fn find_by_name(client: &mut Client, name: &Name) -> Result<Id> {
     let mut pages = list_all_pages(client)?;
     pages.retain(|page| page.name == name.to_string());
 
-    let name = bare(name);
+    let name = display_domain(name);
     match &pages[..] {
         [page] => field::parse_id(&page.page_id),
         [] => Err(ClientError::not_found(format!(

@@ -22,7 +22,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::PageLink},
-    text::links::{link_asked, new_seal_question, seal_asked},
+    text::links::{describe_link_requested, new_seal_question, describe_seal_requested},
 };
 
 /// The message of a request for a newer known seal.
@@ -119,7 +119,7 @@ impl Client {
 
             let request = self.request_relink(parent, &name, &link, &key, KNOWN_SEAL_MESSAGE)?;
             self.record_seal_requested(&link);
-            self.show_note(seal_asked(&name, request.id));
+            self.show_note(describe_seal_requested(&name, request.id));
         } else if asks && self.may_ask(QuestionKind::Optional) {
             if self.confirm(&new_seal_question(&link.name))? {
                 let _ = self.request_newer_known_seal(parent, link, None).inspect_err(|error| self.warn(error));
@@ -161,7 +161,7 @@ impl Client {
         };
 
         self.record_seal_requested(&link);
-        self.show_note(link_asked(&name, asked.id(), matches!(asked, LinkSubmission::Proposed(_))));
+        self.show_note(describe_link_requested(&name, asked.id(), matches!(asked, LinkSubmission::Proposed(_))));
         Ok(asked)
     }
 
@@ -217,7 +217,7 @@ impl Client {
         };
 
         let is_proposed = matches!(asked, LinkSubmission::Proposed(_));
-        self.show_note(link_asked(new.name, asked.id(), is_proposed));
+        self.show_note(describe_link_requested(new.name, asked.id(), is_proposed));
         Ok(Some(asked))
     }
 

@@ -15,13 +15,13 @@ use crate::{
         name::Name,
         renaming,
     },
-    text::{self, bare},
+    text::{self, display_domain},
 };
 
 /// Refuses a name that a page cannot change to.
 pub(super) fn check_new_name(old: &Name, new: &Name) -> Result<()> {
     if old == new {
-        return Err(ClientError::invalid(format!("the page is called {} already", bare(old))));
+        return Err(ClientError::invalid(format!("the page is called {} already", display_domain(old))));
     }
     // Every name in a record's data is below the root.
     if old.is_root() || new.is_root() {
@@ -50,7 +50,7 @@ impl Client {
                 self.show_action_note(&taken);
             }
             if !renamed.leftovers.is_empty() {
-                let list = text::carry_over::renaming(&old, name, &renamed.leftovers);
+                let list = text::carry_over::describe_renaming_leftovers(&old, name, &renamed.leftovers);
                 self.confirm_renaming(&list, accept_leftovers)?;
             }
         }

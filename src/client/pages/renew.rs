@@ -24,8 +24,8 @@ use crate::{
     key::{PublicKey, SecretKey},
     page::{entry::Rdata, genesis::Parameters, name::Name},
     text::{
-        bare,
-        successors::{CardLine, CardWriter, lock_warning, too_few_signers},
+        display_domain,
+        successors::{CardLine, CardWriter, warn_if_quorum_unreachable, warn_if_too_few_signers},
     },
     util::{collect::CollectTree as _, sort::Order as _},
 };
@@ -232,9 +232,9 @@ impl Client {
         let people = KeyNames::load(self);
         let writer =
             CardWriter { people: people.people(), now: clock::timestamp(), is_complete: true };
-        let mut card = format!("A new page would take the place of {}.", bare(name));
+        let mut card = format!("A new page would take the place of {}.", display_domain(name));
         let mut has_warning = false;
-        for line in writer.left_out(&left_out, &heard) {
+        for line in writer.describe_dropped_members(&left_out, &heard) {
             has_warning |= matches!(line, CardLine::Warning(_));
             let (CardLine::Fact(text) | CardLine::Warning(text) | CardLine::Record(text)) = line;
             card += &format!("\n{text}");
@@ -275,7 +275,7 @@ impl Client {
         let needed = quorum(track2_bp, powers().map(u64::from).sum());
         let signers = remaining.iter().filter(|(key, _)| able.contains(key));
         let able_power = signers.map(|(_, power)| u64::from(*power)).sum();
-        let Some(warning) = lock_warning(PowerShares::of(powers()), able_power, needed) else {
+        let Some(warning) = warn_if_quorum_unreachable(PowerShares::of(powers()), able_power, needed) else {
             return Ok(());
         };
 
@@ -295,7 +295,7 @@ impl Client {
     fn warn_of_renewal_risks(&mut self, old: Id, new: Id) -> Result<()> {
         let succession = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
         let stored = succession.successor(new).and_then(|successor| successor.stored.as_ref());
-        if let Some(warning) = stored.and_then(too_few_signers) {
+        if let Some(warning) = stored.and_then(warn_if_too_few_signers) {
             self.warn_with_remedy(warning);
         }
 

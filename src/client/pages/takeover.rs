@@ -48,10 +48,10 @@ impl Client {
         }
 
         if self.may_ask(QuestionKind::Consent) {
-            let agrees = self.confirm(&root_names::question(&offered))?;
+            let agrees = self.confirm(&root_names::reverse_names_prompt(&offered))?;
             self.call(calls::tree::root_names(root, Some(agrees)))?;
         } else {
-            self.warn_with_remedy(root_names::offered(&offered));
+            self.warn_with_remedy(root_names::describe_offered_reverse_names(&offered));
         }
         Ok(())
     }

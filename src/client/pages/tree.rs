@@ -4,7 +4,7 @@ use crate::{
     api::tree::{PageHierarchy, PageStorageState, TreeRequest, TreeRow},
     client::{Client, Result},
     control::calls::tree,
-    text::tree::left_out,
+    text::tree::describe_omitted_pages,
 };
 
 impl Client {
@@ -22,7 +22,7 @@ impl Client {
         if let Some(first) = pages.iter().position(is_left_out)
             && let Some(top) = pages[..first].iter().rfind(|row| row.depth == 0)
         {
-            self.show_note(left_out(
+            self.show_note(describe_omitted_pages(
                 "list",
                 pages.iter().filter(|row| is_left_out(row)).count(),
                 &top.name,

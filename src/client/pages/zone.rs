@@ -96,11 +96,11 @@ fn explain_parse_failure(file: &Path, text: &[u8], name: &Name, first: ZoneError
     let content = String::from_utf8_lossy(&decoded);
 
     if let Some(format) = NameListFormat::detect(&content, name) {
-        return name_lists::needs_zone_file(file, format.description(), name);
+        return name_lists::explain_zone_file_required(file, format.description(), name);
     }
     match FormatGuess::guess(&content) {
-        FormatGuess::Foreign => name_lists::unknown_format(file),
-        FormatGuess::Unclear => format!("{message}\n{}", name_lists::FORMATS),
+        FormatGuess::Foreign => name_lists::describe_unknown_format(file),
+        FormatGuess::Unclear => format!("{message}\n{}", name_lists::SUPPORTED_FORMATS_HINT),
         FormatGuess::Zone => {
             for error in find_further_errors(text, name, first) {
                 message += &format!("\n{}, {error}", file.display());

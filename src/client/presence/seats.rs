@@ -22,7 +22,7 @@ use crate::{
     governance::presence::Presence,
     key::PublicKey,
     limits::PRESENCE_BEACONS_MAX,
-    text::{advice::Advice, capitalized, seats as text},
+    text::{advice::Advice, capitalize, seats as text},
 };
 
 /// The loan of a seat, after its checks.
@@ -40,7 +40,7 @@ impl SeatLoan {
         presence.drop_surplus_addresses();
 
         if presence.beacons.len() > PRESENCE_BEACONS_MAX {
-            return Err(ClientError::refused(text::no_room_for_mark()));
+            return Err(ClientError::refused(text::explain_machine_list_full()));
         }
         Ok(())
     }
@@ -63,7 +63,7 @@ impl SeatControl {
         match self {
             SeatControl::Flag => advice,
             SeatControl::Checkbox => {
-                Advice::new(capitalized(&advice.fact) + ".", by_checkbox.to_owned())
+                Advice::new(capitalize(&advice.fact) + ".", by_checkbox.to_owned())
             }
         }
     }
@@ -159,7 +159,7 @@ impl Client {
             return None;
         }
         Some(
-            crate::text::seats::departure(&departure, KeyNames::load(self).people()).to_string(),
+            crate::text::seats::describe_departure(&departure, KeyNames::load(self).people()).to_string(),
         )
     }
 
@@ -220,7 +220,7 @@ impl Client {
 
         let seats = overview.lenders.iter().filter(|(_, signer)| *signer == node.raw()).count();
         if seats > 0 {
-            self.warn_with_remedy(text::left_behind(seats, &overview.page, is_lost));
+            self.warn_with_remedy(text::warn_of_orphaned_seats(seats, &overview.page, is_lost));
         }
     }
 
@@ -235,13 +235,13 @@ impl Client {
         let preview = self.preview_seat_loan(page, lender, delegate)?;
         let known = KeyNames::load(self);
         let Ok(target) = preview.target.clone() else {
-            return Err(ClientError::refused(text::preview(&preview, known.people())));
+            return Err(ClientError::refused(text::describe_loan_preview(&preview, known.people())));
         };
 
         if preview.needs_consent && !has_consent {
             let question = text::consent_question(&preview, known.people());
             if !(self.may_ask(QuestionKind::Consent) && self.confirm(&question)?) {
-                return Err(ClientError::refused(text::consent_needed(&preview, known.people())));
+                return Err(ClientError::refused(text::explain_consent_needed(&preview, known.people())));
             }
         }
         Ok(SeatLoan { delegate, target })
@@ -267,9 +267,9 @@ impl Client {
     /// Says where a seat goes, and when the lender's machine may go off.
     pub(super) fn report_seat_loan(&mut self, loan: &SeatLoan, has_end: bool) {
         let known = KeyNames::load(self);
-        self.show_note(text::lent(&loan.target, has_end, known.people()));
+        self.show_note(text::describe_seat_lent(&loan.target, has_end, known.people()));
         if self.has_peer_before_0_5() {
-            self.show_note(text::OLD_NODES_IGNORE_MARK);
+            self.show_note(text::OLD_VERSION_WARNING);
         }
     }
 }

@@ -234,7 +234,7 @@ fn warn_of_undone_work(client: &mut Client, plan: &EditPlan, difference: &ZoneFi
         return;
     }
 
-    let remedy = undone_work::file_remedy(&plan.page.selector);
+    let remedy = undone_work::zone_file_remedy(&plan.page.selector);
     let page = plan.page.id;
     let name = &plan.page.name;
     let copy = PossiblyStaleInput { subject: "this file", remedy, page, name, author: plan.author() };

@@ -14,7 +14,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
-    text::change::diff::record_texts,
+    text::change::diff::format_records,
 };
 
 /// One entry, before and after.
@@ -188,7 +188,7 @@ impl EntryDiff {
 }
 
 fn format_record_lines(owner: &Owner, sets: &[RecordSet]) -> BTreeSet<String> {
-    record_texts(owner, sets).into_iter().map(|(_, text)| text).collect()
+    format_records(owner, sets).into_iter().map(|(_, text)| text).collect()
 }
 
 #[cfg(test)]

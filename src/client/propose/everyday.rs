@@ -17,7 +17,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
-    text::{change::diff::data_text, record_kinds::text_data},
+    text::{change::diff::format_rdata, record_kinds::encode_txt_rdata},
 };
 
 type TypeAndData = (RecordType, Rdata);
@@ -116,7 +116,7 @@ impl Client {
         let name = self.qualify_with_club(name);
         let page = self.call(calls::plan::page_of(name.clone()))?;
         if demo::is_root(&page.id) && options.key.is_none() {
-            return Err(ClientError::not_found(crate::text::record_kinds::in_no_page(&name)));
+            return Err(ClientError::not_found(crate::text::record_kinds::explain_name_outside_pages(&name)));
         }
 
         let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
@@ -181,7 +181,7 @@ fn parse_values(client: &Client, words: &[String], page: &Name) -> Result<Vec<Ty
             if sentence.contains('"') {
                 return Ok(vec![record(rtype, &[sentence])?]);
             }
-            return Ok(vec![(rtype, Rdata(text_data(sentence).into()))]);
+            return Ok(vec![(rtype, Rdata(encode_txt_rdata(sentence).into()))]);
         }
         return Ok(vec![record(rtype, data)?]);
     }
@@ -241,7 +241,7 @@ fn apply_edit_action(
         } else {
             return Err(ClientError::not_found(format!(
                 "this name has no record {rtype} {}",
-                data_text(*rtype, &data.0)
+                format_rdata(*rtype, &data.0)
             )));
         }
     }

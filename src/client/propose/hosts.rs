@@ -59,7 +59,7 @@ pub(crate) fn convert_to_zone_file(
         return Ok(None);
     };
     if !lines.unread.is_empty() {
-        client.warn(text::unread_options(&lines.unread));
+        client.warn(text::describe_ignored_options(&lines.unread));
     }
 
     let mut endings = SuffixMapping { page, chosen: None };
@@ -70,7 +70,7 @@ pub(crate) fn convert_to_zone_file(
         && let Some(common) = find_common_suffix(&lines.rows, page)
     {
         if matches!(ending, SuffixPolicy::Warn) || !client.may_ask(QuestionKind::Consent) {
-            remedy = format!("\n{}", text::ending_remedy(&common.ending, page, file));
+            remedy = format!("\n{}", text::suggest_suffix_option(&common.ending, page, file));
         } else if client.confirm(&format_suffix_prompt(&common))? {
             endings.chosen = Some(common.ending);
         }
@@ -98,7 +98,7 @@ pub(crate) fn find_suffix_prompt(bytes: &[u8], page: &Name) -> Option<(Name, Str
 
 fn format_suffix_prompt(common: &CommonSuffix) -> String {
     let (before, after) = &common.example;
-    text::ending_question(&common.ending, common.count, before, after)
+    text::suffix_prompt(&common.ending, common.count, before, after)
 }
 
 fn parse_name_list(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<ParsedNameList>> {
@@ -116,7 +116,7 @@ fn parse_name_list(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<Pars
         NameListFormat::Hosts | NameListFormat::Pihole => return Ok(Some(lines)),
     };
     if lines.rows.is_empty() {
-        let message = text::without_names(file, format.description(), options, &lines.unread);
+        let message = text::describe_no_names_found(file, format.description(), options, &lines.unread);
         return Err(ClientError::refused(message));
     }
     Ok(Some(lines))

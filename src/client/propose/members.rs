@@ -19,7 +19,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::{BALLOT_ROWS_MAX, ROSTER_BATCH_MAX},
     page::name::Name,
-    text::bare,
+    text::display_domain,
     util::{collect::CollectTree as _, sort::Order as _},
 };
 
@@ -58,7 +58,7 @@ impl Client {
         check_batch_size(members.len())?;
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let report = self.page_report(page)?;
-        let name = bare(&report.summary.name);
+        let name = display_domain(&report.summary.name);
 
         // The page has to keep its quorum at each step. A proposer's operations end with her removal (G10).
         let seats: BTreeMap<&str, _> =

@@ -15,7 +15,7 @@ use crate::{
         name::{Name, Owner},
         renaming,
     },
-    text::bare,
+    text::display_domain,
     util::plural::texts,
 };
 
@@ -45,7 +45,7 @@ pub(crate) fn rename(
     if !is_whole && new.contains('.') {
         return Err(ClientError::invalid(format!(
             "the new name has to end in {}",
-            bare(&page.name)
+            display_domain(&page.name)
         )));
     }
 
@@ -78,7 +78,7 @@ impl RenamePlan<'_> {
         if sets.is_empty() {
             return Err(ClientError::not_found(format!(
                 "{} has no name `{from}`",
-                bare(&self.plan.page.name)
+                display_domain(&self.plan.page.name)
             )));
         }
         if from == to {

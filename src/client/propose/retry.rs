@@ -27,8 +27,8 @@ use crate::{
         record::RecordType,
     },
     text::{
-        change::{diff::data_text, key_text},
-        shortened,
+        change::{diff::format_rdata, format_key},
+        truncate_with_length,
     },
 };
 
@@ -91,7 +91,7 @@ impl Client {
             _ => None,
         };
         let reason = name.map(|name| Joining::format_vote_reason(&name, "")).unwrap_or_default();
-        let key = signing::unlock_signer(self, Some(key.unwrap_or(&key_text(failed.change.author))))?;
+        let key = signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
         let is_independent = failed.setback == ProposalSetback::Blocked;
         let proposer = Proposer { is_independent, ..Proposer::new(self, &page, key, Some(reason))? };
         let operation = match &changes[..] {
@@ -160,7 +160,7 @@ fn unapplied_member_changes(
 ) -> Result<Vec<MemberChange>> {
     let roster = client.page_report(page)?.roster;
     let is_member = |key| {
-        let key = key_text(key);
+        let key = format_key(key);
         roster.iter().any(|seat| seat.key == key)
     };
 
@@ -228,7 +228,7 @@ fn reapply_change(change: &EntryChange, added: &[RecordType], present: &mut Entr
         for record in &set.rdata {
             let has = |sets| set_of(sets, set.rtype).is_some_and(|record_set| record_set.rdata.contains(record));
             if !has(before) && !has(present) {
-                let data = shortened(data_text(set.rtype, &record.0), RECORD_CHARS_MAX);
+                let data = truncate_with_length(format_rdata(set.rtype, &record.0), RECORD_CHARS_MAX);
                 undone.push(format!("{} {} {data}", change.owner, set.rtype));
             }
         }

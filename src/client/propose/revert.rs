@@ -25,7 +25,7 @@ use crate::{
         entry::{RecordSet, RecordSets},
         name::{Name, Owner},
     },
-    text::{change::undone_work, plain_text::clean},
+    text::{change::undone_work, plain_text::sanitize},
 };
 
 /// The proposal that undoes an earlier change.
@@ -118,7 +118,7 @@ impl RevertPlan {
             work.extend(newest.map(|later| UndoneWork::new(later.author, kept.owner.clone())));
         }
 
-        let texts = undone_work::by_author(&self.plan.page.name, &work);
+        let texts = undone_work::describe_by_author(&self.plan.page.name, &work);
         (!texts.is_empty()).then(|| RichText::list(texts, 0, "and"))
     }
 
@@ -128,10 +128,10 @@ impl RevertPlan {
         let known = KeyNames::load(client);
         let others = effect.obstacles(known.people());
         if let ([only], []) = (&others[..], &effect.entries[..]) {
-            return Err(ClientError::refused(clean(only)));
+            return Err(ClientError::refused(sanitize(only)));
         }
 
-        others.iter().for_each(|other| client.show_note(clean(other)));
+        others.iter().for_each(|other| client.show_note(sanitize(other)));
         reversal.kept.iter().for_each(|kept| client.show_note(kept.describe(&known)));
         if reversal.entries.is_empty() {
             return Err(nothing_to_revert_error(plan.page.selector.clone(), &effect.id.short(), effect, reversal));
@@ -146,7 +146,7 @@ impl RevertPlan {
 
         if effect.batch.is_none() {
             for line in reversal.entries.iter().flat_map(EntryDiff::to_diff_lines) {
-                client.show_note(clean(&line.to_string()));
+                client.show_note(sanitize(&line.to_string()));
             }
         }
 
@@ -264,7 +264,7 @@ impl OverwrittenRecords {
         for line in self.lost.to_diff_lines() {
             text += &format!("\n  {line}");
         }
-        clean(&text)
+        sanitize(&text)
     }
 }
 

@@ -243,14 +243,14 @@ pub(crate) fn explain_name_error(refusal: NameRefusal) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::change::diff::data_text;
+    use crate::text::change::diff::format_rdata;
 
     fn read(record: &str, typist: RecordInputSource) -> Option<String> {
         let page = Name::parse("mylab").unwrap();
         let (rtype, data) = record.split_once(' ').unwrap();
         let rtype = rtype.parse().unwrap();
         let words = qualify_targets(rtype, &[data.to_owned()], &page, typist).ok()?;
-        Some(data_text(rtype, &entry::parse_rdata(rtype, &words, &page).ok()?.0))
+        Some(format_rdata(rtype, &entry::parse_rdata(rtype, &words, &page).ok()?.0))
     }
 
     #[test]

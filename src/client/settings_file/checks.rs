@@ -24,7 +24,7 @@ use crate::{
     node,
     os::{path_error, permissions, port_owner, systemd},
     store::{Store, disk::RealDisk},
-    text::settings_file::{self as text, DirState, LeftData},
+    text::settings_file::{self as text, DirState, AbandonedDataDir},
 };
 
 /// The next text of a configuration file.
@@ -99,7 +99,7 @@ impl SettingsDraft<'_> {
                 && !holder.name.starts_with("djdns")
                 && holder.name != "systemd"
             {
-                client.warn(text::port_taken(address, &holder.to_string()));
+                client.warn(text::describe_port_in_use(address, &holder.to_string()));
                 taken.push(address);
             }
         }
@@ -110,7 +110,7 @@ impl SettingsDraft<'_> {
         let mode = permissions::exposed_mode(self.path).ok().flatten();
         if sets_password && mode.is_some_and(|mode| mode & 0o004 != 0) {
             let command = (!is_shared).then(|| permissions::private_command(self.path));
-            client.warn(text::exposed_password(self.path, command.as_deref()));
+            client.warn(text::warn_of_exposed_password(self.path, command.as_deref()));
         }
     }
 
@@ -119,7 +119,7 @@ impl SettingsDraft<'_> {
     }
 
     fn to_refusal_error(&self, cause: impl Display) -> ClientError {
-        ClientError::invalid(text::refused(self.path, &cause.to_string()))
+        ClientError::invalid(text::describe_refused_change(self.path, &cause.to_string()))
     }
 
     /// Refuses a new listener on the address of another listener.
@@ -128,7 +128,7 @@ impl SettingsDraft<'_> {
         for (index, new) in all.iter().enumerate().filter(|(_, new)| self.changes_setting(new.setting)) {
             let mut others = all[..index].iter().chain(&all[index + 1..]);
             if let Some(rival) = others.find(|other| new.overlaps(other)) {
-                let cause = text::overlapping_listeners(
+                let cause = text::describe_listener_overlap(
                     new.setting,
                     new.address,
                     rival.setting,
@@ -147,7 +147,7 @@ impl SettingsDraft<'_> {
         let is_service = Some(new.as_path()) == service_dir();
         let has_node = new.join("pages").is_dir() || is_service && !node::is_new(&new);
         if !has_node && let Some(cause) = find_data_dir_obstacle(&new) {
-            return Err(self.to_refusal_error(text::unusable_data_dir(&new, &cause)));
+            return Err(self.to_refusal_error(text::describe_unusable_data_dir(&new, &cause)));
         }
 
         // A new file for `--config` sets up a further node.
@@ -166,10 +166,10 @@ impl SettingsDraft<'_> {
         }
 
         if has_node {
-            client.warn(text::other_node(&old, &new));
+            client.warn(text::warn_of_other_node(&old, &new));
             return Ok(());
         }
-        let left = LeftData {
+        let left = AbandonedDataDir {
             old: &old,
             new: &new,
             new_state: inspect_dir(&new),
@@ -180,7 +180,7 @@ impl SettingsDraft<'_> {
 
         // A service would keep the machine's DNS port, and its old directory.
         if !is_of_service && !left.starts_at_boot && has_only_demonstration(&old) {
-            client.warn(text::demonstration_left(&left));
+            client.warn(text::warn_of_abandoned_demo(&left));
             return Ok(());
         }
         Err(ClientError::invalid(left))

@@ -68,7 +68,7 @@ fn convert_problems(status: &Status) -> Vec<Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::problem::summary;
+    use crate::text::problem::summarize_health;
 
     #[test]
     fn the_sentences_of_an_older_daemon_are_kept() {
@@ -78,7 +78,7 @@ mod tests {
                 Status { health: "its health".into(), notices, resolves, ..Status::default() };
 
             let problems = convert_old_status(&old).unwrap().problems;
-            assert_eq!(summary(&problems), expect);
+            assert_eq!(summarize_health(&problems), expect);
             assert!(problems[0].to_string().contains("reports: its health"));
             assert!(problems[0].to_string().ends_with("`djdns serve --restart`"));
             assert_eq!(problems[1].to_string(), "a notice");

@@ -16,7 +16,7 @@ use crate::{
         files::Declared,
         lock::{Lock, LockError},
     },
-    text::error::action::UNINSTALLER,
+    text::error::action::UNINSTALLER_LOCK_HOLDER,
 };
 
 /// Hexadecimal digits in a row that make a name an id (choice: the shortest id in a file's name).
@@ -68,7 +68,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
     let lock_file = dir.join("lock");
     let mut tries = 0;
     let lock = loop {
-        match Lock::take(&lock_file, UNINSTALLER) {
+        match Lock::take(&lock_file, UNINSTALLER_LOCK_HOLDER) {
             Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => clock::pause(LOCK_RETRY_DELAY),
             taken => break taken,
         }

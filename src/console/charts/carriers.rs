@@ -8,7 +8,7 @@ use crate::{
         markup::{Tone, badge, counted, number, plain},
         proposals::Voice,
     },
-    text::vote_flow::share,
+    text::vote_flow::format_share,
     util::plural::percent,
 };
 
@@ -56,7 +56,7 @@ pub(crate) fn chart(voice: Voice<'_>, carriers: &VoteDistribution) -> Markup {
                                 @if carrier.is_silent { " " (badge(Tone::Notice, "silent")) }
                             }
                             (bar(&[("own", 0, carrier.own), ("lent", carrier.own, carrier.share)]))
-                            td .number { (share(carrier.share)) span .visually-hidden { ", own vote " (share(carrier.own)) } }
+                            td .number { (format_share(carrier.share)) span .visually-hidden { ", own vote " (format_share(carrier.own)) } }
                             td .number { (number(carrier.lenders)) }
                         }
                     }
@@ -64,7 +64,7 @@ pub(crate) fn chart(voice: Voice<'_>, carriers: &VoteDistribution) -> Markup {
                         tr {
                             th .dim scope="row" { (counted(carriers.others, "more member")) }
                             (bar(&[("rest", 0, carriers.others_share)]))
-                            td .number { (share(carriers.others_share)) }
+                            td .number { (format_share(carriers.others_share)) }
                             td {}
                         }
                     }
@@ -72,7 +72,7 @@ pub(crate) fn chart(voice: Voice<'_>, carriers: &VoteDistribution) -> Markup {
                         tr {
                             th .dim scope="row" { "Reaches no voter" }
                             (bar(&[("rest", 0, carriers.abstains)]))
-                            td .number { (share(carriers.abstains)) }
+                            td .number { (format_share(carriers.abstains)) }
                             td {}
                         }
                     }

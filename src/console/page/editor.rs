@@ -11,7 +11,7 @@ use crate::{
         Console, Fields, View,
         form::{Form, Input},
         hooks::ViewHooks,
-        markup::{Tone, clean, counted, domain, link, plain},
+        markup::{Tone, sanitize, counted, domain, link, plain},
         proposals::hidden,
         ui::{self, Icon, command, icon},
     },
@@ -20,8 +20,8 @@ use crate::{
     hooks::Features,
     page::{entry::RecordSet, name::Owner, record::RecordType, zonefile::TTL_DEFAULT},
     text::{
-        change::{diff::data_text, full_name},
-        record_kinds::{self, Kind},
+        change::{diff::format_rdata, full_name},
+        record_kinds::{self, RecordFormKind},
     },
     time::lasted,
     util::{plural::texts, sort::Order as _},
@@ -33,22 +33,22 @@ const TTLS: [u32; 4] = [60, 300, TTL_DEFAULT, 86_400];
 const RECORDS_SHOWN: usize = 100;
 
 /// The icon, title and explanation of a kind.
-fn choice(kind: Kind) -> (Icon, &'static str, &'static str) {
+fn choice(kind: RecordFormKind) -> (Icon, &'static str, &'static str) {
     match kind {
-        Kind::Address => (Icon::Machine, "Address", "A machine, by its IP address"),
-        Kind::Alias => (Icon::Alias, "Alias", "The same as another name"),
-        Kind::Service => (Icon::Service, "Service", "A web app on this machine"),
-        Kind::Text => (Icon::Text, "Text", "A note or a verification code"),
-        Kind::Mail => (Icon::Mail, "Mail", "The server that receives mail"),
-        Kind::Server => (Icon::Network, "Server", "A game or chat server with its port"),
-        Kind::Other => (Icon::Name, "Other", "Any type of DNS record"),
+        RecordFormKind::Address => (Icon::Machine, "Address", "A machine, by its IP address"),
+        RecordFormKind::Alias => (Icon::Alias, "Alias", "The same as another name"),
+        RecordFormKind::Service => (Icon::Service, "Service", "A web app on this machine"),
+        RecordFormKind::Text => (Icon::Text, "Text", "A note or a verification code"),
+        RecordFormKind::Mail => (Icon::Mail, "Mail", "The server that receives mail"),
+        RecordFormKind::Server => (Icon::Network, "Server", "A game or chat server with its port"),
+        RecordFormKind::Other => (Icon::Name, "Other", "Any type of DNS record"),
     }
 }
 
 /// The view that adds a name, or with `to` a record to an existing name.
 pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -> View {
-    let kinds = Kind::ALL.into_iter().filter(|kind| *kind != Kind::Service || page.can_propose());
-    let kind = kinds.clone().find(|kind| kind.word() == query.get("kind")).unwrap_or(Kind::Address);
+    let kinds = RecordFormKind::ALL.into_iter().filter(|kind| *kind != RecordFormKind::Service || page.can_propose());
+    let kind = kinds.clone().find(|kind| kind.as_str() == query.get("kind")).unwrap_or(RecordFormKind::Address);
     let to = Owner::parse(query.get("to"), &page.name).ok().filter(|_| !query.get("to").is_empty());
     let title = match &to {
         Some(owner) => format!("Add to {}", full_name(&page.name, owner)),
@@ -60,10 +60,10 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
         false => "The name works as soon as enough members agree. Your own vote counts.",
     };
     let form = console.form("add");
-    let address = |kind: Kind| {
+    let address = |kind: RecordFormKind| {
         link(
             "page",
-            &[("id", page.id()), ("show", "add"), ("kind", kind.word()), ("to", query.get("to"))],
+            &[("id", page.id()), ("show", "add"), ("kind", kind.as_str()), ("to", query.get("to"))],
         )
     };
     let main = html! {
@@ -83,12 +83,12 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
                 }
             }
             form .card .editor method="post" action="do" data-still {
-                (hidden("kind", kind.word()))
+                (hidden("kind", kind.as_str()))
                 @match &to {
                     Some(owner) => { (hidden("owner", &owner.to_string())) (hidden("exists", "on")) },
                     None => (name_field(page, &form, "")),
                 }
-                @if kind == Kind::Server && !query.get("to").starts_with('_') { (service_fields(&form)) }
+                @if kind == RecordFormKind::Server && !query.get("to").starts_with('_') { (service_fields(&form)) }
                 (kind_fields(page, &form, kind, &[]))
                 (options(&form, kind, None))
                 (page.form_fields(&form))
@@ -96,7 +96,7 @@ pub(super) fn add_view(console: &Console<'_>, page: &OpenPage, query: &Fields) -
                     button name="act" value="add-record" { (page.verb()) " the " @if to.is_some() { "record" } @else { "name" } }
                     a .button .quiet href=(page.link("")) { "Cancel" }
                 }
-                @if kind == Kind::Service { (command(&["share", "PORT", "--at", &format!("NAME{}", page.suffix())])) }
+                @if kind == RecordFormKind::Service { (command(&["share", "PORT", "--at", &format!("NAME{}", page.suffix())])) }
                 @else { (command(&[&page.verb().to_lowercase(), page.title(), "add", "NAME", "TYPE", "DATA"])) }
             }
         }
@@ -125,7 +125,7 @@ pub(super) fn name_field(page: &OpenPage, form: &Form, default: &str) -> Markup 
             span .suffix { (plain(&page.suffix())) }
         }
     };
-    let hint = format!("Leave it empty for {} itself.", crate::text::bare(page.title()));
+    let hint = format!("Leave it empty for {} itself.", crate::text::display_domain(page.title()));
     ui::field("Name", control, &hint, error.unwrap_or_default())
 }
 
@@ -144,7 +144,7 @@ fn service_fields(form: &Form) -> Markup {
 }
 
 /// The fields of a kind, with the values of an existing record.
-fn kind_fields(page: &OpenPage, form: &Form, kind: Kind, values: &[(&str, String)]) -> Markup {
+fn kind_fields(page: &OpenPage, form: &Form, kind: RecordFormKind, values: &[(&str, String)]) -> Markup {
     let input = |name: &str, label: &str, default: &str, hint: &str| {
         let value = values.iter().find(|(field, _)| *field == name);
         let value = value.map_or(default, |(_, value)| value.as_str());
@@ -152,20 +152,20 @@ fn kind_fields(page: &OpenPage, form: &Form, kind: Kind, values: &[(&str, String
     };
     let host = format!(
         "A name in {}, such as nas, or a full name, such as example.org.",
-        crate::text::bare(page.title())
+        crate::text::display_domain(page.title())
     );
     let priority = "With several servers, the lowest number is tried first.";
     html! {
         @match kind {
-            Kind::Address => (input("address", "IP address", "", "Such as 192.168.1.20 or 2001:db8::20.")),
-            Kind::Alias => (input("target", "Points to", "", &host)),
-            Kind::Service => (input("port", "Port", "", "If the app is at localhost:8096, its port is 8096. Only the members' machines can open the app.")),
-            Kind::Text => (input("text", "Text", "", "Anyone who can look up the name can read the text.")),
-            Kind::Mail => {
+            RecordFormKind::Address => (input("address", "IP address", "", "Such as 192.168.1.20 or 2001:db8::20.")),
+            RecordFormKind::Alias => (input("target", "Points to", "", &host)),
+            RecordFormKind::Service => (input("port", "Port", "", "If the app is at localhost:8096, its port is 8096. Only the members' machines can open the app.")),
+            RecordFormKind::Text => (input("text", "Text", "", "Anyone who can look up the name can read the text.")),
+            RecordFormKind::Mail => {
                 (input("target", "Mail server", "", &host))
                 (input("priority", "Priority", "10", priority))
             },
-            Kind::Server => {
+            RecordFormKind::Server => {
                 (input("target", "Runs on", "", &host))
                 div .fields {
                     (input("port", "Port", "", ""))
@@ -173,7 +173,7 @@ fn kind_fields(page: &OpenPage, form: &Form, kind: Kind, values: &[(&str, String
                     (input("weight", "Weight", "0", ""))
                 }
             },
-            Kind::Other => {
+            RecordFormKind::Other => {
                 (input("type", "Type", "", "Such as CAA, HTTPS, NS or SSHFP."))
                 (input("data", "Data", "", "As in a zone file, such as: 0 issue \"example.org\""))
             },
@@ -182,7 +182,7 @@ fn kind_fields(page: &OpenPage, form: &Form, kind: Kind, values: &[(&str, String
 }
 
 /// The fields that most people do not need.
-fn options(form: &Form, kind: Kind, ttl: Option<u32>) -> Markup {
+fn options(form: &Form, kind: RecordFormKind, ttl: Option<u32>) -> Markup {
     let current = ttl.map(|ttl| ttl.to_string()).unwrap_or_default();
     let chosen = form.value("ttl", &current);
     let mut ttls: Vec<u32> = TTLS.into_iter().chain(ttl).collect();
@@ -204,7 +204,7 @@ fn options(form: &Form, kind: Kind, ttl: Option<u32>) -> Markup {
             summary { "More options" }
             div .stack {
                 (form.input(Input::new("reason", "Reason").hint("The members see it when they vote.")))
-                @if kind != Kind::Service {
+                @if kind != RecordFormKind::Service {
                     (ui::field("Cache time (TTL)", select, "Devices may use the old value this long after a change.", errors[0].unwrap_or_default()))
                 }
             }
@@ -236,20 +236,20 @@ pub(super) fn name_view(
         @if can_edit && !has(RecordType::CNAME) { a .button .secondary href=(add) { (icon(Icon::Plus)) "Add a record" } }
     };
     let main = html! {
-        (ui::back_link(&page.link(""), &crate::text::bare(page.title())))
+        (ui::back_link(&page.link(""), &crate::text::display_domain(page.title())))
         (ui::page_header(&title, html! {}, actions))
         @if is_proposed {
             (ui::notice(Tone::Dim, "", html! { p { "These records include your proposal, which waits for votes. A change here corrects it." } }))
         }
         @if sets.is_empty() { (ui::empty(Icon::Name, "This name does not exist", "It was removed, or another member's proposal of it still waits for votes.", html! {})) }
         @for (set, data, description) in described.iter().take(RECORDS_SHOWN) {
-            @let (kind, values) = record_kinds::fields(set.rtype, data);
-            @let old = data_text(set.rtype, data);
+            @let (kind, values) = record_kinds::to_form_fields(set.rtype, data);
+            @let old = format_rdata(set.rtype, data);
             @let form = console.form(&format!("{} {old}", set.rtype));
             @let is_editable = can_edit && !set.rtype.is_private();
             form .card .editor method="post" action="do" data-still {
                 header { h2 { (description.label) } @if !set.rtype.is_private() { span .dim .small { (set.rtype) " record" } } }
-                (hidden("owner", &word)) (hidden("exists", "on")) (hidden("kind", kind.word()))
+                (hidden("owner", &word)) (hidden("exists", "on")) (hidden("kind", kind.as_str()))
                 (hidden("old-type", &set.rtype.to_string())) (hidden("old", &old))
                 @if is_editable {
                     (kind_fields(page, &form, kind, &values))
@@ -281,7 +281,7 @@ pub(super) fn name_view(
         }
         @if can_edit && !sets.is_empty() { (removal(console, page, &owner, &title)) }
     };
-    Ok(View::new(clean(&title), main))
+    Ok(View::new(sanitize(&title), main))
 }
 
 /// The records of a name with the user's open proposal, or else the served records. Also whether they are proposed.

@@ -9,7 +9,7 @@ use crate::{
     console::{
         Console, Fields,
         hooks::{NameButtons, ViewHooks},
-        markup::{Tone, badge, clean, counted, domain, link, number, plain},
+        markup::{Tone, badge, sanitize, counted, domain, link, number, plain},
         proposals::hidden,
         ui::{self, Icon, command, icon},
     },
@@ -131,7 +131,7 @@ fn name_cell(page: &OpenPage, owner: &str) -> Markup {
     html! {
         @if let Some(readable) = readable { (plain(&readable)) " " span .suffix { "(" (plain(owner)) (plain(&page.suffix())) ")" } }
         @else if owner == "@" { (domain(page.title())) } @else {
-            bdi { (clean(owner)) span .suffix { (clean(&page.suffix())) } }
+            bdi { (sanitize(owner)) span .suffix { (sanitize(&page.suffix())) } }
         }
     }
 }
@@ -150,7 +150,7 @@ fn table_row(
             th scope="row" { (name_cell(page, &owner)) }
             td {
                 @for one in row.descriptions().iter().take(RECORDS_SHOWN) {
-                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " (plain(&one.in_full())) }
+                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " (plain(&one.value_with_detail())) }
                 }
                 @if let Some(fault) = &row.fault { div .small { (badge(Tone::Notice, "Leads nowhere")) " " (plain(fault)) } }
                 @if unlisted > 0 { div .dim .small { "and " (number(unlisted)) " more" } }
@@ -171,7 +171,7 @@ fn edit_link(page: &OpenPage, owner: &Owner, can_edit: bool) -> Markup {
     html! {
         a .button .quiet .small href=(view) {
             @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }
-            span .visually-hidden { " " (clean(&full_name(&page.name, owner))) }
+            span .visually-hidden { " " (sanitize(&full_name(&page.name, owner))) }
         }
     }
 }

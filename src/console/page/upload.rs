@@ -6,7 +6,7 @@ use super::{OpenPage, editor};
 use crate::console::{
     Console, Fields, View,
     form::{Form, Input},
-    markup::{Tone, clean, sentence},
+    markup::{Tone, sanitize, sentence},
     ui::{self, Icon, command},
 };
 
@@ -71,8 +71,8 @@ fn drop_area(form: &Form, title: &str, hint: &str) -> Markup {
         div .drop .invalid[error.is_some()] {
             (ui::tile(Icon::Folder, Tone::Good))
             div role="status" {
-                p .drop-title { (clean(title)) }
-                p .drop-details .dim { (clean(hint)) }
+                p .drop-title { (sanitize(title)) }
+                p .drop-details .dim { (sanitize(hint)) }
             }
             button .secondary .needs-script type="button" data-choose { "Choose a folder" }
             input type="file" webkitdirectory multiple hidden;

@@ -37,7 +37,7 @@ impl Cards<'_, '_> {
             VotableItem::Operation(one) => {
                 (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
             }
-            VotableItem::Petition(one) => (one.author, one.aim(), vec![(one.id, &one.lines[..])]),
+            VotableItem::Petition(one) => (one.author, one.describe_goal(), vec![(one.id, &one.lines[..])]),
             VotableItem::Batch(batch) => {
                 let diffs = batch.first.iter().map(|proposal| (proposal.id, &proposal.lines[..])).collect();
                 (batch.author, format!("{} changes", batch.size()), diffs)
@@ -59,7 +59,7 @@ impl Cards<'_, '_> {
         html! {
             article .card .proposal id={ "p" (id.short()) } tabindex="-1" {
                 header {
-                    (avatar(&voice.name(review.map_or(author.as_str(), ChangeReview::wanted_by))))
+                    (avatar(&voice.name(review.map_or(author.as_str(), ChangeReview::sponsor_key))))
                     div {
                         h3 {
                             @match review {
@@ -79,7 +79,7 @@ impl Cards<'_, '_> {
                     // Without a sentence, the records are all that a voter can read.
                     None => { (records) }
                 }
-                @if let VotableItem::Petition(petition) = item { (contents::notes(voice, &request::notes(petition), true)) }
+                @if let VotableItem::Petition(petition) = item { (contents::notes(voice, &request::build_request_notes(petition), true)) }
                 (self.conflicts(item))
                 @if let VotableItem::Operation(operation) = item { (self.remarks(operation)) }
                 @if let Some(votes) = votes { (tally(voice, votes)) }
@@ -88,7 +88,7 @@ impl Cards<'_, '_> {
                     VotableItem::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
                     _ if item.is_stranded() => {
                         p .dim .small {
-                            "This " @if matches!(item, VotableItem::Operation(Proposal { batch: None, .. })) { (standing::WOULD_SPLIT) } @else { (standing::INCOMPLETE) }
+                            "This " @if matches!(item, VotableItem::Operation(Proposal { batch: None, .. })) { (standing::WOULD_SPLIT_BATCH_LABEL) } @else { (standing::INCOMPLETE_BATCH_LABEL) }
                             ". Its author can propose it again."
                         }
                     }
@@ -167,7 +167,7 @@ impl Cards<'_, '_> {
         let reader = self.console.people.reader();
         let due = operation.seal_due.filter(|due| *due > self.console.now);
         html! {
-            @if let Some(warning) = &operation.quorum_warning { (advice(Tone::Notice, &standing::warning(warning, reader))) }
+            @if let Some(warning) = &operation.quorum_warning { (advice(Tone::Notice, &standing::describe_quorum_warning(warning, reader))) }
             @match state {
                 Ratified | Passed => {
                     p .dim .small {

@@ -43,7 +43,7 @@ pub(crate) fn body(voice: Voice<'_>, review: &ChangeReview) -> Markup {
 
 /// The reasons that voters gave, each after its voter.
 pub(crate) fn reasons(voice: Voice<'_>, votes: &VoteSummary) -> Markup {
-    html! { @for reason in votes.reasons() { blockquote { (voice.text(&reason)) } } }
+    html! { @for reason in votes.describe_reasons() { blockquote { (voice.text(&reason)) } } }
 }
 
 /// The consequences as a list, and then the warnings. Once a proposal is not open, its warnings ask for nothing.
@@ -70,9 +70,9 @@ pub(crate) fn records(review: Option<&ChangeReview>, reports: &[(Id, &[DiffLine]
             lines.extend_from_slice(report);
             continue;
         };
-        lines.extend(diff::records(&data.entry, data.lists_unchanged, true));
+        lines.extend(diff::diff_records(&data.entry, data.lists_unchanged, true));
         if let Some(removed @ SiteChange::Removed) = &data.site {
-            lines.extend(diff::site(removed));
+            lines.extend(diff::describe_site_change(removed));
         }
     }
     html! { @if !lines.is_empty() { (lines_list(&lines)) } }

@@ -9,7 +9,7 @@ use crate::{
         markup::plain,
         ui::{Icon, icon, progress},
     },
-    text::sentence::{count, number},
+    text::sentence::{format_number_with_noun, format_number},
 };
 
 pub(crate) fn tally(voice: Voice<'_>, votes: &VoteSummary) -> Markup {
@@ -31,7 +31,7 @@ pub(crate) fn tally(voice: Voice<'_>, votes: &VoteSummary) -> Markup {
                 @if votes.needed != Some(MissingApprovals::Blocked) { (progress("Approval, of what is needed", votes.percent.into(), 100)) }
                 p .outlook { (voice.texts(&votes.outlook())) }
             }
-            @for vote in &votes.lent { p .outlook { (voice.text(&vote.text())) } }
+            @for vote in &votes.lent { p .outlook { (voice.text(&vote.describe())) } }
             (reasons(voice, votes))
         }
     }
@@ -44,8 +44,8 @@ fn name(voice: Voice<'_>, key: &str) -> Markup {
 fn people(voice: Voice<'_>, group: &VoterGroup) -> Markup {
     html! {
         @for (n, voter) in group.named.iter().enumerate() { @if n > 0 { ", " } (person(voice, voter)) }
-        @if group.named.is_empty() { (count(group.more, "member")) }
-        @else if group.more > 0 { " and " (number(group.more)) " more" }
+        @if group.named.is_empty() { (format_number_with_noun(group.more, "member")) }
+        @else if group.more > 0 { " and " (format_number(group.more)) " more" }
     }
 }
 

@@ -9,12 +9,12 @@ use crate::{
         markup::{Tone, sentence, sentence_case},
         ui::{fold, notice},
     },
-    text::{advice::Advice, people::People, sentence::Reader},
+    text::{advice::Advice, people::DisplayNames, sentence::ReaderContext},
 };
 
 /// The names by which the console calls people. A user with one key is "you".
 #[derive(Clone, Copy)]
-pub(crate) struct Voice<'v>(Reader<'v>);
+pub(crate) struct Voice<'v>(ReaderContext<'v>);
 
 impl<'v> Voice<'v> {
     pub(crate) fn of(console: &Console<'v>) -> Voice<'v> {
@@ -22,11 +22,11 @@ impl<'v> Voice<'v> {
             Some([only]) => Some(&*only.key),
             _ => None,
         };
-        Voice(Reader { people: console.people, own })
+        Voice(ReaderContext { people: console.people, own })
     }
 
-    pub(crate) fn with_people(self, people: &'v People) -> Voice<'v> {
-        Voice(Reader { people, ..self.0 })
+    pub(crate) fn with_people(self, people: &'v DisplayNames) -> Voice<'v> {
+        Voice(ReaderContext { people, ..self.0 })
     }
 
     pub(crate) fn is_own(self, key: &str) -> bool {
@@ -87,11 +87,11 @@ fn full_sentence(clause: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::{people::People, sentence::words};
+    use crate::text::{people::DisplayNames, sentence::words};
 
     #[test]
     fn text_in_a_record_stays_text() {
-        let people = People::new([("did:key:z1".to_owned(), "ann".to_owned())]);
+        let people = DisplayNames::new([("did:key:z1".to_owned(), "ann".to_owned())]);
         let quoted = SentencePart::Quoted("<b>did:key:z1\u{202e}".to_owned());
         let text = words![SentencePart::Person("did:key:z1".to_owned()), " adds ", quoted];
         assert_eq!(

@@ -7,7 +7,7 @@ use crate::{
         sentence::{ChangeReview, RichText, SentencePart},
     },
     client::{Choice, Client, Id, Petition, signing::KeyNames},
-    text::sentence::{Reader, words},
+    text::sentence::{ReaderContext, words},
 };
 
 /// "You proposed to …", and what became of the proposal or batch.
@@ -30,7 +30,7 @@ pub(crate) fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> 
         Choice::Withdraw => "You withdrew your vote on ",
     };
     describe(client, page, id, "Your vote is recorded.", &|review| {
-        words![verb, review.noun(), review.description.aim(), "."]
+        words![verb, review.noun_phrase(), review.description.aim(), "."]
     })
 }
 
@@ -77,7 +77,7 @@ fn describe(
     let known = KeyNames::load(client);
     let keys = client.keys().unwrap_or_default();
     let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
-    let reader = Reader { people: known.people(), own: own.as_deref() };
+    let reader = ReaderContext { people: known.people(), own: own.as_deref() };
     let outlook = review.votes.as_ref().map(VoteSummary::outlook).unwrap_or_default();
     let state = match review.tense {
         ChangeTense::Done => "The change has enough votes and is in effect.".to_owned(),

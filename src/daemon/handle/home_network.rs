@@ -33,7 +33,7 @@ impl DaemonHandle {
         if resolvers.is_empty() {
             return None;
         }
-        Some(AnswerReason::Extended(answer_source::home_network(&resolvers)))
+        Some(AnswerReason::Extended(answer_source::describe_home_resolvers(&resolvers)))
     }
 
     /// Says how to give consent, if the network's resolver would then get this name.
@@ -50,7 +50,7 @@ impl DaemonHandle {
         Some(match self.dns_runtime.block_on(self.forward.check_dns64_use(name))? {
             Dns64Use::Synthesized(nat64) => {
                 let prefixes = texts(&nat64.prefixes);
-                AnswerReason::Extended(answer_source::dns64(&prefixes, nat64.from.as_deref()))
+                AnswerReason::Extended(answer_source::describe_dns64(&prefixes, nat64.from.as_deref()))
             }
             Dns64Use::AwaitingConsent(resolvers) => {
                 let resolvers = texts(resolvers);

@@ -160,7 +160,7 @@ mod tests {
             pool::Pool,
         },
         page::{name::Name, record::RecordType},
-        text::problem::summary,
+        text::problem::summarize_health,
         time::{Tick, Timestamp},
         util::plural::joined,
     };
@@ -178,7 +178,7 @@ mod tests {
         let clock = ClockReading { now: Timestamp(1_800_000_000), ticks: Tick::START };
 
         let problems = diagnose_upstreams(&settings, pool.servers(), faults, clock);
-        let text = format!("{}\n{}", summary(&problems), joined(&problems, "\n"));
+        let text = format!("{}\n{}", summarize_health(&problems), joined(&problems, "\n"));
         (text, may_be_captive_portal(&settings, &problems))
     }
 

@@ -36,7 +36,7 @@ use crate::{
         genesis::Genesis,
     },
     store::Cursor,
-    text::{change::diff::data_text, shortened},
+    text::{change::diff::format_rdata, truncate_with_length},
     time::Timestamp,
 };
 
@@ -276,13 +276,13 @@ const RECORDS_CHARS_MAX: usize = 200;
 fn summarize_with_records(operation: &Operation) -> HistoryRowContents {
     let of_set = |set: &RecordSet| {
         let rtype = set.rtype;
-        let line = move |rdata: &Rdata| format!("{rtype} {}", data_text(rtype, &rdata.0));
+        let line = move |rdata: &Rdata| format!("{rtype} {}", format_rdata(rtype, &rdata.0));
         set.rdata.iter().map(line).collect::<Vec<_>>()
     };
     let records: Vec<String> = match &operation.change {
         Change::SetEntry(set) => set.sets.iter().flat_map(of_set).collect(),
         _ => Vec::new(),
     };
-    let records = shortened(records.join(", "), RECORDS_CHARS_MAX);
+    let records = truncate_with_length(records.join(", "), RECORDS_CHARS_MAX);
     HistoryRowContents::Operation { subject: OperationSubject::of(&operation.change, None), records }
 }

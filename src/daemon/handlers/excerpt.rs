@@ -16,7 +16,7 @@ use crate::{
         record::RecordType,
         zonefile::canonical,
     },
-    text::change::diff::data_text,
+    text::change::diff::format_rdata,
     util::sort::Order as _,
 };
 
@@ -117,7 +117,7 @@ impl<'p> TextSearch<'p> {
             },
             // Hashes and keys would match by chance.
             _ if rtype.is_private() => return false,
-            _ => data_text(rtype, data),
+            _ => format_rdata(rtype, data),
         };
         text.to_lowercase().contains(&self.text)
     }
@@ -131,7 +131,7 @@ fn build_name_row(owner: Owner, entry: &Ratified) -> NameRow {
         let row = move |data: &[u8]| RecordRow {
             rtype: rtype.to_string(),
             ttl,
-            data: data_text(rtype, data),
+            data: format_rdata(rtype, data),
         };
         set.rdata.iter().take(LISTED_RECORDS_MAX).map(|data| row(&data.0)).collect::<Vec<_>>()
     };

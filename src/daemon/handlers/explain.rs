@@ -118,7 +118,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     }
     let answer = Answer::look_up(&view, &path, RecordType::ANY);
     let errors = answer.errors.iter().map(|error| match &*error.text {
-        NOT_ASKED if api.daemon.is_none() => AnswerReason::Extended(answer_source::NO_DAEMON.to_owned()),
+        NOT_ASKED if api.daemon.is_none() => AnswerReason::Extended(answer_source::NO_DAEMON_MESSAGE.to_owned()),
         text => AnswerReason::Extended(text.to_owned()),
     });
     let name = name.clone();
@@ -134,7 +134,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     if answer.source == Source::Override
         && let Some(entry) = view.local_overrides().find_entry(&outside.name)
     {
-        let reasons = vec![AnswerReason::Extended(answer_source::local_entry(&outside.name, &entry))];
+        let reasons = vec![AnswerReason::Extended(answer_source::describe_local_entry(&outside.name, &entry))];
         return NameExplanation { code: Some(to_response_code(answer.rcode)), reasons, ..outside };
     }
     let mut way = list_lookup_steps(api, &view, &outside.name);

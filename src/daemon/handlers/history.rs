@@ -17,7 +17,7 @@ use crate::{
     limits::CONTROL_PART_BYTES,
     node::{Node, log::versions::EntryVersionLog, sentence},
     store::Cursor,
-    text::{change::diff, people::People},
+    text::{change::diff, people::DisplayNames},
     util::{collect::CollectTree as _, plural::texts},
 };
 
@@ -127,7 +127,7 @@ fn add_row_details(mut row: HistoryRow, contradicting: &[(PublicKey, u64)], vers
         records: String::new(),
     };
     if let Some(changed) = changed(&row.id) {
-        (row.contents, row.diff) = (with_types(&changed), diff::records(&changed, false, true));
+        (row.contents, row.diff) = (with_types(&changed), diff::diff_records(&changed, false, true));
     }
     if let Some(seal) = &mut row.seal {
         let twice = contradicting.iter().filter(|(_, height)| *height == seal.height);
@@ -165,7 +165,7 @@ pub(crate) fn read_audit_rows(node: &Node, page: &Governance, after: u64) -> Res
     let mut rows: Vec<AuditRow> = Vec::new();
     for (number, row) in (1..).zip(audit_log::read_all_rows(node, &page.page().id())?) {
         let by = texts(row.signers());
-        let what = row.audited(&People::unnamed());
+        let what = row.audited(&DisplayNames::unnamed());
         let mut audited = AuditRow {
             number,
             time: row.time.map(|time| time.0),

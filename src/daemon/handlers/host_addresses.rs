@@ -6,7 +6,7 @@ use crate::{
     governance::{machines::MachineList, presence::Presence, statement::Statement},
     node::Node,
     peers::Peers,
-    text::bare_ascii,
+    text::display_domain_ascii,
 };
 
 /// The daemon has no participant's key, so it cannot write the addresses itself.
@@ -30,7 +30,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 
         if is_current == Some(false) {
             let page = page.page().name().clone();
-            let remedy = Remedy::Host { selector: bare_ascii(&page) };
+            let remedy = Remedy::Host { selector: display_domain_ascii(&page) };
             problems.push(Problem::from(PeerProblem::HostAddressOutdated { page }).with_remedy(remedy));
         }
     }

@@ -28,7 +28,7 @@ use crate::{
         record::RecordType,
     },
     store::files,
-    text::shell_word::typed_page,
+    text::shell_word::quote_page_name,
 };
 
 /// Handles a request. The response lists the claimed names that it concerns.
@@ -95,7 +95,7 @@ fn records_to_move(
 ) -> Result<RecordSets, Failure> {
     let owner =
         name.relative_to(parent.page().name()).ok().filter(|owner| owner.label_count() == 1);
-    let page = typed_page(parent.page().name());
+    let page = quote_page_name(parent.page().name());
     let owner = owner
         .ok_or_else(|| Failure::refused(format!("{name} is not directly below the page {page}")))?;
     let sets = parent.ratified(&owner).0;

@@ -26,7 +26,7 @@ use crate::{
     limits::{OPERATION_LIFE, POWER_UNITS},
     node::{Node, recovery::forks, sealing::decision::SealWaitReason},
     page::entry::RecordSets,
-    text::change::diff::full,
+    text::change::diff::all_diff_lines,
     time::Timestamp,
 };
 
@@ -232,7 +232,7 @@ fn build_base_report(
         track: track as u8,
         author: statement.author(),
         subject: describe_subject(page, operation),
-        lines: build_record_diff(page, statement.id(), operation).map_or_else(Vec::new, |diff| full(&diff)),
+        lines: build_record_diff(page, statement.id(), operation).map_or_else(Vec::new, |diff| all_diff_lines(&diff)),
         state,
         cause,
         approving: Power(tally.approve),

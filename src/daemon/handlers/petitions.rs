@@ -61,7 +61,7 @@ use crate::{
         outbox::{Sent, SentFate},
         petition_stages::PetitionStage,
     },
-    text::change::diff::full,
+    text::change::diff::all_diff_lines,
     time::Timestamp,
 };
 
@@ -577,7 +577,7 @@ pub(crate) fn report_with_progress(
             let diff = petition_changes::build_record_diff(page, petition, edit, operation);
             (
                 PetitionPurpose::Records(OperationSubject::of_entry(&diff.entry)),
-                full(&diff),
+                all_diff_lines(&diff),
                 newly_linked_page(&diff.entry),
                 PetitionText::parse(asking).message,
             )

@@ -69,7 +69,7 @@ pub(super) fn add_change_details(
     for (one, changed) in ended.into_iter().zip(api.node.find_entry_changes(page.page(), &ids)?) {
         if let Some(changed) = changed {
             (one.subject, one.lines) =
-                (OperationSubject::of_entry(&changed), diff::records(&changed, false, true));
+                (OperationSubject::of_entry(&changed), diff::diff_records(&changed, false, true));
         }
     }
     Features::add_proposal_details(api, open.into_iter().map(|proposal| (page, proposal)).collect());

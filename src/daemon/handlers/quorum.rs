@@ -531,9 +531,9 @@ pub(super) mod tests {
             let seats = SeatAvailability::new(page, &attendance);
             assert_eq!((seats.own, seats.held), (1, held));
             let said = (!seats.can_reach_quorum()).then(|| {
-                crate::text::quorum::obstacle(
+                crate::text::quorum::describe_obstacle(
                     &seats.list_unable_signers(page),
-                    &crate::text::people::People::unnamed(),
+                    &crate::text::people::DisplayNames::unnamed(),
                 )
                 .to_string()
             });
@@ -602,7 +602,7 @@ pub(super) mod tests {
         let attendance = NodeAttendance { own: here, ..attendance(&page, Some(&[])) };
         let obstacle = SeatAvailability::new(&page, &attendance).list_unable_signers(&page);
         let said =
-            crate::text::quorum::obstacle(&obstacle, &crate::text::people::People::unnamed())
+            crate::text::quorum::describe_obstacle(&obstacle, &crate::text::people::DisplayNames::unnamed())
                 .to_string();
         assert!(
             said.contains("--old-node-lost` here") && !said.contains("another machine"),
@@ -619,7 +619,7 @@ pub(super) mod tests {
             let attendance = attendance(page, Some(met));
             let said = SeatAvailability::new(page, &attendance).quorum_warning(page, &change);
             let said = said.map(|warning| {
-                crate::text::quorum::warning(&warning, &crate::text::people::People::unnamed())
+                crate::text::quorum::describe_quorum_warning(&warning, &crate::text::people::DisplayNames::unnamed())
                     .to_string()
             });
             assert_eq!(said.is_some(), expect.is_some(), "{said:?}");

@@ -20,7 +20,7 @@ use crate::{
         name::{Name, Owner},
         record::RecordType,
     },
-    text::change::diff::data_text,
+    text::change::diff::format_rdata,
 };
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.
@@ -148,7 +148,7 @@ fn report_forwarding(answer: &Answer) -> Option<ForwardTrace> {
 /// The name servers of a delegation, if the name is below one.
 fn referral_name_servers(answer: &Answer) -> Vec<String> {
     let servers = answer.authority.iter().filter(|part| part.rtype == RecordType::NS);
-    let names = servers.flat_map(Part::iter).map(|record| data_text(RecordType::NS, record.rdata));
+    let names = servers.flat_map(Part::iter).map(|record| format_rdata(RecordType::NS, record.rdata));
     if answer.authoritative { Vec::new() } else { names.collect() }
 }
 
@@ -162,7 +162,7 @@ fn to_answer_records<'a>(
         name: name.clone(),
         rtype: part.rtype,
         ttl: record.ttl,
-        data: data_text(part.rtype, record.rdata),
+        data: format_rdata(part.rtype, record.rdata),
     })
 }
 

@@ -107,7 +107,7 @@ mod tests {
         let report =
             SealStatus { progress, own: node(0), online: online.as_ref(), has_quorum_online }
                 .report(&page(9, &[]));
-        let said = crate::text::quorum::progress(&report, &crate::text::people::People::unnamed());
+        let said = crate::text::quorum::describe_seal_progress(&report, &crate::text::people::DisplayNames::unnamed());
         (0..9).fold(said, |said, n| said.replace(&key(n).public().to_string(), &n.to_string()))
     }
 

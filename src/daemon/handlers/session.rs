@@ -515,7 +515,7 @@ fn offered_pages(api: Api<'_>, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>, Fa
 }
 
 fn report_connections(peers: &Peers) -> ConnectionsReport {
-    peers.network_state().connections(peers.routes())
+    peers.network_state().to_connections_report(peers.routes())
 }
 
 /// The peers of the daemon.

@@ -65,7 +65,7 @@ pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
 /// reported if this node votes on the page, or a change waits.
 pub fn unsealed_page(page: &Governance, attendance: &NodeAttendance) -> Option<String> {
     find_seal_obstacle(page, attendance).map(|obstacle| {
-        text::quorum::obstacle(&obstacle, &text::people::People::unnamed()).to_string()
+        text::quorum::describe_obstacle(&obstacle, &text::people::DisplayNames::unnamed()).to_string()
     })
 }
 

@@ -25,12 +25,12 @@ use crate::{
     api::{report::OperationReport, request::PageSelector},
     cli::{
         args,
-        context::Context,
+        context::CommandContext,
         input,
-        out::Out,
-        output::{self, Paint, clean},
-        propose::{self, Casting},
-        table::{Table, number, text},
+        out::OutputDestination,
+        output::{self, TextColor, sanitize},
+        propose::{self, ProposerArgs},
+        table::{TextTable, number_cell, text_cell},
     },
     client::{
         Client, ClientError, Result,
@@ -39,7 +39,7 @@ use crate::{
     },
     key::PublicKey,
     os::stdio,
-    text::{people::People, shell_word::typed, shortened},
+    text::{people::DisplayNames, shell_word::shell_quote, truncate_with_length},
     time::date,
     util::plural::{agree, counted},
 };
@@ -107,7 +107,7 @@ enum Action {
         #[command(flatten)]
         permissions: Permissions,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
     Edit(edit::Edit),
     /// Show what the tasks of an agent may do, and who may give them.
@@ -236,7 +236,7 @@ struct From {
 }
 
 impl Agent {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.what {
             Action::New {
                 name,
@@ -349,7 +349,7 @@ fn check_output(path: Option<&Path>) -> Result<()> {
 }
 
 /// Says how many things are removed.
-fn print_removed(context: &Context, count: usize, what: &str) -> Result<()> {
+fn print_removed(context: &CommandContext, count: usize, what: &str) -> Result<()> {
     if context.json {
         return output::print_json(&serde_json::json!({ "removed": count }));
     }
@@ -365,8 +365,8 @@ struct Created {
     operation: Option<OperationReport>,
 }
 
-fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casting) -> Result<()> {
-    if new.page.is_none() && casting.is_given() {
+fn create(context: &mut CommandContext, name: &str, new: &AgentOptions, casting: &ProposerArgs) -> Result<()> {
+    if new.page.is_none() && casting.has_any_option() {
         context.show_note("note: --as, --no-vote and --reason have no effect without --page");
     }
     // First, because it may ask for a passphrase, and no connection should be open meanwhile.
@@ -389,7 +389,7 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
             context.show_note(format!(
                 "{} {}",
                 operation.id.short(),
-                propose::tally(&operation, &People::unnamed())
+                propose::describe_proposal_state(&operation, &DisplayNames::unnamed())
             ));
         }
         None if agent.program.is_some() && new.page.is_none() => context.show_note(
@@ -401,7 +401,7 @@ fn create(context: &mut Context, name: &str, new: &AgentOptions, casting: &Casti
     Ok(())
 }
 
-fn list(context: &mut Context) -> Result<()> {
+fn list(context: &mut CommandContext) -> Result<()> {
     let agents = context.agents()?;
     if context.json {
         return output::print_json(&agents.into_iter().map(json::agent).collect::<Vec<_>>());
@@ -410,31 +410,31 @@ fn list(context: &mut Context) -> Result<()> {
         context.show_note("you have no agents on this node. Create one with `djdns agent new`");
         return Ok(());
     }
-    let mut table = Table::new(["NAME", "LISTED AS", "CAPABILITIES", "PROGRAM", "UNREAD"]);
+    let mut table = TextTable::new(["NAME", "LISTED AS", "CAPABILITIES", "PROGRAM", "UNREAD"]);
     for agent in &agents {
-        table.row([
-            text(&agent.name),
-            text(clean(&agent.listed_as.join(", "))),
-            text(clean(&agent.capabilities.join(", "))),
-            text(clean(&agent.program.clone().unwrap_or_default().to_string_lossy())),
-            number(agent.unread),
+        table.add_row([
+            text_cell(&agent.name),
+            text_cell(sanitize(&agent.listed_as.join(", "))),
+            text_cell(sanitize(&agent.capabilities.join(", "))),
+            text_cell(sanitize(&agent.program.clone().unwrap_or_default().to_string_lossy())),
+            number_cell(agent.unread),
         ]);
     }
     output::print(&table.render(context.style))
 }
 
-fn remove(context: &mut Context, name: &str, yes: bool) -> Result<()> {
+fn remove(context: &mut CommandContext, name: &str, yes: bool) -> Result<()> {
     for AgentOffer { name, page, .. } in &context.remove_agent(name, yes)? {
         let page = page.trim_end_matches('.');
         let owner = name.strip_suffix(page).unwrap_or(name).trim_end_matches('.');
         let page = if page.is_empty() { "." } else { page };
         context.show_note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
-        context.suggest_command(&format!("djdns propose {} delete {} AGENT", typed(page), typed(owner)));
+        context.suggest_command(&format!("djdns propose {} delete {} AGENT", shell_quote(page), shell_quote(owner)));
     }
     print_removed(context, 1, "agent")
 }
 
-fn find(context: &mut Context, capability: Option<&str>) -> Result<()> {
+fn find(context: &mut CommandContext, capability: Option<&str>) -> Result<()> {
     let offers = context.find_agents(capability)?;
     context.report_omitted_pages()?;
     if context.json {
@@ -448,20 +448,20 @@ fn find(context: &mut Context, capability: Option<&str>) -> Result<()> {
             None => "no page on this machine lists an agent".to_owned(),
         }));
     }
-    let mut table = Table::new(["AGENT", "CAPABILITIES", "DESCRIPTION"]);
+    let mut table = TextTable::new(["AGENT", "CAPABILITIES", "DESCRIPTION"]);
     for AgentOffer { name, capabilities, description, .. } in &offers {
-        table.row([
-            text(clean(name)),
-            text(clean(&capabilities.join(", "))),
-            text(clean(description)),
+        table.add_row([
+            text_cell(sanitize(name)),
+            text_cell(sanitize(&capabilities.join(", "))),
+            text_cell(sanitize(description)),
         ]);
     }
     output::print(&table.render(context.style))
 }
 
-fn send(context: &mut Context, to: &str, text: String, from: Option<&str>) -> Result<()> {
+fn send(context: &mut CommandContext, to: &str, text: String, from: Option<&str>) -> Result<()> {
     let text = match text.as_str() {
-        "-" => input::stdin_text(InputLimit {
+        "-" => input::read_stdin_text(InputLimit {
             bytes: MESSAGE_TEXT_BYTES_MAX as u64,
             of: "a message",
             remedy: "Send several messages",
@@ -481,8 +481,8 @@ fn send(context: &mut Context, to: &str, text: String, from: Option<&str>) -> Re
 
 /// How far `what` is on its way, in a sentence.
 fn describe_delivery(sent: &Delivery, what: &str) -> String {
-    let to = clean(&sent.to);
-    let words = clean(sent.refusal.as_deref().unwrap_or_default());
+    let to = sanitize(&sent.to);
+    let words = sanitize(sent.refusal.as_deref().unwrap_or_default());
     match (sent.state, sent.stored_by) {
         (DeliveryState::Delivered, _) => format!("delivered to {to}"),
         _ if !words.is_empty() => {
@@ -500,7 +500,7 @@ fn describe_delivery(sent: &Delivery, what: &str) -> String {
     }
 }
 
-fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
+fn inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> Result<()> {
     let mailbox = context.messages(agent, all)?;
     if context.json {
         return output::print_json(&json::inbox(mailbox));
@@ -525,8 +525,8 @@ fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
     let shown = |letter: &AgentMessage| {
         // A reply goes to the first word.
         let name = match (&letter.from_name, &letter.sender_name) {
-            (Some(name), _) => clean(name),
-            (None, Some(name)) => format!("{} from {}", letter.from, clean(name)),
+            (Some(name), _) => sanitize(name),
+            (None, Some(name)) => format!("{} from {}", letter.from, sanitize(name)),
             (None, None) => letter.from.to_string(),
         };
         let head = match letter.is_returned {
@@ -538,7 +538,7 @@ fn inbox(context: &mut Context, agent: Option<&str>, all: bool) -> Result<()> {
         };
         // Every line is indented, so that no text looks like the head of another message.
         let lines = letter.text.lines().map(|line| format!("  {}\n", plain(line)));
-        format!("{}\n{}", context.style.paint(Paint::Bold, &head), lines.collect::<String>())
+        format!("{}\n{}", context.style.paint(TextColor::Bold, &head), lines.collect::<String>())
     };
     let text = messages.iter().map(shown).collect::<Vec<String>>().join("\n");
     context.print_paged(&text)
@@ -553,15 +553,15 @@ struct Finished {
 }
 
 /// Waits for the end of a task, and writes its result.
-fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<()> {
+fn finish(context: &mut CommandContext, task: Task, output: Option<PathBuf>) -> Result<()> {
     let mut last = String::new();
     let mut note_change = |client: &Client, task: &Task| {
         let state = match task.other_agents.last() {
             Some(agent) if task.is_agent_offline() => {
                 let nodes = agree(task.stored_by, "node keeps", "nodes keep");
-                format!("{} is offline. {} {nodes} the task for it", clean(agent), task.stored_by)
+                format!("{} is offline. {} {nodes} the task for it", sanitize(agent), task.stored_by)
             }
-            Some(agent) => format!("{}: {}", clean(agent), task.state_word()),
+            Some(agent) => format!("{}: {}", sanitize(agent), task.state_word()),
             None => task.state_word().to_owned(),
         };
         if state != last {
@@ -595,18 +595,18 @@ fn finish(context: &mut Context, task: Task, output: Option<PathBuf>) -> Result<
         TaskStatus::InputRequired => "the agent needs a different input for this task",
         _ => "the task failed",
     };
-    Err(ClientError::refused(match clean(&task.reason) {
+    Err(ClientError::refused(match sanitize(&task.reason) {
         words if words.is_empty() => end.to_owned(),
         words => format!("{end}: {words}"),
     }))
 }
 
 /// Writes the result of a task to a file, or to standard output.
-fn write_result(context: &mut Context, result: &Attachment, path: Option<&Path>) -> Result<()> {
+fn write_result(context: &mut CommandContext, result: &Attachment, path: Option<&Path>) -> Result<()> {
     if path.is_none() && io::stdout().is_terminal() {
         return show(result);
     }
-    let mut out = Out::open(path)?;
+    let mut out = OutputDestination::open(path)?;
     context.read_attachment(result, &mut |bytes| out.write(bytes))?;
     out.finish()
 }
@@ -624,15 +624,15 @@ fn show(result: &Attachment) -> Result<()> {
 
 /// A line of another person's text for a terminal.
 fn plain(line: &str) -> String {
-    clean(&line.replace('\t', "    "))
+    sanitize(&line.replace('\t', "    "))
 }
 
 /// A reason in one line. A program says in its last line why it has failed.
 fn short_reason(reason: &str) -> String {
-    shortened(clean(reason.trim_end().lines().last().unwrap_or_default()), WORDS_SHOWN)
+    truncate_with_length(sanitize(reason.trim_end().lines().last().unwrap_or_default()), WORDS_SHOWN)
 }
 
-fn tasks(context: &mut Context) -> Result<()> {
+fn tasks(context: &mut CommandContext) -> Result<()> {
     let tasks = context.tasks()?;
     if context.json {
         return output::print_json(&json::tasks(&tasks));
@@ -641,25 +641,25 @@ fn tasks(context: &mut Context) -> Result<()> {
         context.show_note("there are no tasks. Give a task to an agent with `djdns agent ask`");
         return Ok(());
     }
-    let mut table = Table::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
+    let mut table = TextTable::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
     for task in &tasks {
         let others = task.other_agents.iter().map(|other| match PublicKey::parse(other) {
             Ok(key) => key.stub(),
-            Err(_) => clean(other),
+            Err(_) => sanitize(other),
         });
         let others = others.collect::<Vec<String>>().join(", ");
         let (from, to) = match task.is_outgoing {
             true => (task.agent.clone(), others),
-            false => (task.sender_name.as_deref().map_or(others, clean), task.agent.clone()),
+            false => (task.sender_name.as_deref().map_or(others, sanitize), task.agent.clone()),
         };
-        table.row([
-            text(task.id.short()),
-            text(date(task.created)),
-            text(clean(&task.capability)),
-            text(from),
-            text(to),
-            text(task.state_word()),
-            text(short_reason(&task.reason)),
+        table.add_row([
+            text_cell(task.id.short()),
+            text_cell(date(task.created)),
+            text_cell(sanitize(&task.capability)),
+            text_cell(from),
+            text_cell(to),
+            text_cell(task.state_word()),
+            text_cell(short_reason(&task.reason)),
         ]);
     }
     let rendered = table.render(context.style);

@@ -32,7 +32,7 @@ use crate::{
     peers::{content::download::DownloadError, handle::PeersHandle},
     runtime::spawn_blocking,
     store::content::Pin,
-    text::plain_text::clean,
+    text::plain_text::sanitize,
     time::Timestamp,
     util::mutex::lock,
 };
@@ -249,7 +249,7 @@ fn work_in(
             let words = match ended {
                 Ok(status) => format!("the agent's program ended with exit status {status}"),
                 Err(_) if said.trim().is_empty() => "the agent's program was killed".to_owned(),
-                Err(_) => clean(said.trim()),
+                Err(_) => sanitize(said.trim()),
             };
             Ok(Outcome { state: TaskState::Failed, note: note(&words), words, result: None })
         }
@@ -282,7 +282,7 @@ fn excerpt(path: &Path, from_end: bool) -> String {
         }
         let _ = file.take(REPORT_WORDS_BYTES_MAX as u64).read_to_end(&mut bytes);
     }
-    let text = clean(&String::from_utf8_lossy(&bytes));
+    let text = sanitize(&String::from_utf8_lossy(&bytes));
     text[..text.floor_char_boundary(REPORT_WORDS_BYTES_MAX)].to_owned()
 }
 

@@ -21,17 +21,17 @@ use crate::{
     client::{ClientError, Result},
     clock,
     limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
-    mcp::tools::{Call, Effect, Kind, Parameter, Tool, optional, required},
+    mcp::tools::{ToolCall, ToolEffect, ToolParameterType, ToolParameter, Tool, optional_parameter, required_parameter},
     time::date,
 };
 
-const TASK: Parameter = required("id", Kind::Text, "The task's id");
-const WAIT: Parameter = optional(
+const TASK: ToolParameter = required_parameter("id", ToolParameterType::Text, "The task's id");
+const WAIT: ToolParameter = optional_parameter(
     "wait_seconds",
-    Kind::Number(MCP_WAIT_MAX.as_secs()),
+    ToolParameterType::Number(MCP_WAIT_MAX.as_secs()),
     "How long to wait for the task's end. Default: 20",
 );
-const ENCODINGS: Kind = Kind::OneOf(&["text", "base64"]);
+const ENCODINGS: ToolParameterType = ToolParameterType::OneOf(&["text", "base64"]);
 /// Interval at which a task is polled (choice).
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -40,10 +40,10 @@ pub(crate) const TOOLS: &[Tool] = &[
         name: "find_agents",
         description: "List the agents in the pages on this machine, with their capabilities. An agent with the capability \
             `message` is a person's mailbox.",
-        effect: Effect::Reads,
-        parameters: &[optional(
+        effect: ToolEffect::Reads,
+        parameters: &[optional_parameter(
             "capability",
-            Kind::Text,
+            ToolParameterType::Text,
             "List only the agents with this capability",
         )],
         run: find,
@@ -51,20 +51,20 @@ pub(crate) const TOOLS: &[Tool] = &[
     Tool {
         name: "send_message",
         description: "Send an encrypted message from the user to an agent. It waits for 14 days if the receiver is offline.",
-        effect: Effect::Acts,
+        effect: ToolEffect::Acts,
         parameters: &[
-            required("to", Kind::Text, "The agent's name or key"),
-            required("text", Kind::Text, "The message, at most 16 KiB"),
+            required_parameter("to", ToolParameterType::Text, "The agent's name or key"),
+            required_parameter("text", ToolParameterType::Text, "The message, at most 16 KiB"),
         ],
         run: send,
     },
     Tool {
         name: "read_messages",
         description: "Read the user's unread messages from other agents, and mark them as read. Call again while `unread` is above 0.",
-        effect: Effect::Acts,
-        parameters: &[optional(
+        effect: ToolEffect::Acts,
+        parameters: &[optional_parameter(
             "include_read",
-            Kind::Flag,
+            ToolParameterType::Flag,
             "Also return the newest messages that were read before",
         )],
         run: read_messages,
@@ -73,19 +73,19 @@ pub(crate) const TOOLS: &[Tool] = &[
         name: "start_task",
         description: "Give a task to an agent with a capability. The input leaves this machine: the agent's owner can read \
             it. Returns the result, or the state `in_progress` with an id for get_task.",
-        effect: Effect::Acts,
+        effect: ToolEffect::Acts,
         parameters: &[
-            required("capability", Kind::Text, "A capability from find_agents"),
-            optional("input", Kind::Text, "The standard input of the agent's program"),
-            optional("input_encoding", ENCODINGS, "The encoding of `input`. Default: text"),
-            optional(
+            required_parameter("capability", ToolParameterType::Text, "A capability from find_agents"),
+            optional_parameter("input", ToolParameterType::Text, "The standard input of the agent's program"),
+            optional_parameter("input_encoding", ENCODINGS, "The encoding of `input`. Default: text"),
+            optional_parameter(
                 "to",
-                Kind::Text,
+                ToolParameterType::Text,
                 "The name or key of the agent. Default: any agent with the capability",
             ),
-            optional(
+            optional_parameter(
                 "deadline_seconds",
-                Kind::Number(MESSAGE_LIFE.as_secs()),
+                ToolParameterType::Number(MESSAGE_LIFE.as_secs()),
                 "The time after which the task fails. Default: 3600",
             ),
             WAIT,
@@ -95,16 +95,16 @@ pub(crate) const TOOLS: &[Tool] = &[
     Tool {
         name: "get_task",
         description: "Get the state of a task, and its result. A long result comes in parts: pass `next_offset` as `offset`.",
-        effect: Effect::Reads,
+        effect: ToolEffect::Reads,
         parameters: &[
             TASK,
             WAIT,
-            optional(
+            optional_parameter(
                 "offset",
-                Kind::Number(u32::MAX as u64),
+                ToolParameterType::Number(u32::MAX as u64),
                 "The first byte of the result to return",
             ),
-            optional(
+            optional_parameter(
                 "encoding",
                 ENCODINGS,
                 "base64 returns the exact bytes. Default: text, if the result is UTF-8",
@@ -115,21 +115,21 @@ pub(crate) const TOOLS: &[Tool] = &[
     Tool {
         name: "list_tasks",
         description: "List the tasks that the user gave to agents, newest first.",
-        effect: Effect::Reads,
+        effect: ToolEffect::Reads,
         parameters: &[],
         run: list_tasks,
     },
     Tool {
         name: "cancel_task",
         description: "Cancel a task that the user gave to an agent.",
-        effect: Effect::Destroys,
+        effect: ToolEffect::Destroys,
         parameters: &[TASK],
         run: cancel_task,
     },
 ];
 
-fn find(call: &mut Call) -> Result<Value> {
-    let capability = call.text("capability");
+fn find(call: &mut ToolCall) -> Result<Value> {
+    let capability = call.text_argument("capability");
     let offers = call.client.find_agents(capability)?;
     call.client.report_omitted_pages()?;
     let agents = offers.iter().take(MCP_ROWS_MAX).map(|offer| {
@@ -143,9 +143,9 @@ fn find(call: &mut Call) -> Result<Value> {
     Ok(json!({ "agents": agents.collect::<Vec<_>>(), "total": offers.len() }))
 }
 
-fn send(call: &mut Call) -> Result<Value> {
-    let to = call.given("to");
-    let text = call.given("text");
+fn send(call: &mut ToolCall) -> Result<Value> {
+    let to = call.required_argument("to");
+    let text = call.required_argument("text");
     let from = call.toolbox.agent.as_deref();
     let delivery = call.client.send_message(to, text, from)?;
     let state = match delivery.state {
@@ -156,9 +156,9 @@ fn send(call: &mut Call) -> Result<Value> {
     Ok(json!({ "to": delivery.to, "state": state, "untrusted": { "refusal": delivery.refusal } }))
 }
 
-fn read_messages(call: &mut Call) -> Result<Value> {
+fn read_messages(call: &mut ToolCall) -> Result<Value> {
     let agent = call.toolbox.agent.as_deref();
-    let include_read = call.flag("include_read");
+    let include_read = call.flag_argument("include_read");
     let mailbox = call.client.messages_within(agent, include_read, MCP_RESULT_BYTES_MAX)?;
     let own = call.client.agents()?;
     let unread: usize = own
@@ -181,42 +181,42 @@ fn read_messages(call: &mut Call) -> Result<Value> {
     )
 }
 
-fn start_task(call: &mut Call) -> Result<Value> {
-    let input = call.text("input").unwrap_or_default().as_bytes();
-    let input = match call.text("input_encoding") {
+fn start_task(call: &mut ToolCall) -> Result<Value> {
+    let input = call.text_argument("input").unwrap_or_default().as_bytes();
+    let input = match call.text_argument("input_encoding") {
         Some("base64") => BASE64
             .decode(input)
             .map_err(|error| ClientError::invalid(format!("`input` is not base64: {error}")))?,
         _ => input.to_vec(),
     };
     let options = TaskOptions {
-        to: call.text("to").map(str::to_owned),
+        to: call.text_argument("to").map(str::to_owned),
         from: call.toolbox.agent.clone(),
-        within: call.number("deadline_seconds").map(Duration::from_secs),
+        within: call.number_argument("deadline_seconds").map(Duration::from_secs),
     };
-    let capability = call.given("capability");
+    let capability = call.required_argument("capability");
     let task = call.client.start_task(capability, TaskInput::Bytes(&input), &options)?;
     finish(call, task)
 }
 
 /// The task that the argument `id` names. It is never a task that one of the user's agents received.
-fn named_task(call: &mut Call) -> Result<Task> {
-    let id = crate::client::parse::parse_id_prefix(call.given("id")).map_err(ClientError::invalid)?;
+fn named_task(call: &mut ToolCall) -> Result<Task> {
+    let id = crate::client::parse::parse_id_prefix(call.required_argument("id")).map_err(ClientError::invalid)?;
     call.client.task(&id)
 }
 
-fn get_task(call: &mut Call) -> Result<Value> {
+fn get_task(call: &mut ToolCall) -> Result<Value> {
     let task = named_task(call)?;
     finish(call, task)
 }
 
-fn list_tasks(call: &mut Call) -> Result<Value> {
+fn list_tasks(call: &mut ToolCall) -> Result<Value> {
     let tasks = call.client.tasks()?;
     let given = tasks.iter().rev().filter(|task| task.is_outgoing).take(MCP_ROWS_MAX);
     Ok(json!({ "tasks": given.map(describe).collect::<Vec<_>>() }))
 }
 
-fn cancel_task(call: &mut Call) -> Result<Value> {
+fn cancel_task(call: &mut ToolCall) -> Result<Value> {
     let id = named_task(call)?.id.to_string();
     Ok(describe(&call.client.cancel_task(&id)?))
 }
@@ -240,8 +240,8 @@ fn describe(task: &Task) -> Value {
 }
 
 /// Waits for a task as long as the call allows, and describes it with a part of its result.
-fn finish(call: &mut Call, mut task: Task) -> Result<Value> {
-    let wait = call.number("wait_seconds").map_or(MCP_WAIT, Duration::from_secs);
+fn finish(call: &mut ToolCall, mut task: Task) -> Result<Value> {
+    let wait = call.number_argument("wait_seconds").map_or(MCP_WAIT, Duration::from_secs);
     let until = clock::tick() + wait;
     while task.ended.is_none()
         && clock::tick() < until
@@ -252,13 +252,13 @@ fn finish(call: &mut Call, mut task: Task) -> Result<Value> {
         task = call.client.task(&task.id.to_string())?;
     }
     let mut described = describe(&task);
-    let offset = call.number("offset").unwrap_or(0);
+    let offset = call.number_argument("offset").unwrap_or(0);
     let mut part = Part { skip: offset, bytes: Vec::new(), has_more: false };
     let has_result = call.client.write_task_result(&task, &mut part);
     if !part.has_more && !has_result? {
         return Ok(described);
     }
-    let wants_text = call.text("encoding") != Some("base64");
+    let wants_text = call.text_argument("encoding") != Some("base64");
     let (encoding, result, length) = match part.text().filter(|_| wants_text) {
         Some(text) => {
             let text = fitting_text(text);

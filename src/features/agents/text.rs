@@ -7,10 +7,10 @@ use super::{
     limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MESSAGE_TEXT_BYTES_MAX},
     rows::{AgentRefusal, SenderRefusal},
 };
-use crate::text::{hooks::Consequences, shell_word::typed};
+use crate::text::{hooks::FileLossConsequences, shell_word::shell_quote};
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: Consequences = &[
+pub(crate) const FILE_LOSSES: FileLossConsequences = &[
     (&["agents"], "No agent runs. Without their keys, create the agents again with `djdns agent new`"),
     (&["mail"], "Messages and tasks that were not delivered or not read are gone"),
     (&["tasks/**"], "The task fails"),
@@ -24,15 +24,15 @@ impl Display for AgentError {
                 f,
                 "{listed_as} already belongs to another agent\n\
                  Choose another name, or propose removing that agent first: `djdns propose {} delete {} AGENT`",
-                typed(crate::text::bare(page)),
-                typed(name)
+                shell_quote(crate::text::display_domain(page)),
+                shell_quote(name)
             ),
             ProgramNeedsOperator { path } => write!(
                 f,
                 "only root and the daemon's user may choose an agent's program, because it runs as that user\n\
                  Run this with `sudo`, or start a daemon of your own with `djdns serve --data-dir DIR`\n\
                  The program was {}",
-                typed(path)
+                shell_quote(path)
             ),
             NotListed { name } => write!(
                 f,
@@ -64,8 +64,8 @@ impl Display for AgentNote<'_> {
                 "anyone may give tasks to {name}. `djdns agent restrict` with --only-from limits that"
             ),
             AgentNote::RequestListing { page, name, strings } => {
-                write!(f, "djdns request {} set {} AGENT", typed(page), typed(name))?;
-                strings.iter().try_for_each(|string| write!(f, " {}", typed(string)))
+                write!(f, "djdns request {} set {} AGENT", shell_quote(page), shell_quote(name))?;
+                strings.iter().try_for_each(|string| write!(f, " {}", shell_quote(string)))
             }
         }
     }

@@ -10,7 +10,7 @@ use super::{
     text::public::{caddyfile, records},
 };
 use crate::{
-    cli::{context::Context, output},
+    cli::{context::CommandContext, output},
     client::{ClientError, Result},
     features::services::share::AdmittedGateway,
 };
@@ -74,7 +74,7 @@ impl Step {
 }
 
 impl Gateway {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(Action::Pass(pass)) = self.action {
             return pass.run(context);
         }

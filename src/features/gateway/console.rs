@@ -12,7 +12,7 @@ use crate::{
     console::{
         Console, OwnKey,
         hooks::NameButtons,
-        markup::{Tone, badge, clean, link, plain},
+        markup::{Tone, badge, sanitize, link, plain},
         ui::{self, Icon, command, icon},
     },
     features::{sites::console::versions_link, web::host},
@@ -65,7 +65,7 @@ fn open_link(name: &Name, port: Option<u16>) -> Markup {
     html! {
         @if let Some(url) = port.and_then(|port| host::name_url(name, port)) {
             a .button .quiet .small href=(url) target="_blank" rel="noopener noreferrer" {
-                (icon(Icon::Open)) "Open" span .visually-hidden { " " (clean(&name.to_host())) }
+                (icon(Icon::Open)) "Open" span .visually-hidden { " " (sanitize(&name.to_host())) }
             }
         }
     }

@@ -17,13 +17,13 @@ use crate::{
     os::platform::Platform,
     text::{
         advice::{Advice, advice, display_advice},
-        hooks::Consequences,
+        hooks::FileLossConsequences,
     },
     time::date,
 };
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: Consequences = &[
+pub(crate) const FILE_LOSSES: FileLossConsequences = &[
     (&["passes"], "The public gateway refuses all passes. After a reset, a replaced pass works again until a newer pass is used"),
     (&["visited"], "A page that has taken a visited name gets the data that browsers stored for the previous page"),
 ];

@@ -19,9 +19,9 @@ use crate::{
     api::request::PageSelector,
     cli::{
         args,
-        context::Context,
+        context::CommandContext,
         output,
-        propose::{Casting, batch},
+        propose::{ProposerArgs, batch},
     },
     client::{Client, ClientError, QuestionKind, Result},
     daemon::certificate::machine_addresses,
@@ -76,7 +76,7 @@ enum Action {
         #[arg(long, conflicts_with = "no_propose")]
         yes: bool,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
     /// List albums and their tracks.
     #[command(after_help = "EXAMPLE\n  djdns track list music.ct")]
@@ -147,7 +147,7 @@ enum Action {
         #[arg(long, group = "correction")]
         renumber: bool,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
     /// Propose to remove an album or a track from its page.
     ///
@@ -157,7 +157,7 @@ enum Action {
         #[command(flatten)]
         which: Which,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
     /// Help to keep copies of all the music that a page lists.
     ///
@@ -194,10 +194,10 @@ struct Which {
 }
 
 impl Track {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.what {
             Action::Add { paths, page, no_propose, dry_run, yes, casting } => {
-                if no_propose && (page.is_some() || casting.is_given()) {
+                if no_propose && (page.is_some() || casting.has_any_option()) {
                     context.show_note("note: --page, --as, --no-vote and --reason have no effect with --no-propose");
                 }
                 if no_propose {
@@ -254,7 +254,7 @@ impl Track {
     }
 }
 
-fn add(context: &mut Context, page: &str, paths: &[PathBuf], options: &AddOptions) -> Result<()> {
+fn add(context: &mut CommandContext, page: &str, paths: &[PathBuf], options: &AddOptions) -> Result<()> {
     let Some(proposed) = context.add_music(page, paths, options)? else { return Ok(()) };
     batch::show(context, &proposed, options.dry_run)?;
     match proposed.groups_left_out {
@@ -267,7 +267,7 @@ fn add(context: &mut Context, page: &str, paths: &[PathBuf], options: &AddOption
 }
 
 /// Stores files, and prints their records.
-fn store(context: &mut Context, paths: &[PathBuf]) -> Result<()> {
+fn store(context: &mut CommandContext, paths: &[PathBuf]) -> Result<()> {
     let lines = context.store_music(paths)?;
     match context.json {
         true => output::print_json(&lines),
@@ -276,7 +276,7 @@ fn store(context: &mut Context, paths: &[PathBuf]) -> Result<()> {
 }
 
 /// Says what happened to each track.
-fn show_changed(context: &Context, tracks: &[super::client::Track], how: &str) -> Result<()> {
+fn show_changed(context: &CommandContext, tracks: &[super::client::Track], how: &str) -> Result<()> {
     tracks.iter().for_each(|track| context.show_note(format!("{} {how}", track.title)));
     if context.json { output::print_json(&hashes(tracks)) } else { Ok(()) }
 }
@@ -292,7 +292,7 @@ struct Checked {
     damaged: Vec<String>,
 }
 
-fn verify(context: &mut Context, name: Option<&str>) -> Result<()> {
+fn verify(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
     let Verification { correct, damaged } = context.verify_music(name)?;
     let checked = Checked { correct: hashes(&correct), damaged: hashes(&damaged) };
     let titles = damaged.iter().zip(&checked.damaged);
@@ -315,7 +315,7 @@ fn verify(context: &mut Context, name: Option<&str>) -> Result<()> {
 }
 
 fn keep(
-    context: &mut Context,
+    context: &mut CommandContext,
     page: PageSelector,
     copies: Option<usize>,
     max_size: Option<u64>,
@@ -366,7 +366,7 @@ pub(crate) trait PlayerHooks {
     fn public_server(client: &mut Client) -> Result<Option<String>>;
 }
 
-fn player(context: &mut Context) -> Result<()> {
+fn player(context: &mut CommandContext) -> Result<()> {
     let gateway = if context.daemon_runs()? { Features::public_server(context)? } else { None };
     let PlayerLogin { address, user, password } = context.music_player()?;
     let url = |address: SocketAddr| format!("http://{address}");

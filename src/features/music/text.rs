@@ -16,17 +16,17 @@ use crate::{
     page::name::Name,
     text::{
         advice::{Advice, advice, display_advice},
-        change::{name, quoted},
-        hooks::Consequences,
-        plain_text::clean,
-        sentence::{count, words},
-        shell_word::{typed, typed_page},
+        change::{domain_name_part, quote_user_text},
+        hooks::FileLossConsequences,
+        plain_text::sanitize,
+        sentence::{format_number_with_noun, words},
+        shell_word::{shell_quote, quote_page_name},
     },
     util::plural::{agree, counted},
 };
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: Consequences = &[
+pub(crate) const FILE_LOSSES: FileLossConsequences = &[
     (&["player-password"], "Players cannot log in with the earlier password. `djdns track player` shows the password"),
     (&["keeps"], "No further music is copied for other nodes, until you run `djdns track keep` again"),
     (&["unlisted-copies"], "These files stay for another 30 days"),
@@ -38,7 +38,7 @@ pub(crate) const FILE_LOSSES: Consequences = &[
 
 pub(crate) fn describe(page: &Name, music: &MusicChange) -> ChangeDescription {
     let ChangeCounts { added, changed, removed } = music.totals;
-    let to_the_music = |n| Clause::act("make", words![count(n, "change"), " to the music"]);
+    let to_the_music = |n| Clause::act("make", words![format_number_with_noun(n, "change"), " to the music"]);
     let clauses = music.albums.iter().map(clause).collect();
     let mut description = ChangeDescription { clauses, ..ChangeDescription::default() };
     description.summary = (music.totals.sum() > 2).then(|| match music.other_names {
@@ -46,30 +46,30 @@ pub(crate) fn describe(page: &Name, music: &MusicChange) -> ChangeDescription {
         None if removed + changed > 0 => to_the_music(music.totals.sum()),
         None => Clause::act(
             "add",
-            words![count(added, "album"), ", ", count(music.added_songs, "song")],
+            words![format_number_with_noun(added, "album"), ", ", format_number_with_noun(music.added_songs, "song")],
         ),
     });
     let unlisted = music.totals.sum().saturating_sub(music.albums.len());
     if unlisted > 0 {
         description.note(format!(
             "Not listed here: {}. In all: {added} added, {changed} changed, {removed} removed.",
-            count(unlisted, "more album")
+            format_number_with_noun(unlisted, "more album")
         ));
     }
     if let Some((first, more)) = &music.other_names {
-        let names = RichText::list([name(page, first).into()], *more, "and");
+        let names = RichText::list([domain_name_part(page, first).into()], *more, "and");
         description.clauses.push(Clause::act("change", words!["the music records at ", names]));
     }
     if music.stray_files > 0 {
         description.warn(format!(
             "This also lists {} that cannot be played or shown here.",
-            count(music.stray_files, "file")
+            format_number_with_noun(music.stray_files, "file")
         ));
     }
     if music.missing_songs > 0 {
         description.note(format!(
             "This also refers to {} that this change does not contain.",
-            count(music.missing_songs, "song")
+            format_number_with_noun(music.missing_songs, "song")
         ));
     }
     description
@@ -83,15 +83,15 @@ pub(crate) fn songs(album: &ProposedAlbum) -> RichText {
 }
 
 fn clause(album: &AlbumChange) -> Clause {
-    let with_songs = |songs| words![titled(album), ", ", count(songs, "song")];
+    let with_songs = |songs| words![titled(album), ", ", format_number_with_noun(songs, "song")];
     match album.action {
         AlbumAction::Add { songs } => Clause::act("add", with_songs(songs)),
         AlbumAction::Remove { songs } => Clause::act("remove", with_songs(songs)),
         AlbumAction::Edit { songs, is_cover_new, is_title_new, is_artist_new } => {
             let edits = [
-                (songs.added > 0).then(|| count(songs.added, "new song")),
-                (songs.removed > 0).then(|| count(songs.removed, "removed song")),
-                (songs.changed > 0).then(|| count(songs.changed, "renamed song")),
+                (songs.added > 0).then(|| format_number_with_noun(songs.added, "new song")),
+                (songs.removed > 0).then(|| format_number_with_noun(songs.removed, "removed song")),
+                (songs.changed > 0).then(|| format_number_with_noun(songs.changed, "renamed song")),
                 is_cover_new.then(|| "another cover".to_owned()),
                 is_title_new.then(|| "another title".to_owned()),
                 is_artist_new.then(|| "another artist".to_owned()),
@@ -108,11 +108,11 @@ fn clause(album: &AlbumChange) -> Clause {
 
 /// "the album “Title” by “Artist”".
 fn titled(AlbumChange { title, artist, .. }: &AlbumChange) -> RichText {
-    let by = if artist.is_empty() { RichText::default() } else { words![" by ", quoted(artist)] };
+    let by = if artist.is_empty() { RichText::default() } else { words![" by ", quote_user_text(artist)] };
     if title.is_empty() {
         words!["music without an album", by]
     } else {
-        words!["the album ", quoted(title), by]
+        words!["the album ", quote_user_text(title), by]
     }
 }
 
@@ -136,10 +136,10 @@ impl MusicProblem {
             .quote(cause),
             MusicProblem::NoCopy { page, tracks } => advice!(
                 "{} of {} {} no known copy",
-                counted(*tracks, "track"), crate::text::bare(page), agree(*tracks, "has", "have");
+                counted(*tracks, "track"), crate::text::display_domain(page), agree(*tracks, "has", "have");
                 "No connected machine keeps this music. Start a machine that has it, or add the files again with `djdns track add`\n\
                  `djdns track list {}` shows what this machine lacks",
-                typed_page(page)
+                quote_page_name(page)
             ),
             MusicProblem::FilesLost { count, first } => advice!(
                 "{} that you added or pinned {} missing or damaged, such as {}",
@@ -212,15 +212,15 @@ impl Display for MusicNote {
                 proposals,
             ),
         };
-        write!(f, "{fact}: {proposals}\n`djdns proposals {}` shows it", typed(page))
+        write!(f, "{fact}: {proposals}\n`djdns proposals {}` shows it", shell_quote(page))
     }
 }
 
 /// Title, artist, date and page of an album.
 pub(crate) fn heading(album: &AlbumRow) -> String {
     let title = if album.title.is_empty() { "Single tracks" } else { &album.title };
-    let page = crate::text::bare(&album.page);
+    let page = crate::text::display_domain(&album.page);
     let parts = [title, &album.artist, &album.date, page.as_str()];
-    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).map(clean).collect();
+    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).map(sanitize).collect();
     parts.join(", ")
 }

@@ -15,15 +15,15 @@ use crate::{
     api::report::OperationReport,
     cli::{
         args,
-        context::Context,
+        context::CommandContext,
         output,
-        propose::{self, Casting},
-        table::{self, Table},
+        propose::{self, ProposerArgs},
+        table::{self, TextTable},
     },
     client::{ClientError, Name, Result},
     features::web::host::is_certifiable,
     hooks::Features,
-    text::{bare, shell_word::typed_page},
+    text::{display_domain, shell_word::quote_page_name},
 };
 
 pub(crate) mod forward;
@@ -79,7 +79,7 @@ pub(crate) struct Share {
     #[arg(long)]
     no_propose: bool,
     #[command(flatten)]
-    casting: Casting,
+    casting: ProposerArgs,
 }
 
 #[derive(Clone)]
@@ -124,7 +124,7 @@ pub(crate) struct Unshare {
     #[arg(long)]
     no_propose: bool,
     #[command(flatten)]
-    casting: Casting,
+    casting: ProposerArgs,
 }
 
 /// The JSON output for one service.
@@ -175,11 +175,11 @@ fn row(service: &SharedService, proposal: Option<OperationReport>) -> Row {
 
 /// The service's page, as it is typed in a command.
 fn page_of(service: &SharedService) -> String {
-    service.page_name.as_ref().map_or_else(|| service.page.to_string(), typed_page)
+    service.page_name.as_ref().map_or_else(|| service.page.to_string(), quote_page_name)
 }
 
 impl Share {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let share = match (&self.action, &self.place, &self.at) {
             (Some(Action::List), None, None) => return list(context),
             (None, Some(place), Some(name)) => {
@@ -211,7 +211,7 @@ impl Share {
         }
         show(context, &change)?;
         let service = &change.service;
-        let name = typed_page(&change.service.name);
+        let name = quote_page_name(&change.service.name);
         let page = page_of(service);
         let place = service.share().place();
         context.show_note(match self.public {
@@ -303,13 +303,13 @@ impl Share {
 }
 
 /// Tries services. A failure is only a note, because the services are still shared and listed.
-fn try_services(context: &mut Context, name: Option<&Name>) -> Option<Vec<SharedService>> {
+fn try_services(context: &mut CommandContext, name: Option<&Name>) -> Option<Vec<SharedService>> {
     let tried = context.try_services(name);
     tried.inspect_err(|error| context.show_note(format!("note: no visit was tried: {error}"))).ok()
 }
 
 /// Says why visitors do not get a service, and what mends that.
-fn advise(context: &Context, service: &SharedService) {
+fn advise(context: &CommandContext, service: &SharedService) {
     if service.visit() == Some(&Visit::SkipsLogin) {
         context.show_note(format!("warning: {}", skips_login(service.share())));
     }
@@ -321,28 +321,28 @@ fn advise(context: &Context, service: &SharedService) {
 }
 
 impl Unshare {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let no_propose = self.no_propose;
         let propose = self.casting.options();
         let options = ShareOptions { public: false, no_propose, propose };
         let change = context.unshare(&self.name, &options)?;
         show(context, &change)?;
         let place = change.service.share().place();
-        let name = typed_page(&self.name);
+        let name = quote_page_name(&self.name);
         context.show_note(format!("{place} is no longer shared as {name}"));
         Ok(())
     }
 }
 
-fn show(context: &mut Context, ShareChange { service, proposal }: &ShareChange) -> Result<()> {
+fn show(context: &mut CommandContext, ShareChange { service, proposal }: &ShareChange) -> Result<()> {
     match proposal {
         _ if context.json => output::print_json(&row(service, proposal.as_ref().map(Into::into))),
-        Some(proposal) => propose::show(context, &page_of(service), proposal),
+        Some(proposal) => propose::print_proposal(context, &page_of(service), proposal),
         None => Ok(()),
     }
 }
 
-fn list(context: &mut Context) -> Result<()> {
+fn list(context: &mut CommandContext) -> Result<()> {
     let mut services = context.shared_services()?;
     if !services.is_empty() {
         services = try_services(context, None).unwrap_or(services);
@@ -355,7 +355,7 @@ fn list(context: &mut Context) -> Result<()> {
         context.show_note("this machine shares no services. `djdns share PORT --at NAME` shares one");
         return Ok(());
     }
-    let mut rows = Table::new(["NAME", "PORT", "FOR", "STATE"]);
+    let mut rows = TextTable::new(["NAME", "PORT", "FOR", "STATE"]);
     for service in &services {
         let state = match (service, service.visit()) {
             (SharedService { page_name: None, .. }, _) => "its page is missing".to_owned(),
@@ -364,16 +364,16 @@ fn list(context: &mut Context) -> Result<()> {
             (SharedService { is_listening: false, .. }, _) => "nothing listens".to_owned(),
             _ => "not tried".to_owned(),
         };
-        let url = service.share().proxy.as_ref().map(|proxy| table::text(&proxy.url));
+        let url = service.share().proxy.as_ref().map(|proxy| table::text_cell(&proxy.url));
         let mut admitted = if service.public { "everybody" } else { "members" }.to_owned();
         for gateway in &service.share().gateways {
             admitted += &format!(", also at {}", gateway.domain.to_host());
         }
-        rows.row([
-            table::text(bare(&service.name)),
-            url.unwrap_or_else(|| table::number(service.port)),
-            table::text(admitted),
-            table::text(state),
+        rows.add_row([
+            table::text_cell(display_domain(&service.name)),
+            url.unwrap_or_else(|| table::number_cell(service.port)),
+            table::text_cell(admitted),
+            table::text_cell(state),
         ]);
     }
     output::print(&rows.render(context.style))?;

@@ -13,12 +13,12 @@ use crate::{
     },
     features::sites::console::server::check_web_name,
     page::{name::Name, record::RecordType},
-    text::record_kinds::Kind,
+    text::record_kinds::RecordFormKind,
 };
 
 /// Parses the form that adds a name for an app.
 pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
-    if form.get("act") != "add-record" || form.get("kind") != Kind::Service.word() {
+    if form.get("act") != "add-record" || form.get("kind") != RecordFormKind::Service.as_str() {
         return Ok(None);
     }
     action_on_name(form, share)

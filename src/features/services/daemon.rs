@@ -36,7 +36,7 @@ use crate::{
     node::Node,
     os::{control_socket, tcp_owner},
     page::name::Name,
-    text::capitalized,
+    text::capitalize,
 };
 
 /// The limits on the streams that a daemon opens for its own machine.
@@ -78,7 +78,7 @@ impl OpenError {
             let cause = machine.trouble().unwrap_or_else(|| advice.to_owned());
             return (format!("{place}, which cannot be reached"), cause);
         }
-        (error.to_string(), format!("{}. {advice}", capitalized(&place)))
+        (error.to_string(), format!("{}. {advice}", capitalize(&place)))
     }
 }
 

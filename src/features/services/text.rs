@@ -15,21 +15,21 @@ use crate::{
     api::request::Failure,
     text::{
         advice::{Advice, advice},
-        hooks::Consequences,
-        shell_word::{typed, typed_page},
+        hooks::FileLossConsequences,
+        shell_word::{shell_quote, quote_page_name},
     },
 };
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: Consequences = &[
+pub(crate) const FILE_LOSSES: FileLossConsequences = &[
     (&["services"], "Nothing is shared, until you run `djdns share` again"),
 ];
 
 impl Share {
     /// The command that shares this service.
     pub(crate) fn command(&self) -> String {
-        let target = self.proxy.as_ref().map_or_else(|| self.port.to_string(), |proxy| typed(&proxy.url));
-        let mut words = vec![format!("djdns share {target} --at {}", typed_page(&self.name))];
+        let target = self.proxy.as_ref().map_or_else(|| self.port.to_string(), |proxy| shell_quote(&proxy.url));
+        let mut words = vec![format!("djdns share {target} --at {}", quote_page_name(&self.name))];
         words.extend(self.options());
         words.join(" ")
     }
@@ -39,7 +39,7 @@ impl Share {
         let mut options = Vec::new();
         if let Some(proxy) = &self.proxy {
             for (option, value) in [("host", &proxy.host), ("pin", &proxy.pin)] {
-                options.extend(value.as_ref().map(|value| format!("--{option} {}", typed(value))));
+                options.extend(value.as_ref().map(|value| format!("--{option} {}", shell_quote(value))));
             }
             if proxy.omits_forwarding {
                 options.push("--no-forwarded-headers".to_owned());
@@ -52,7 +52,7 @@ impl Share {
             options.push("--public".to_owned());
         }
         for origin in &self.allowed_origins {
-            options.push(format!("--allow-origin {}", typed_page(origin)));
+            options.push(format!("--allow-origin {}", quote_page_name(origin)));
         }
         for gateway in &self.gateways {
             options.push(format!("--gateway {gateway}"));

@@ -16,14 +16,14 @@ use crate::{
     api::report::OperationReport,
     cli::{
         args,
-        context::Context,
-        output::{self, clean},
-        propose::{self, Casting},
-        table::{Table, number, text},
+        context::CommandContext,
+        output::{self, sanitize},
+        propose::{self, ProposerArgs},
+        table::{TextTable, number_cell, text_cell},
     },
     client::{Result, text::abbreviate_id},
     page::name::Name,
-    text::{bare, shell_word::typed_page},
+    text::{display_domain, shell_word::quote_page_name},
     util::plural::{counted, size},
 };
 
@@ -64,7 +64,7 @@ enum Action {
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
     /// List the served and the proposed sites, and whether this machine has their files.
     ///
@@ -83,7 +83,7 @@ enum Action {
         #[arg(value_name = "NAME", value_parser = args::parse_name)]
         name: Name,
         #[command(flatten)]
-        casting: Casting,
+        casting: ProposerArgs,
     },
 }
 
@@ -108,10 +108,10 @@ struct LeftOutJson<'a> {
 }
 
 impl SiteCommand {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.action {
             Action::Publish { folder, name, dry_run, casting } => {
-                if !folder.exists() && Path::new(&bare(&name)).is_dir() {
+                if !folder.exists() && Path::new(&display_domain(&name)).is_dir() {
                     context.show_hint("the folder comes first: `djdns site publish FOLDER NAME`");
                 }
 
@@ -144,7 +144,7 @@ impl SiteCommand {
                     return if context.json { output::print_json(&()) } else { Ok(()) };
                 };
                 let page = context.site_place(&name)?.selector;
-                propose::show(context, &page, &proposal)
+                propose::print_proposal(context, &page, &proposal)
             }
         }
     }
@@ -174,7 +174,7 @@ fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
 
 /// Prints the proposal's id to standard output, and the rest to standard error.
 fn show(
-    context: &mut Context,
+    context: &mut CommandContext,
     name: &Name,
     published: &PublishedSite,
     dry_run: bool,
@@ -192,33 +192,33 @@ fn show(
     }
     let Some(proposal) = &published.proposal else { return Ok(()) };
     let page = context.site_place(name)?.selector;
-    propose::show(context, &page, proposal)?;
+    propose::print_proposal(context, &page, proposal)?;
     if proposal.votes_needed.is_some() {
-        let page = typed_page(&page);
+        let page = quote_page_name(&page);
         let id = proposal.id.short();
         context.show_note(format!("other members approve it with `djdns vote {page} {id}`"));
     }
     Ok(())
 }
 
-fn render(report: &SitesReport, context: &Context) -> String {
-    let mut table = Table::new(["NAME", "STATE", "VERSION", "FILES", "SIZE", "COPY"]);
+fn render(report: &SitesReport, context: &CommandContext) -> String {
+    let mut table = TextTable::new(["NAME", "STATE", "VERSION", "FILES", "SIZE", "COPY"]);
     for site in &report.sites {
-        table.row([
-            text(if context.details { site.name.clone() } else { bare(&site.name) }),
-            text(
+        table.add_row([
+            text_cell(if context.details { site.name.clone() } else { display_domain(&site.name) }),
+            text_cell(
                 site.proposal
                     .as_ref()
                     .map_or("served".to_owned(), |id| format!("proposal {}", abbreviate_id(id))),
             ),
-            text(abbreviate_id(&site.version)),
-            number(site.files),
-            number(size(site.bytes)),
-            text(copy(site)),
+            text_cell(abbreviate_id(&site.version)),
+            number_cell(site.files),
+            number_cell(size(site.bytes)),
+            text_cell(copy(site)),
         ]);
     }
     if !context.details {
-        table.remove("VERSION");
+        table.remove_column("VERSION");
     }
     let (head, rows) = table.lines(context.style);
     let mut out: String = head.into_iter().map(|head| head + "\n").collect();
@@ -226,7 +226,7 @@ fn render(report: &SitesReport, context: &Context) -> String {
     for (row, site) in rows.into_iter().zip(&report.sites) {
         out += &(row + "\n");
         out.extend(
-            site.error.as_ref().or(site.url.as_ref()).map(|line| format!("    {}\n", clean(line))),
+            site.error.as_ref().or(site.url.as_ref()).map(|line| format!("    {}\n", sanitize(line))),
         );
     }
     if report.more > 0 {

@@ -38,7 +38,7 @@ use crate::{
         rdata::SiteRecord,
         record::RecordType,
     },
-    text::{advice::advice, bare, plain_text::clean, shell_word::typed_page},
+    text::{advice::advice, display_domain, plain_text::sanitize, shell_word::quote_page_name},
     util::plural::{counted, size},
 };
 
@@ -172,7 +172,7 @@ impl Client {
         if is_served && is_intended {
             self.show_note_of_kind(
                 NoteKind::Result,
-                format!("{} already has exactly these files", bare(name)),
+                format!("{} already has exactly these files", display_domain(name)),
             );
         } else if plan.needs_request() {
             suggest_request(self, name, &place, layout.record);
@@ -284,7 +284,7 @@ fn unless_claimed(
 
     client.show_note_of_kind(
         NoteKind::Result,
-        format!("the site of {} {result}. A claimed name needs no vote", bare(name)),
+        format!("the site of {} {result}. A claimed name needs no vote", display_domain(name)),
     );
     None
 }
@@ -356,7 +356,7 @@ fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
     ] {
         let all = folder.left_out.iter().filter(|file| file.reason == reason);
         let mut paths: Vec<String> =
-            all.map(|file| clean(file.path.trim_end()).replace('\n', " ")).collect();
+            all.map(|file| sanitize(file.path.trim_end()).replace('\n', " ")).collect();
         let count = paths.len();
         if count > SITE_NOTE_ITEMS_MAX {
             paths.truncate(SITE_NOTE_ITEMS_MAX);
@@ -417,7 +417,7 @@ fn report(client: &Client, findings: &Findings) {
 
 /// Suggests the petition by which a user who is no participant requests the site.
 fn suggest_request(client: &Client, name: &Name, place: &SitePlace, record: SiteRecord) {
-    let page = typed_page(&place.selector);
+    let page = quote_page_name(&place.selector);
     let called = if page == "." { "the root page".to_owned() } else { format!("the page {page}") };
     client.show_note(format!(
         "nothing was proposed: {name} is in {called}, where you are not a participant\n\

@@ -12,7 +12,7 @@ use crate::{
     client::{ClientError, Result},
     console::{
         Console, FeatureView, Fields, Navigation, Route, View,
-        markup::{Tone, clean, link, plain, sentence},
+        markup::{Tone, sanitize, link, plain, sentence},
         proposals::contents::{CHECK, lines_list},
         ui::{self, Icon, command, fold, icon, notice},
     },
@@ -30,7 +30,7 @@ pub(crate) const DOWNLOAD: &str = "site.zip";
 pub(crate) fn versions_link(host: &str) -> Markup {
     html! {
         a .button .quiet .small href=(link(VIEW.path, &[("name", host)])) {
-            (icon(Icon::Folder)) "Get the files" span .visually-hidden { " of " (clean(host)) }
+            (icon(Icon::Folder)) "Get the files" span .visually-hidden { " of " (sanitize(host)) }
         }
     }
 }
@@ -83,7 +83,7 @@ pub(crate) fn proposed(review: &ChangeReview) -> Markup {
     });
     let sites: Vec<(&FileChanges, &SiteExternalHosts)> = sites.collect();
     let files: Vec<DiffLine> =
-        sites.iter().flat_map(|(changes, _)| diff::file_lines(changes)).collect();
+        sites.iter().flat_map(|(changes, _)| diff::list_changed_files(changes)).collect();
     html! {
         @if !review.previews.is_empty() || !sites.is_empty() {
             div .proposed-site .stack {
@@ -95,9 +95,9 @@ pub(crate) fn proposed(review: &ChangeReview) -> Markup {
                     }
                 }
                 @for (changes, hosts) in sites {
-                    @if let Some(warning) = diff::file_warning(changes) { (notice(Tone::Notice, CHECK, html! { p { (sentence(&warning)) } })) }
+                    @if let Some(warning) = diff::explain_missing_file_list(changes) { (notice(Tone::Notice, CHECK, html! { p { (sentence(&warning)) } })) }
                     (other_hosts(hosts))
-                    @if let Some(totals) = diff::file_totals(changes) { p .dim .small { "Files: " (totals) } }
+                    @if let Some(totals) = diff::format_file_totals(changes) { p .dim .small { "Files: " (totals) } }
                 }
                 @if !files.is_empty() { (fold("Changed files", lines_list(&files))) }
             }
@@ -107,7 +107,7 @@ pub(crate) fn proposed(review: &ChangeReview) -> Markup {
 
 /// Almost every site has links, so only hosts that it may load from ask for a check.
 fn other_hosts(hosts: &SiteExternalHosts) -> Markup {
-    let lines = diff::other_hosts(hosts);
+    let lines = diff::warn_of_external_hosts(hosts);
     let only_mentions = matches!(hosts, SiteExternalHosts::Found(found) if found.loaded.count() == 0);
     html! {
         @if only_mentions {

@@ -199,7 +199,7 @@ pub(crate) fn add_changed_files(
         .filter_map(|(page, proposal)| Some((proposed(page, &proposal.id)?, proposal)))
         .unzip();
     for (one, site) in proposals.into_iter().zip(compare(api, &sites, SITE_REVIEW_PATIENCE)) {
-        one.lines.extend(diff::site(&site));
+        one.lines.extend(diff::describe_site_change(&site));
     }
 }
 

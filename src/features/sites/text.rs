@@ -20,19 +20,19 @@ use crate::{
     },
     text::{
         advice::{Advice, advice, display_advice},
-        bare,
+        display_domain,
         change::diff,
-        hooks::Consequences,
-        plain_text::clean,
-        shell_word::{typed, typed_page},
-        shortened,
+        hooks::FileLossConsequences,
+        plain_text::sanitize,
+        shell_word::{shell_quote, quote_page_name},
+        truncate_with_length,
     },
     time::{Timestamp, lasted},
     util::plural::{agree, counted, joined, size},
 };
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: Consequences = &[
+pub(crate) const FILE_LOSSES: FileLossConsequences = &[
     (&["sites/versions"], "Backups leave out your sites, until you run `djdns site publish` again"),
     (&["sites/*/*"], "They are fetched again, if a peer has them"),
     (&["sites/versions.damaged-*"], "Nothing happens"),
@@ -102,8 +102,8 @@ impl fmt::Display for SiteActionError {
                 "{name} is {}, so it cannot have a site\n\
                  Choose another name, or first run `djdns propose {} delete {} {by}`",
                 if *by == RecordType::CNAME { "an alias" } else { "a shared service" },
-                typed_page(page),
-                typed(owner)
+                quote_page_name(page),
+                shell_quote(owner)
             ),
             EmptyFolder { folder, has_left_out } => format!(
                 "{} has no files to publish\n{}To remove a site, run `djdns site unpublish NAME`",
@@ -111,7 +111,7 @@ impl fmt::Display for SiteActionError {
                 if *has_left_out { "Hidden files and links are not published. " } else { "" }
             ),
             NoSite { name } => {
-                format!("{} has no site\n`djdns site list` shows all sites", bare(name))
+                format!("{} has no site\n`djdns site list` shows all sites", display_domain(name))
             }
             NoVersions { name } => format!(
                 "{} has no site, and no earlier version is kept\n`djdns site list` shows all sites",
@@ -149,16 +149,16 @@ impl SiteNote<'_> {
                 advice!("other nodes can fetch the files only while `djdns serve` runs here")
             }
             SiteNote::Request { place, record } => {
-                let page = typed_page(&place.selector);
-                let owner = typed(&place.owner);
+                let page = quote_page_name(&place.selector);
+                let owner = shell_quote(&place.owner);
                 let mut command = format!("djdns request {page} set {owner} SITE");
                 let data = record.to_rdata();
                 rdata::write_text(RecordType::SITE, &data, Style::Mnemonic, &mut command);
                 command.replace('"', "").into()
             }
-            SiteNote::OtherHosts(hosts) => diff::host_sentences(hosts).join("\n").into(),
+            SiteNote::OtherHosts(hosts) => diff::describe_external_hosts(hosts).join("\n").into(),
             SiteNote::BlockedHosts(hosts) => advice!(
-                "browsers will not load from {}", diff::host_list(hosts);
+                "browsers will not load from {}", diff::format_host_list(hosts);
                 "A site can load from other hosts only over https, on port 443"
             ),
             SiteNote::IgnoredRules(rules) => {
@@ -190,7 +190,7 @@ impl SiteNote<'_> {
                 "{} {} a service worker, which the gateway refuses:",
                 files.count(), agree(files.count(), "file registers", "files register");
                 "{}\nA worker would outlast the vote that replaces the site. The site gets no offline mode and no push messages",
-                items(files, &|file: &String| shortened(file.clone(), PATH_CHARS_MAX))
+                items(files, &|file: &String| truncate_with_length(file.clone(), PATH_CHARS_MAX))
             ),
             SiteNote::Misnamed(MisnamedFile { file, meant }) => advice!(
                 "the rules in {file} have no effect, because of the file's name";
@@ -201,7 +201,7 @@ impl SiteNote<'_> {
 }
 
 fn link(BadLink { file, link, meant }: &BadLink) -> String {
-    let cut = |path: &String| shortened(path.clone(), PATH_CHARS_MAX);
+    let cut = |path: &String| truncate_with_length(path.clone(), PATH_CHARS_MAX);
     let meant = meant.as_ref().map(|meant| format!(", but the file is {}", cut(meant)));
     format!("{} in {}{}", cut(link), cut(file), meant.unwrap_or_default())
 }
@@ -211,7 +211,7 @@ fn items<T>(all: &Excerpt<T>, describe: &dyn Fn(&T) -> String) -> String {
     let first = all.first.iter().take(SITE_NOTE_ITEMS_MAX).map(describe);
     let more = all.count().saturating_sub(SITE_NOTE_ITEMS_MAX);
     let lines = first.chain((more > 0).then(|| format!("and {more} more")));
-    joined(lines.map(|line| "  ".to_owned() + &clean(&line).replace('\n', " ")), "\n")
+    joined(lines.map(|line| "  ".to_owned() + &sanitize(&line).replace('\n', " ")), "\n")
 }
 
 /// What a publisher can do if her folder undoes another member's work.
@@ -219,6 +219,6 @@ pub(crate) fn older_folder_remedy(name: &Name) -> String {
     format!(
         "If the folder is an older copy, get the served files with `djdns site get {} FOLDER`\n\
          Then make your change there, and publish that folder",
-        typed(name.to_host())
+        shell_quote(name.to_host())
     )
 }

@@ -16,7 +16,7 @@ use super::client::{
     systemd,
 };
 use crate::{
-    cli::{args, context::Context, output},
+    cli::{args, context::CommandContext, output},
     client::{ClientError, QuestionKind, Result, session::read_env_var},
     clock,
     features::gateway::text::https_command,
@@ -290,14 +290,14 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 }
 
 impl System {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.run_as_this_user(context) {
             Err(ClientError::RootRequired) => elevate::run_as_root(context),
             result => result,
         }
     }
 
-    fn run_as_this_user(self, context: &mut Context) -> Result<()> {
+    fn run_as_this_user(self, context: &mut CommandContext) -> Result<()> {
         let root = self.root;
         let program = std::env::current_exe().ok();
         let options = |force| SystemOptions { force, root: root.clone(), program: program.clone() };
@@ -330,7 +330,7 @@ impl System {
                 let status = context.system_status(&options(false))?;
                 return match context.json {
                     true => output::print_json(&status),
-                    false => output::print(&output::clean(&status.to_string())),
+                    false => output::print(&output::sanitize(&status.to_string())),
                 };
             }
             Action::Enable(Enable {
@@ -391,7 +391,7 @@ impl System {
 }
 
 impl Https {
-    fn run(self, context: &Context, options: &SystemOptions) -> Result<()> {
+    fn run(self, context: &CommandContext, options: &SystemOptions) -> Result<()> {
         match self.ports {
             Some(Ports::Serve) => return ports::serve(),
             Some(Ports::Start) => return ports::start(options.program()),
@@ -448,7 +448,7 @@ fn show_json_plan(plan: Option<SystemPlan>) -> Result<()> {
 }
 
 /// Asks whether to enable https for the user's pages. Without a terminal it only names the command.
-fn offer_https(context: &mut Context, options: &SystemOptions) -> Result<()> {
+fn offer_https(context: &mut CommandContext, options: &SystemOptions) -> Result<()> {
     for name in context.system_https_candidates(options).into_iter().take(OFFERS_MAX) {
         let label = name.to_string().trim_end_matches('.').to_owned();
         let question = format!(

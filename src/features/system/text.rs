@@ -12,8 +12,8 @@ use crate::{
     os::platform::Platform,
     text::{
         advice::{self, advice, display_advice},
-        plain_text::list_item,
-        shell_word::typed,
+        plain_text::format_list_item,
+        shell_word::shell_quote,
     },
     time::date,
     util::plural::joined,
@@ -401,7 +401,7 @@ impl NameserverProblem {
             OtherServer(problem) => problem.advice(),
             FallbackBlocked { path } => advice!(
                 "the machine would lose its names if the service stopped, because {path} is immutable";
-                "Run `sudo chattr -i {}`", typed(path)
+                "Run `sudo chattr -i {}`", shell_quote(path)
             ),
 
             RelayStopped { unit } => advice!(
@@ -456,14 +456,14 @@ impl Outage {
 }
 
 fn journal(unit: &str) -> String {
-    format!("`sudo journalctl -n 50 -u {}`", typed(unit))
+    format!("`sudo journalctl -n 50 -u {}`", shell_quote(unit))
 }
 
 /// Without systemd, only this gives a user's daemon port 53.
 fn allow_port(program: &str) -> String {
     format!(
         "Run `sudo setcap cap_net_bind_service=+ep {}`, and then `djdns serve --restart`",
-        typed(program)
+        shell_quote(program)
     )
 }
 
@@ -692,5 +692,5 @@ fn render(status: &SystemStatus) -> String {
         out += &format!("{}: {state}\n", change.path);
         out += &change.difference.iter().map(|line| format!("{line}\n")).collect::<String>();
     }
-    out + &status.advice.iter().map(|line| list_item(line)).collect::<String>()
+    out + &status.advice.iter().map(|line| format_list_item(line)).collect::<String>()
 }

@@ -12,9 +12,9 @@ use super::api::{NewSecret, UpdateSecret};
 use crate::{
     cli::{
         args,
-        context::Context,
-        output::{self, Style},
-        table::{self, Table},
+        context::CommandContext,
+        output::{self, TerminalStyle},
+        table::{self, TextTable},
     },
     client::{Name, RecordType, Result},
     os::interfaces::default_routes,
@@ -81,7 +81,7 @@ struct NewJson<'a> {
 }
 
 impl Secret {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         // The secret is shown only once, so nothing may fail after it is created.
         let config = context.config()?;
         let new = context.create_secret(&self.name, &self.types)?;
@@ -121,7 +121,7 @@ impl Secret {
 }
 
 impl Secrets {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let secrets = context.secrets()?;
         if context.json {
             return output::print_json(&secrets.iter().map(json).collect::<Vec<_>>());
@@ -129,18 +129,18 @@ impl Secrets {
         if secrets.is_empty() {
             return output::print("There are no secrets. `djdns name secret NAME` creates one.\n");
         }
-        let mut rows = Table::new(["ID", "NAME", "TYPES", "CREATED"]);
+        let mut rows = TextTable::new(["ID", "NAME", "TYPES", "CREATED"]);
         for secret in &secrets {
             let name = secret.name.to_string();
             let created = date(secret.created);
-            rows.row([secret.id.clone(), name, types(secret), created].map(table::text));
+            rows.add_row([secret.id.clone(), name, types(secret), created].map(table::text_cell));
         }
-        output::print(&rows.render(Style::of_stdout()))
+        output::print(&rows.render(TerminalStyle::for_stdout()))
     }
 }
 
 impl Revoke {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let revoked = context.revoke_secret(&self.id)?;
         if context.json {
             return output::print_json(&json(&revoked));

@@ -3,10 +3,10 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::{Rejection, UpdateRefusal, api::SecretError, limits::CREDENTIALS_MAX};
-use crate::text::{hooks::Consequences, shell_word::typed};
+use crate::text::{hooks::FileLossConsequences, shell_word::shell_quote};
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: Consequences = &[
+pub(crate) const FILE_LOSSES: FileLossConsequences = &[
     (&["update-secrets"], "Dynamic updates are refused. Without the secrets, routers need new secrets from `djdns name secret`"),
     (&["update-times"], "Updates of the last five minutes can be replayed once"),
 ];
@@ -92,7 +92,7 @@ impl Display for SecretError {
             SecretError::NotClaimed { name } => format!(
                 "this machine has not claimed {name}\n\
                  Other names change only by vote. Claim the name first: `djdns name claim {}`",
-                typed(name)
+                shell_quote(name)
             ),
             SecretError::TooMany => format!(
                 "this node has {CREDENTIALS_MAX} secrets, which is the limit\n\

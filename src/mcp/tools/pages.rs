@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::{
-    Call, Effect, Kind, Parameter, Tool, optional,
+    ToolCall, ToolEffect, ToolParameterType, ToolParameter, Tool, optional_parameter,
     records::{Cursor, first_part},
-    required,
+    required_parameter,
 };
 use crate::{
     api::{
@@ -21,22 +21,22 @@ use crate::{
         pages::export, parse, review::ReviewsById, signing::KeyNames, timeline,
     },
     limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
-    text::proposal::choice,
+    text::proposal::choice_label,
 };
 
-const NAME: Parameter = required("name", Kind::Text, "A domain name, such as www.ourclub");
-const PAGE: Parameter =
-    required("page", Kind::Text, "The page's name, or the first digits of its id");
+const NAME_PARAMETER: ToolParameter = required_parameter("name", ToolParameterType::Text, "A domain name, such as www.ourclub");
+const PAGE_PARAMETER: ToolParameter =
+    required_parameter("page", ToolParameterType::Text, "The page's name, or the first digits of its id");
 
 pub(crate) const TOOLS: &[Tool] = &[
     Tool {
         name: "resolve_name",
         description: "Look up the DNS records of a name, in pages or on the internet. `status` says whether the answer \
             comes from a page, and whether it is final there.",
-        effect: Effect::Reads,
+        effect: ToolEffect::Reads,
         parameters: &[
-            NAME,
-            optional("type", Kind::Text, "The record type, such as AAAA, TXT or MX. Default: A"),
+            NAME_PARAMETER,
+            optional_parameter("type", ToolParameterType::Text, "The record type, such as AAAA, TXT or MX. Default: A"),
         ],
         run: resolve,
     },
@@ -44,34 +44,34 @@ pub(crate) const TOOLS: &[Tool] = &[
         name: "explain_name",
         description: "Explain why a name is answered as it is: its page, who set or removed it and why, whether it is \
             final, and which votes are missing.",
-        effect: Effect::Reads,
-        parameters: &[NAME],
+        effect: ToolEffect::Reads,
+        parameters: &[NAME_PARAMETER],
         run: explain,
     },
     Tool {
         name: "list_pages",
         description: "List the pages on this machine. Names in a light copy resolve, but its page cannot be read or changed.",
-        effect: Effect::Reads,
-        parameters: &[optional("offset", Kind::Number(u32::MAX as u64), "Skip this many pages")],
+        effect: ToolEffect::Reads,
+        parameters: &[optional_parameter("offset", ToolParameterType::Number(u32::MAX as u64), "Skip this many pages")],
         run: list_pages,
     },
     Tool {
         name: "read_page",
         description: "Read a page's participants and records. If the result has `next`, pass it as `after` for more records. \
             A record with `data_continues` has more data in the next row.",
-        effect: Effect::Reads,
-        parameters: &[PAGE, optional("after", Kind::Text, "The `next` of the previous result")],
+        effect: ToolEffect::Reads,
+        parameters: &[PAGE_PARAMETER, optional_parameter("after", ToolParameterType::Text, "The `next` of the previous result")],
         run: read_page,
     },
     Tool {
         name: "list_proposals",
         description: "List the proposed changes of a page, with their votes.",
-        effect: Effect::Reads,
+        effect: ToolEffect::Reads,
         parameters: &[
-            PAGE,
-            optional("include_ended", Kind::Flag, "Also list the proposals that have ended"),
-            optional("batch", Kind::Text, "List the proposals of the batch with this id instead"),
-            optional("offset", Kind::Number(u32::MAX as u64), "Skip this many proposals"),
+            PAGE_PARAMETER,
+            optional_parameter("include_ended", ToolParameterType::Flag, "Also list the proposals that have ended"),
+            optional_parameter("batch", ToolParameterType::Text, "List the proposals of the batch with this id instead"),
+            optional_parameter("offset", ToolParameterType::Number(u32::MAX as u64), "Skip this many proposals"),
         ],
         run: list_proposals,
     },
@@ -79,56 +79,56 @@ pub(crate) const TOOLS: &[Tool] = &[
         name: "propose_change",
         description: "Propose a change of a name in the user's name, without a vote. Nothing changes until enough \
             participants approve it themselves.",
-        effect: Effect::Proposes,
+        effect: ToolEffect::Proposes,
         parameters: &[
-            PAGE,
-            required(
+            PAGE_PARAMETER,
+            required_parameter(
                 "action",
-                Kind::OneOf(&["set", "add", "delete"]),
+                ToolParameterType::OneOf(&["set", "add", "delete"]),
                 "set replaces the name's records of this type, add keeps them, delete removes them",
             ),
-            required(
+            required_parameter(
                 "name",
-                Kind::Text,
+                ToolParameterType::Text,
                 "The name within the page, such as www, or @ for the page itself",
             ),
-            optional(
+            optional_parameter(
                 "type",
-                Kind::Text,
+                ToolParameterType::Text,
                 "The record type. Without it, delete removes all records of the name",
             ),
-            optional(
+            optional_parameter(
                 "data",
-                Kind::Text,
+                ToolParameterType::Text,
                 "The record's data as in a zone file, such as 192.0.2.1 or `10 mail`. A TXT text needs no quotes",
             ),
-            optional("ttl", Kind::Number(i32::MAX as u64), "The time to live in seconds"),
+            optional_parameter("ttl", ToolParameterType::Number(i32::MAX as u64), "The time to live in seconds"),
         ],
         run: propose,
     },
 ];
 
-impl Call<'_> {
-    fn name(&self) -> Result<Name> {
-        parse::parse_name(self.given("name")).map_err(ClientError::invalid)
+impl ToolCall<'_> {
+    fn name_argument(&self) -> Result<Name> {
+        parse::parse_name(self.required_argument("name")).map_err(ClientError::invalid)
     }
 
-    fn page(&self) -> Result<String> {
-        parse::parse_page_selector(self.given("page")).map_err(ClientError::invalid)
+    fn page_argument(&self) -> Result<String> {
+        parse::parse_page_selector(self.required_argument("page")).map_err(ClientError::invalid)
     }
 
-    fn record_type(&self) -> Result<Option<RecordType>> {
-        self.text("type").map(|text| text.parse().map_err(ClientError::invalid)).transpose()
+    fn record_type_argument(&self) -> Result<Option<RecordType>> {
+        self.text_argument("type").map(|text| text.parse().map_err(ClientError::invalid)).transpose()
     }
 
-    fn offset(&self) -> usize {
-        self.number("offset").and_then(|offset| offset.try_into().ok()).unwrap_or(0)
+    fn offset_argument(&self) -> usize {
+        self.number_argument("offset").and_then(|offset| offset.try_into().ok()).unwrap_or(0)
     }
 }
 
-fn resolve(call: &mut Call) -> Result<Value> {
-    let name = call.name()?;
-    let rtype = call.record_type()?.unwrap_or(RecordType::A);
+fn resolve(call: &mut ToolCall) -> Result<Value> {
+    let name = call.name_argument()?;
+    let rtype = call.record_type_argument()?.unwrap_or(RecordType::A);
     let lookup = call.client.look_up(&name, rtype, false)?;
     let record = |answer: &AnswerRecord| json!({ "name": answer.name.to_string(), "type": answer.rtype.to_string(), "ttl": answer.ttl, "data": answer.data });
     let records: Vec<Value> = lookup.records.iter().map(record).collect();
@@ -141,8 +141,8 @@ fn resolve(call: &mut Call) -> Result<Value> {
     }))
 }
 
-fn explain(call: &mut Call) -> Result<Value> {
-    let name = call.name()?;
+fn explain(call: &mut ToolCall) -> Result<Value> {
+    let name = call.name_argument()?;
     let explanation = call.client.fetch_explanation(&name)?;
     let people = KeyNames::load_with_key_suffixes(&mut call.client);
     let reasons = explanation.sentences(people.people());
@@ -155,20 +155,20 @@ fn explain(call: &mut Call) -> Result<Value> {
         let mut lines = review.lines(people.reader());
         if let Some(votes) = &review.votes {
             lines.push(votes.line(people.reader()));
-            lines.extend(votes.reasons().iter().map(|reason| reason.line(people.reader())));
+            lines.extend(votes.describe_reasons().iter().map(|reason| reason.line(people.reader())));
         }
         changes.push(json!({ "id": review.id.to_string(), "time": time.0, "description": lines }));
     }
 
     Ok(json!({
-        "status": explanation.status.word(),
+        "status": explanation.status.protocol_label(),
         "page": explanation.page.map(|page| page.name.to_string()),
         "proposals": proposals.collect::<Vec<_>>(),
         "untrusted": { "reasons": reasons, "last_changes": changes },
     }))
 }
 
-fn summary(page: &Page) -> Value {
+fn page_to_json(page: &Page) -> Value {
     json!({
         "name": page.name.to_string(),
         "id": page.id.to_string(),
@@ -183,7 +183,7 @@ fn summary(page: &Page) -> Value {
 }
 
 /// A light copy cannot count its names, participants and proposals.
-fn light_summary(LightCopyReport { summary: copy, .. }: &LightCopyReport) -> Value {
+fn light_copy_to_json(LightCopyReport { summary: copy, .. }: &LightCopyReport) -> Value {
     json!({
         "name": copy.name,
         "id": copy.page_id,
@@ -194,17 +194,17 @@ fn light_summary(LightCopyReport { summary: copy, .. }: &LightCopyReport) -> Val
     })
 }
 
-fn list_pages(call: &mut Call) -> Result<Value> {
+fn list_pages(call: &mut ToolCall) -> Result<Value> {
     let pages = call.client.pages()?;
     let copies = call.client.light_copy_reports(None)?;
-    let all = pages.iter().map(summary).chain(copies.iter().map(light_summary));
-    let shown: Vec<Value> = all.skip(call.offset()).take(MCP_ROWS_MAX).collect();
+    let all = pages.iter().map(page_to_json).chain(copies.iter().map(light_copy_to_json));
+    let shown: Vec<Value> = all.skip(call.offset_argument()).take(MCP_ROWS_MAX).collect();
     Ok(json!({ "pages": shown, "total": pages.len() + copies.len() }))
 }
 
-fn read_page(call: &mut Call) -> Result<Value> {
-    let selector = call.page()?;
-    let after = call.text("after");
+fn read_page(call: &mut ToolCall) -> Result<Value> {
+    let selector = call.page_argument()?;
+    let after = call.text_argument("after");
     let report = call.client.page_report(&selector)?;
     let page = Page::from_summary(report.summary.clone())?;
     let start = after.map(Cursor::parse).unwrap_or_default();
@@ -220,20 +220,20 @@ fn read_page(call: &mut Call) -> Result<Value> {
     let free = MCP_RESULT_BYTES_MAX.saturating_sub(json!(participants).to_string().len());
     let part = first_part(&records, &start, free);
     Ok(json!({
-        "page": summary(&page),
+        "page": page_to_json(&page),
         "next": part.rest.map(|cursor| cursor.to_string()).or(last_name),
         "untrusted": { "participants": participants, "records": part.rows },
     }))
 }
 
 /// The effect of a proposal or a batch, in the sentences of `djdns inbox`.
-fn sentences(id: Id, reviews: &ReviewsById, people: &KeyNames) -> Option<Vec<String>> {
+fn describe_proposal(id: Id, reviews: &ReviewsById, people: &KeyNames) -> Option<Vec<String>> {
     let reader = people.reader();
     reviews.get(id).map(|review| review.lines(reader))
 }
 
 /// The other hosts that this node has found in the files of each proposed site.
-fn other_hosts(id: Id, reviews: &ReviewsById) -> Vec<Value> {
+fn site_external_hosts(id: Id, reviews: &ReviewsById) -> Vec<Value> {
     let diffs = reviews.get(id).into_iter().flat_map(|review| &review.diffs);
     let sites = diffs.filter_map(|diff| match diff.site.as_ref()? {
         SiteChange::Published { hosts: SiteExternalHosts::Found(hosts), .. } => Some(json!(hosts)),
@@ -243,10 +243,10 @@ fn other_hosts(id: Id, reviews: &ReviewsById) -> Vec<Value> {
     sites.collect()
 }
 
-fn proposal(proposal: &Proposal, reviews: &ReviewsById, people: &KeyNames) -> Value {
-    let summary = sentences(proposal.id, reviews, people);
+fn proposal_to_json(proposal: &Proposal, reviews: &ReviewsById, people: &KeyNames) -> Value {
+    let summary = describe_proposal(proposal.id, reviews, people);
     let votes = proposal.votes.iter().take(MCP_ROWS_MAX).map(|ballot| {
-        json!({ "voter": people.display_name(&ballot.voter), "choice": choice(ballot.choice), "reason": ballot.reason })
+        json!({ "voter": people.display_name(&ballot.voter), "choice": choice_label(ballot.choice), "reason": ballot.reason })
     });
     json!({
         "id": proposal.id.to_string(),
@@ -256,18 +256,18 @@ fn proposal(proposal: &Proposal, reviews: &ReviewsById, people: &KeyNames) -> Va
             "author": people.display_name(&proposal.author),
             "summary": summary.unwrap_or_else(|| vec![proposal.subject.named(people.people())]),
             "records": proposal.diff.iter().take(MCP_ROWS_MAX).collect::<Vec<_>>(),
-            "other_hosts": other_hosts(proposal.id, reviews),
+            "other_hosts": site_external_hosts(proposal.id, reviews),
             "warning": proposal.warning,
             "votes": votes.collect::<Vec<_>>(),
         },
     })
 }
 
-fn list_proposals(call: &mut Call) -> Result<Value> {
-    let page = call.page()?;
-    let offset = call.offset();
-    let all = call.flag("include_ended");
-    let mut list = match call.text("batch") {
+fn list_proposals(call: &mut ToolCall) -> Result<Value> {
+    let page = call.page_argument()?;
+    let offset = call.offset_argument();
+    let all = call.flag_argument("include_ended");
+    let mut list = match call.text_argument("batch") {
         Some(id) => {
             let mut list = call.client.batch(&page, id)?;
             list.proposals.drain(..offset.min(list.proposals.len()));
@@ -289,29 +289,29 @@ fn list_proposals(call: &mut Call) -> Result<Value> {
             "conflicts_with": batch.rivals.iter().map(|rival| rival.listed_id().to_string()).collect::<Vec<_>>(),
             "untrusted": {
                 "author": people.display_name(&batch.author),
-                "summary": sentences(batch.id, &reviews, &people),
-                "other_hosts": other_hosts(batch.id, &reviews),
+                "summary": describe_proposal(batch.id, &reviews, &people),
+                "other_hosts": site_external_hosts(batch.id, &reviews),
             },
         })
     });
     Ok(json!({
         "page": list.page,
         "batches": batches.collect::<Vec<_>>(),
-        "proposals": list.proposals.iter().map(|open_proposal| proposal(open_proposal, &reviews, &people)).collect::<Vec<_>>(),
+        "proposals": list.proposals.iter().map(|open_proposal| proposal_to_json(open_proposal, &reviews, &people)).collect::<Vec<_>>(),
         "more": more,
     }))
 }
 
-fn propose(call: &mut Call) -> Result<Value> {
+fn propose(call: &mut ToolCall) -> Result<Value> {
     let key = call.toolbox.proposer.as_ref();
     let key =
         key.ok_or_else(|| ClientError::refused("the server was started without --propose-as"))?;
-    let page = call.page()?;
-    let name = call.given("name");
-    let rtype = call.record_type()?;
-    let ttl = call.number("ttl").and_then(|seconds| seconds.try_into().ok());
+    let page = call.page_argument()?;
+    let name = call.required_argument("name");
+    let rtype = call.record_type_argument()?;
+    let ttl = call.number_argument("ttl").and_then(|seconds| seconds.try_into().ok());
     let record = |rtype, data| NewRecord { ttl, ..NewRecord::new(name, rtype, data) };
-    let change = match (call.given("action"), rtype, call.text("data")) {
+    let change = match (call.required_argument("action"), rtype, call.text_argument("data")) {
         ("set", Some(rtype), Some(data)) => Change::Set(record(rtype, data)),
         ("add", Some(rtype), Some(data)) => Change::Add(record(rtype, data)),
         ("delete", _, None) => Change::Delete { name: name.to_owned(), rtype },
@@ -324,7 +324,7 @@ fn propose(call: &mut Call) -> Result<Value> {
     };
     let proposed = call.client.propose_without_vote(&page, &change, key)?;
     let reviews = call.client.fetch_reviews(&page, [proposed.id])?;
-    let mut result = proposal(&proposed, &reviews, &KeyNames::load_with_key_suffixes(&mut call.client));
+    let mut result = proposal_to_json(&proposed, &reviews, &KeyNames::load_with_key_suffixes(&mut call.client));
     result["next_step"] = "People vote on it in the console, or with `djdns inbox`.".into();
     Ok(result)
 }

@@ -38,7 +38,7 @@ use crate::{
         message::PetitionAnswer,
         petition_stages::{StagesResponse, PetitionStage},
     },
-    text::people::People,
+    text::people::DisplayNames,
     time::Timestamp,
     util::{collect::CollectTree as _, mutex::lock},
 };
@@ -496,7 +496,7 @@ pub fn take_up(
     statements: &[Statement],
     now: u64,
 ) -> Result<(), Failure> {
-    try_propose_petition(node, petition, statements, now)?.map_err(|error| error.failure(&People::unnamed()))
+    try_propose_petition(node, petition, statements, now)?.map_err(|error| error.to_failure(&DisplayNames::unnamed()))
 }
 
 /// [`take_up`] with the result of [`Node::try_submit`].

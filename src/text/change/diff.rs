@@ -19,8 +19,8 @@ use crate::{
         record::RecordType,
     },
     text::{
-        shell_word::{typed, typed_page},
-        shortened,
+        shell_word::{shell_quote, quote_page_name},
+        truncate_with_length,
     },
     util::plural::{counted, percent, size},
 };
@@ -40,8 +40,8 @@ impl DiffLine {
     }
 
     /// Cuts a long line. The limit and the stated length include the sign.
-    fn cut(self) -> DiffLine {
-        let text = shortened(self.to_string(), LINE_CHARS_MAX).split_off("+ ".len());
+    fn truncate(self) -> DiffLine {
+        let text = truncate_with_length(self.to_string(), LINE_CHARS_MAX).split_off("+ ".len());
         DiffLine { text, ..self }
     }
 }
@@ -59,33 +59,33 @@ impl fmt::Display for DiffLine {
 }
 
 /// Lines as reports have them.
-pub(crate) fn strings(lines: Vec<DiffLine>) -> Vec<String> {
+pub(crate) fn lines_to_strings(lines: Vec<DiffLine>) -> Vec<String> {
     lines.iter().map(DiffLine::to_string).collect()
 }
 
 /// Every line of a diff.
-pub(crate) fn full(diff: &ChangeDiff) -> Vec<DiffLine> {
-    let mut lines = records(&diff.entry, diff.lists_unchanged, true);
-    lines.extend(grant_notes(diff).into_iter().flatten());
-    lines.extend(diff.site.iter().flat_map(site));
+pub(crate) fn all_diff_lines(diff: &ChangeDiff) -> Vec<DiffLine> {
+    let mut lines = diff_records(&diff.entry, diff.lists_unchanged, true);
+    lines.extend(describe_link_grant(diff).into_iter().flatten());
+    lines.extend(diff.site.iter().flat_map(describe_site_change));
     lines
 }
 
 /// The lines that add something to the sentence about the change. Music records are hashes, and `--json` has them.
-pub(crate) fn below_sentence(diff: &ChangeDiff) -> Vec<DiffLine> {
-    let mut lines = records(&diff.entry, diff.lists_unchanged, false);
-    lines.extend(grant_notes(diff).map(|[_, _, how_to_undo]| how_to_undo));
-    lines.extend(diff.site.iter().flat_map(site));
+pub(crate) fn supplementary_diff_lines(diff: &ChangeDiff) -> Vec<DiffLine> {
+    let mut lines = diff_records(&diff.entry, diff.lists_unchanged, false);
+    lines.extend(describe_link_grant(diff).map(|[_, _, how_to_undo]| how_to_undo));
+    lines.extend(diff.site.iter().flat_map(describe_site_change));
     lines
 }
 
 /// The records that a change removes and adds, and optionally the records that it keeps.
-pub(crate) fn records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<DiffLine> {
+pub(crate) fn diff_records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<DiffLine> {
     let Some(before) = &entry.before else {
         return vec![DiffLine::remark("the previous records are not stored here")];
     };
-    let before = record_texts(&entry.owner, before.as_slice());
-    let after = record_texts(&entry.owner, entry.after.as_slice());
+    let before = format_records(&entry.owner, before.as_slice());
+    let after = format_records(&entry.owner, entry.after.as_slice());
     let (kept, added): (Vec<_>, Vec<_>) = after.iter().partition(|new| before.contains(new));
     let removed = before.iter().filter(|old| !after.contains(old));
     let changed: Vec<_> = removed
@@ -97,13 +97,13 @@ pub(crate) fn records(entry: &EntryChange, with_unchanged: bool, with_music: boo
     let shown = first.iter().filter(|(_, record)| is_shown(record));
     let line =
         |(kind, (_, text)): &(_, &(_, String))| DiffLine { kind: Some(*kind), text: text.clone() };
-    let mut lines: Vec<DiffLine> = shown.map(line).map(DiffLine::cut).collect();
+    let mut lines: Vec<DiffLine> = shown.map(line).map(DiffLine::truncate).collect();
     if !more.is_empty() && lines.len() == first.len() {
         lines.push(DiffLine::remark(format!("and {} more", more.len())));
     }
     if with_unchanged && kept.len() <= UNCHANGED_MAX {
         let kept = kept.into_iter().filter(|record| is_shown(record));
-        let stays = |text: &String| format!("{} stays", shortened(text.clone(), LINE_CHARS_MAX));
+        let stays = |text: &String| format!("{} stays", truncate_with_length(text.clone(), LINE_CHARS_MAX));
         lines.extend(kept.map(|(_, text)| DiffLine::remark(stays(text))));
     } else if with_unchanged {
         let mut types: Vec<String> = kept.iter().map(|(rtype, _)| rtype.to_string()).collect();
@@ -114,30 +114,30 @@ pub(crate) fn records(entry: &EntryChange, with_unchanged: bool, with_music: boo
 }
 
 /// Each record with its type, as a line of a zone file.
-pub(crate) fn record_texts(owner: &Owner, sets: &[RecordSet]) -> Vec<(RecordType, String)> {
+pub(crate) fn format_records(owner: &Owner, sets: &[RecordSet]) -> Vec<(RecordType, String)> {
     let records = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &data.0)));
     records
         .map(|(RecordSet { rtype, ttl, .. }, data)| {
-            (*rtype, format!("{owner} {ttl} {rtype} {}", data_text(*rtype, data)))
+            (*rtype, format!("{owner} {ttl} {rtype} {}", format_rdata(*rtype, data)))
         })
         .collect()
 }
 
 /// A record's data in presentation format.
-pub(crate) fn data_text(rtype: RecordType, rdata: &[u8]) -> String {
+pub(crate) fn format_rdata(rtype: RecordType, rdata: &[u8]) -> String {
     let mut text = String::new();
     rdata::write_text(rtype, rdata, Style::Mnemonic, &mut text);
     text
 }
 
 /// Says what a new link to a subpage grants, and how to take it back (U1).
-fn grant_notes(diff: &ChangeDiff) -> Option<[DiffLine; 3]> {
+fn describe_link_grant(diff: &ChangeDiff) -> Option<[DiffLine; 3]> {
     let page = diff.grant.as_ref()?;
     let owner = &diff.entry.owner;
-    let name = typed_page(owner.at(&page.name).ok()?);
+    let name = quote_page_name(owner.at(&page.name).ok()?);
     let votes = percent(page.track2_bp);
-    let page = typed_page(&page.name);
-    let label = typed(owner);
+    let page = quote_page_name(&page.name);
+    let label = shell_quote(owner);
     let notes = [
         format!("this grants {name} and all names below it to the owner of that subpage"),
         format!("the owner then changes these names without a vote of {page}"),
@@ -149,48 +149,48 @@ fn grant_notes(diff: &ChangeDiff) -> Option<[DiffLine; 3]> {
 }
 
 /// The size of a proposed site, its changed files and its preview.
-pub(crate) fn site(site: &SiteChange) -> Vec<DiffLine> {
+pub(crate) fn describe_site_change(site: &SiteChange) -> Vec<DiffLine> {
     let SiteChange::Published { files, bytes, .. } = site else {
         return vec![DiffLine::remark("the site and all its files are removed")];
     };
     let size = DiffLine::remark(format!("site: {}, {}", counted(*files, "file"), size(*bytes)));
-    [size].into_iter().chain(site_files(site)).collect()
+    [size].into_iter().chain(describe_site_files(site)).collect()
 }
 
 /// The other hosts and the changed files of a proposed site, and its preview.
-pub(crate) fn site_files(site: &SiteChange) -> Vec<DiffLine> {
+pub(crate) fn describe_site_files(site: &SiteChange) -> Vec<DiffLine> {
     let SiteChange::Published { changes, hosts, preview, .. } = site else { return Vec::new() };
-    let mut lines = Vec::from_iter(file_warning(changes).map(DiffLine::remark));
-    lines.extend(other_hosts(hosts).into_iter().map(DiffLine::remark));
-    lines.extend(file_totals(changes).map(|totals| DiffLine::remark(format!("files: {totals}"))));
-    lines.extend(file_lines(changes));
+    let mut lines = Vec::from_iter(explain_missing_file_list(changes).map(DiffLine::remark));
+    lines.extend(warn_of_external_hosts(hosts).into_iter().map(DiffLine::remark));
+    lines.extend(format_file_totals(changes).map(|totals| DiffLine::remark(format!("files: {totals}"))));
+    lines.extend(list_changed_files(changes));
     lines.extend(preview.iter().map(|url| DiffLine::remark(format!("preview: {url}"))));
     lines
 }
 
 /// The warning for voters about other hosts. Empty if the files mention none.
-pub(crate) fn other_hosts(hosts: &SiteExternalHosts) -> Vec<String> {
+pub(crate) fn warn_of_external_hosts(hosts: &SiteExternalHosts) -> Vec<String> {
     match hosts {
         SiteExternalHosts::NotSearched => Vec::new(),
         SiteExternalHosts::Pending => {
             vec!["it is not known yet whether the site loads from other hosts. Look again in a moment".into()]
         }
-        SiteExternalHosts::Found(hosts) => host_sentences(hosts),
+        SiteExternalHosts::Found(hosts) => describe_external_hosts(hosts),
     }
 }
 
 /// The hosts that a site loads from or mentions, and what that means.
-pub(crate) fn host_sentences(hosts: &Hosts) -> Vec<String> {
+pub(crate) fn describe_external_hosts(hosts: &Hosts) -> Vec<String> {
     let mut lines = Vec::new();
     if hosts.loaded.count() > 0 {
-        lines.push(format!("the site loads from other hosts: {}", host_list(&hosts.loaded)));
+        lines.push(format!("the site loads from other hosts: {}", format_host_list(&hosts.loaded)));
         lines.push(
             "these hosts see each visitor's address. Their files can change without a vote, and are missing offline and in a preview"
                 .to_owned(),
         );
     }
     if hosts.mentioned.count() > 0 {
-        let list = host_list(&hosts.mentioned);
+        let list = format_host_list(&hosts.mentioned);
         lines.push(format!("the site's links and scripts mention other hosts: {list}"));
     }
     if hosts.unsearched_files > 0 {
@@ -201,13 +201,13 @@ pub(crate) fn host_sentences(hosts: &Hosts) -> Vec<String> {
 }
 
 /// "a.example, b.example, and 3 more".
-pub(crate) fn host_list(hosts: &Excerpt<String>) -> String {
+pub(crate) fn format_host_list(hosts: &Excerpt<String>) -> String {
     let more = if hosts.more > 0 { format!(", and {} more", hosts.more) } else { String::new() };
     hosts.first.join(", ") + &more
 }
 
 /// Why the changed files are missing or inexact.
-pub(crate) fn file_warning(changes: &FileChanges) -> Option<String> {
+pub(crate) fn explain_missing_file_list(changes: &FileChanges) -> Option<String> {
     Some(match changes {
         FileChanges::Known { is_old_unreadable: false, .. } => return None,
         FileChanges::Known { .. } => {
@@ -225,14 +225,14 @@ pub(crate) fn file_warning(changes: &FileChanges) -> Option<String> {
 }
 
 /// "2 added, 1 changed, 0 removed".
-pub(crate) fn file_totals(changes: &FileChanges) -> Option<String> {
+pub(crate) fn format_file_totals(changes: &FileChanges) -> Option<String> {
     let FileChanges::Known { totals, .. } = changes else { return None };
     let ChangeCounts { added, changed, removed } = totals;
     Some(format!("{added} added, {changed} changed, {removed} removed"))
 }
 
 /// A line for each of the first changed files.
-pub(crate) fn file_lines(changes: &FileChanges) -> Vec<DiffLine> {
+pub(crate) fn list_changed_files(changes: &FileChanges) -> Vec<DiffLine> {
     let FileChanges::Known { totals, first, .. } = changes else { return Vec::new() };
     let lines = first.iter().map(|(kind, path, bytes)| DiffLine {
         kind: Some(*kind),
@@ -271,9 +271,9 @@ mod tests {
             &[(RecordType::A, &[192, 0, 2, 1]), text],
             &[(RecordType::A, &[192, 0, 2, 2]), text],
         );
-        let lines = full(&diff);
+        let lines = all_diff_lines(&diff);
         assert_eq!(
-            strings(lines.clone()),
+            lines_to_strings(lines.clone()),
             ["- www 60 A 192.0.2.1", "+ www 60 A 192.0.2.2", "  www 60 TXT \"hi\" stays"]
         );
         let kinds = Vec::from_iter(lines.iter().map(|line| line.kind));
@@ -284,9 +284,9 @@ mod tests {
     fn below_a_sentence_a_grant_keeps_its_command() {
         let grant = Some(PageContext { name: Name::parse("club.").unwrap(), track2_bp: 7000 });
         let diff = ChangeDiff { grant, ..diff(&[], &[]) };
-        assert_eq!(full(&diff).len(), 3);
+        assert_eq!(all_diff_lines(&diff).len(), 3);
         assert_eq!(
-            strings(below_sentence(&diff)),
+            lines_to_strings(supplementary_diff_lines(&diff)),
             ["  note: to take them back, with 70 % of the votes: `djdns propose club unlink www`"]
         );
     }

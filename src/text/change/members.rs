@@ -1,6 +1,6 @@
 //! Describes a batch that admits or removes many people as one change.
 
-use super::{key_text, name, roster::note_outlook};
+use super::{format_key, domain_name_part, roster::add_forecast_notes};
 use crate::{
     api::{
         change::{ChangeDetails, OperationEffect, NotVanished},
@@ -10,7 +10,7 @@ use crate::{
     page::name::Owner,
     text::{
         grants, member_batch, seats,
-        sentence::{number, words},
+        sentence::{format_number, words},
     },
     util::plural::agree,
 };
@@ -39,14 +39,14 @@ pub(super) fn describe(change: &ChangeDetails, effects: &[OperationEffect]) -> O
         (0, 2..) => ("remove", " from ", &removed),
         _ => return None,
     };
-    let page = name(&change.page.name, &Owner::apex());
-    let names = people.iter().map(|key| RichText::from(SentencePart::Person(key_text(*key))));
+    let page = domain_name_part(&change.page.name, &Owner::apex());
+    let names = people.iter().map(|key| RichText::from(SentencePart::Person(format_key(*key))));
     let names = RichText::list(names, 0, "and");
 
     let mut description =
         ChangeDescription::of(Clause::act(verb, words![names, preposition, page.clone()]));
     if people.len() > NAMED_IN_SENTENCE_MAX {
-        let count = format!("{} people", number(people.len()));
+        let count = format!("{} people", format_number(people.len()));
         description.summary = Some(Clause::act(verb, words![count, preposition, page]));
     }
 
@@ -62,15 +62,15 @@ pub(super) fn describe(change: &ChangeDetails, effects: &[OperationEffect]) -> O
         description.note("Anyone can choose any name. If in doubt, compare the keys.");
     }
     for (key, outlook) in &outlooks {
-        grants::note_lasting(key_text(*key), &outlook.lasting, &mut description);
+        grants::add_surviving_grants_note(format_key(*key), &outlook.lasting, &mut description);
     }
     if let Some((key, _)) = outlooks.iter().find(|(_, outlook)| outlook.has_skipped_page) {
-        grants::note_skipped_page(key_text(*key), &mut description);
+        grants::add_skipped_page_note(format_key(*key), &mut description);
     }
     if let Some(departure) = &first.departure {
-        seats::note_departure(departure, &mut description);
+        seats::add_departure_notes(departure, &mut description);
     }
-    note_outlook(first, &mut description);
+    add_forecast_notes(first, &mut description);
     Some(description)
 }
 
@@ -84,7 +84,7 @@ fn note_not_vanished(NotVanished { named, count }: &NotVanished, description: &m
     let names = RichText::list(names, count.saturating_sub(named.len()), "and");
     let verb = agree(*count, "has", "have");
     description.warn(words![
-        format!("As far as this machine knows, {} of them {verb} not vanished: ", number(*count)),
+        format!("As far as this machine knows, {} of them {verb} not vanished: ", format_number(*count)),
         names,
         "."
     ]);

@@ -1,20 +1,20 @@
 //! Explains to authors why a proposal has failed, or needs more than they expect.
 
-use super::{describe, key_text};
+use super::{describe, format_key};
 use crate::{
     api::{
         people::{BatchOutcomeCounts, ProposalWithSetback, ProposalSetback},
         sentence::{ChangeReview, RichText, SentencePart},
     },
-    text::{sentence::words, shell_word::typed_page},
+    text::{sentence::words, shell_word::quote_page_name},
     util::plural::agree,
 };
 
-/// The sentences about a setback: first what happened, then why. Who has voted is left to the [`card`].
-pub(crate) fn setback(own: &ProposalWithSetback) -> Vec<RichText> {
+/// The sentences about a setback: first what happened, then why. Who has voted is left to the [`build_review`].
+pub(crate) fn describe_setback(own: &ProposalWithSetback) -> Vec<RichText> {
     let cause = match &own.cause {
         Some(cause) => {
-            words![SentencePart::Possessive(key_text(cause.author)), " proposal ", describe(cause).aim()]
+            words![SentencePart::Possessive(format_key(cause.author)), " proposal ", describe(cause).aim()]
         }
         None => "another proposal".into(),
     };
@@ -71,11 +71,11 @@ pub(crate) fn setback(own: &ProposalWithSetback) -> Vec<RichText> {
     };
     let headline = words!["Your proposal ", describe(&own.change).aim(), " ", result, "."];
     let reason = Some(reason).filter(|reason| !reason.is_empty());
-    [headline].into_iter().chain(reason).chain(progress(own)).collect()
+    [headline].into_iter().chain(reason).chain(describe_batch_progress(own)).collect()
 }
 
 /// The changes and the votes of a proposal with a setback.
-pub(crate) fn card(own: &ProposalWithSetback) -> ChangeReview {
+pub(crate) fn build_review(own: &ProposalWithSetback) -> ChangeReview {
     let mut review = ChangeReview::of(own.change.clone());
 
     // Unless votes would help, the missing votes and the consequences of passing do not matter.
@@ -87,10 +87,10 @@ pub(crate) fn card(own: &ProposalWithSetback) -> ChangeReview {
 }
 
 /// The heading above the card of an open proposal that a member has rejected, for its author.
-pub(crate) const OBJECTION: &str = "Your proposal has an objection. It can still pass.";
+pub(crate) const OBJECTION_HEADING: &str = "Your proposal has an objection. It can still pass.";
 
 /// How much of a batch has taken effect, if any has.
-fn progress(own: &ProposalWithSetback) -> Option<RichText> {
+fn describe_batch_progress(own: &ProposalWithSetback) -> Option<RichText> {
     let BatchOutcomeCounts { total, in_effect, .. } = own.parts;
     let are = agree(in_effect, "is", "are");
     (in_effect > 0).then(|| {
@@ -99,21 +99,21 @@ fn progress(own: &ProposalWithSetback) -> Option<RichText> {
 }
 
 /// The command that takes a proposal further, if there is one.
-pub(crate) fn remedy(own: &ProposalWithSetback) -> Option<String> {
+pub(crate) fn suggest_remedy(own: &ProposalWithSetback) -> Option<String> {
     let id = own.change.id.short();
     if own.exact_setback() == ProposalSetback::PartlyInEffect {
         let page = own.change.page.name.to_string();
         return Some(format!(
             "To complete it, another member runs: `djdns vote {} {id}`",
-            typed_page(&page)
+            quote_page_name(&page)
         ));
     }
     own.is_retry_useful()
-        .then(|| format!("To {}: `djdns retry {id}`", retry_action(own).to_lowercase()))
+        .then(|| format!("To {}: `djdns retry {id}`", retry_button_label(own).to_lowercase()))
 }
 
 /// What a retry does, as the label of a button.
-pub(crate) fn retry_action(own: &ProposalWithSetback) -> &'static str {
+pub(crate) fn retry_button_label(own: &ProposalWithSetback) -> &'static str {
     match own.setback {
         ProposalSetback::Blocked => "Propose it on its own",
         _ if own.parts.in_effect > 0 => "Complete it",

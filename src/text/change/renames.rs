@@ -1,6 +1,6 @@
 //! Describes a removal and a new name with the same records as a rename.
 
-use super::{name, records};
+use super::{domain_name_part, records};
 use crate::{
     api::{
         change::{OperationEffect, EntryChange, PageContext},
@@ -28,10 +28,10 @@ pub(super) fn describe<'e>(
         let Some((new_effect, new)) = new else { continue };
         others.retain(|other| !std::ptr::eq(*other, effect) && !std::ptr::eq(*other, new_effect));
 
-        let from = name(&page.name, &old.entry.owner);
-        let to = name(&page.name, &new.entry.owner);
+        let from = domain_name_part(&page.name, &old.entry.owner);
+        let to = domain_name_part(&page.name, &new.entry.owner);
         let clause =
-            Clause::act("rename", words![from, " to ", to, records::with_records(page, old)]);
+            Clause::act("rename", words![from, " to ", to, records::describe_removed_records(page, old)]);
 
         // The warnings about a new name hold for a renamed name too.
         let notes = records::describe(page, new).notes;

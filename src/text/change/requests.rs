@@ -1,6 +1,6 @@
 //! Describes who asked for a change, and changes of the owners of names (G13, G15).
 
-use super::{key_text, name, quoted};
+use super::{format_key, domain_name_part, quote_user_text};
 use crate::{
     api::{
         change::{EntryChange, RequestObjection, RequestOrigin, CitedRequests},
@@ -15,37 +15,37 @@ use crate::{
     page::{entry::RecordSets, name::Name},
     text::{
         request::zone_sender_note,
-        sentence::{count, words},
+        sentence::{format_number_with_noun, words},
     },
     util::plural::agree,
 };
 
 /// Adds a note for each request, and for the votes by rule.
 pub(super) fn describe(page: &Name, requests: &CitedRequests, description: &mut ChangeDescription) {
-    description.notes.extend(requests.objections.iter().map(|request_objection| objection(page, request_objection)));
+    description.notes.extend(requests.objections.iter().map(|request_objection| describe_objection(page, request_objection)));
     for request in &requests.listed {
-        description.notes.push(requested(page, request));
+        description.notes.push(describe_request_origin(page, request));
         description.notes.extend(request.zone_sender.map(zone_sender_note));
     }
     if requests.more > 0 {
-        description.note(format!("Not listed here: {}.", count(requests.more, "more request")));
+        description.note(format!("Not listed here: {}.", format_number_with_noun(requests.more, "more request")));
     }
     if !requests.by_rule.is_empty() {
-        let voters = RichText::list(requests.by_rule.iter().map(|key| person(*key).into()), 0, "and");
+        let voters = RichText::list(requests.by_rule.iter().map(|key| person_part(*key).into()), 0, "and");
         let machines = agree(requests.by_rule.len(), "The machine of ", "The machines of ");
         description.note(words![machines, voters, " voted by rule, without a person."]);
     }
 }
 
-fn person(key: RawKey) -> SentencePart {
-    SentencePart::Person(key_text(key))
+fn person_part(key: RawKey) -> SentencePart {
+    SentencePart::Person(format_key(key))
 }
 
 /// "The request by zoe for shop.ourclub was refused by ben: “…”".
-fn objection(page: &Name, objection: &RequestObjection) -> DescriptionNote {
+fn describe_objection(page: &Name, objection: &RequestObjection) -> DescriptionNote {
     let RequestObjection { requester, name: owner, refused_by, reason } = objection;
     let subject = match owner {
-        Some(owner) => words![" for ", name(page, owner)],
+        Some(owner) => words![" for ", domain_name_part(page, owner)],
         None => words![" to join"],
     };
     let end = if refused_by == requester && reason == REPLACED_REASON {
@@ -53,39 +53,39 @@ fn objection(page: &Name, objection: &RequestObjection) -> DescriptionNote {
     } else if refused_by == requester {
         words![" was withdrawn."]
     } else {
-        words![" was refused by ", person(*refused_by), ": ", quoted(reason)]
+        words![" was refused by ", person_part(*refused_by), ": ", quote_user_text(reason)]
     };
 
-    DescriptionNote { text: words!["The request by ", person(*requester), subject, end], is_warning: true }
+    DescriptionNote { text: words!["The request by ", person_part(*requester), subject, end], is_warning: true }
 }
 
 /// "Requested by zoe for shop.ourclub (from the owner, signature checked): “…”".
-fn requested(page: &Name, request: &RequestOrigin) -> DescriptionNote {
+fn describe_request_origin(page: &Name, request: &RequestOrigin) -> DescriptionNote {
     let RequestOrigin { requester, names, words: message, from_owner, claimed_by, .. } = request;
     let start = match claimed_by {
         None => words!["Requested by "],
-        Some(voter) => words!["According to ", person(*voter), ", requested by "],
+        Some(voter) => words!["According to ", person_part(*voter), ", requested by "],
     };
-    let listed = names.iter().take(REVIEW_VALUES_MAX).map(|owner| name(page, owner).into());
+    let listed = names.iter().take(REVIEW_VALUES_MAX).map(|owner| domain_name_part(page, owner).into());
     let listed = RichText::list(listed, names.len().saturating_sub(REVIEW_VALUES_MAX), "and");
     let listed = if listed.is_empty() { listed } else { words![" for ", listed] };
     let mark = from_owner.map(|is| if is { "from the owner" } else { "not from the owner" });
     let check = if claimed_by.is_none() { "signature checked" } else { "not checked" };
     let marks: Vec<&str> = mark.into_iter().chain([check]).collect();
-    let end = if message.is_empty() { words!["."] } else { words![": ", quoted(message)] };
-    let text = words![start, person(*requester), listed, format!(" ({})", marks.join(", ")), end];
+    let end = if message.is_empty() { words!["."] } else { words![": ", quote_user_text(message)] };
+    let text = words![start, person_part(*requester), listed, format!(" ({})", marks.join(", ")), end];
     DescriptionNote { text, is_warning: *from_owner == Some(false) }
 }
 
 /// The change of a record of an owner. `None` for other entries, and if the entry has other records too.
-pub(super) fn of_owner_record(page: &Name, entry: &EntryChange) -> Option<ChangeDescription> {
-    let owned = name(page, &owned_name_for_record(&entry.owner)?);
+pub(super) fn describe_owner_change(page: &Name, entry: &EntryChange) -> Option<ChangeDescription> {
+    let owned = domain_name_part(page, &owned_name_for_record(&entry.owner)?);
     let key = |sets: &RecordSets| match sets.as_slice() {
         [] => Some(None),
         sets @ [_] => OwnerRecord::from_record_sets(sets).map(|record| Some(record.key)),
         _ => None,
     };
-    let person = |key: PublicKey| person(key.raw());
+    let person = |key: PublicKey| person_part(key.raw());
     Some(ChangeDescription::of(match (key(entry.before.as_ref()?)?, key(&entry.after)?) {
         (None, None) => return None,
         (None, Some(new)) => Clause::act("record", words![person(new), " as the owner of ", owned]),

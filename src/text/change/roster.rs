@@ -1,8 +1,8 @@
 //! Describes changes of participants, rules and links, and what they do to the number of votes that changes need (G4).
 
 use super::{
-    key_stub, key_text, name,
-    records::{exactly, warn_of_link},
+    abbreviate_key, format_key, domain_name_part,
+    records::{format_exact_duration, warn_of_link},
 };
 use crate::{
     api::{
@@ -14,13 +14,13 @@ use crate::{
     page::{genesis::Parameters, name::Owner},
     text::{
         grants,
-        sentence::{count, number, words},
+        sentence::{format_number_with_noun, format_number, words},
     },
     util::plural::percent,
 };
 
-pub(super) fn of_link(page: &PageContext, link: &SetLink) -> ChangeDescription {
-    let name = name(&page.name, &link.owner);
+pub(super) fn describe_link_change(page: &PageContext, link: &SetLink) -> ChangeDescription {
+    let name = domain_name_part(&page.name, &link.owner);
     if link.page.is_empty() {
         let rest = words![name.clone(), " back from its separate page"];
         let mut description = ChangeDescription::of(Clause::act("take", rest));
@@ -33,22 +33,22 @@ pub(super) fn of_link(page: &PageContext, link: &SetLink) -> ChangeDescription {
 }
 
 pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeDescription {
-    let name = name(&change.page.name, &Owner::apex());
-    let person = |key: RawKey| SentencePart::Person(key_text(key));
+    let name = domain_name_part(&change.page.name, &Owner::apex());
+    let person = |key: RawKey| SentencePart::Person(format_key(key));
     let is_open = effect.outlook.is_some();
     let mut description = match &effect.change {
         RosterChange::Add(new) => {
             let power = match new.power {
                 1 => String::new(),
-                power => format!(", with a vote power of {}", number(power as usize)),
+                power => format!(", with a vote power of {}", format_number(power as usize)),
             };
             let rest = words![person(new.key), " to ", name, power];
             let mut description = ChangeDescription::of(Clause::act("admit", rest));
             if is_open {
                 description.note(words![
                     "Anyone can choose any name. If in doubt, ask whether ",
-                    SentencePart::Possessive(key_text(new.key)),
-                    format!(" key begins with {}", key_stub(new.key))
+                    SentencePart::Possessive(format_key(new.key)),
+                    format!(" key begins with {}", abbreviate_key(new.key))
                 ]);
             }
             description
@@ -64,20 +64,20 @@ pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeD
             ChangeDescription::of(Clause::act("end", rest))
         }
         RosterChange::SetPower(new) => {
-            let old = effect.old_power.map(|old| format!(" from {}", number(old as usize)));
-            let whose = SentencePart::Possessive(key_text(new.key));
-            let to = format!(" to {}", number(new.power as usize));
+            let old = effect.old_power.map(|old| format!(" from {}", format_number(old as usize)));
+            let whose = SentencePart::Possessive(format_key(new.key));
+            let to = format!(" to {}", format_number(new.power as usize));
             let rest = words![whose, " vote power", old.unwrap_or_default(), to];
             ChangeDescription::of(Clause::act("change", rest))
         }
         // The member's name now belongs to the new key.
         RosterChange::Replace(keys) if matches!(change.tense, ChangeTense::Done) => {
-            let member = SentencePart::Possessive(key_text(keys.new));
+            let member = SentencePart::Possessive(format_key(keys.new));
             ChangeDescription::of(Clause::act("replace", words![member, " key"]))
         }
         RosterChange::Replace(keys) => {
-            let old = SentencePart::Possessive(key_text(keys.old));
-            let new = key_stub(keys.new);
+            let old = SentencePart::Possessive(format_key(keys.old));
+            let new = abbreviate_key(keys.new);
             let rest = words![old.clone(), format!(" key with the new key {new}")];
             let mut description = ChangeDescription::of(Clause::act("replace", rest));
             if is_open {
@@ -89,46 +89,46 @@ pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeD
             }
             description
         }
-        RosterChange::SetParameters(new) => rules(effect.old_parameters.as_ref(), new, name),
+        RosterChange::SetParameters(new) => describe_rule_changes(effect.old_parameters.as_ref(), new, name),
     };
     if let Some(outlook) = &effect.outlook {
         if let RosterChange::Remove(key) = &effect.change {
-            grants::note_lasting(key_text(*key), &outlook.lasting, &mut description);
+            grants::add_surviving_grants_note(format_key(*key), &outlook.lasting, &mut description);
             if outlook.has_skipped_page {
-                grants::note_skipped_page(key_text(*key), &mut description);
+                grants::add_skipped_page_note(format_key(*key), &mut description);
             }
         }
         if let Some(departure) = &outlook.departure {
-            crate::text::seats::note_departure(departure, &mut description);
+            crate::text::seats::add_departure_notes(departure, &mut description);
         }
-        note_outlook(outlook, &mut description);
+        add_forecast_notes(outlook, &mut description);
     }
     description
 }
 
 /// A request to join. `thresholds` is `None` if its author takes part already.
-pub(super) fn of_join(
+pub(super) fn describe_join_request(
     change: &ChangeDetails,
     thresholds: Option<&ThresholdChanges>,
     taken_name: Option<&str>,
 ) -> ChangeDescription {
-    let page = name(&change.page.name, &Owner::apex());
+    let page = domain_name_part(&change.page.name, &Owner::apex());
     let mut description = ChangeDescription::of(Clause::act("join", page.into()));
     if let Some(thresholds) = thresholds {
         description.note(format!(
             "Anyone can send a request under any name. This person's key begins with {}",
-            key_stub(change.author)
+            abbreviate_key(change.author)
         ));
         if let Some(name) = taken_name {
-            description.warn(second_member(name));
+            description.warn(warn_of_duplicate_name(name));
         }
-        note_thresholds(thresholds, &mut description);
+        add_threshold_notes(thresholds, &mut description);
     }
     description
 }
 
 /// The warning about a request to join under the name of a member.
-pub(crate) fn second_member(name: &str) -> String {
+pub(crate) fn warn_of_duplicate_name(name: &str) -> String {
     format!(
         "The club already has a member called {name}. Admit only another person. \
          A member who has lost a key should join again, and answer yes to “Is this you?”."
@@ -136,9 +136,9 @@ pub(crate) fn second_member(name: &str) -> String {
 }
 
 /// A request to take the place of a lost key.
-pub(super) fn of_rejoin(change: &ChangeDetails, lost: RawKey) -> ChangeDescription {
-    let whose = SentencePart::Possessive(key_text(lost));
-    let page = name(&change.page.name, &Owner::apex());
+pub(super) fn describe_rejoin_request(change: &ChangeDetails, lost: RawKey) -> ChangeDescription {
+    let whose = SentencePart::Possessive(format_key(lost));
+    let page = domain_name_part(&change.page.name, &Owner::apex());
     let mut description =
         ChangeDescription::of(Clause::act("replace", words![whose.clone(), " lost key in ", page]));
     description.warn(words![
@@ -146,13 +146,13 @@ pub(super) fn of_rejoin(change: &ChangeDetails, lost: RawKey) -> ChangeDescripti
         whose,
         format!(
             " vote, and anyone can send this request. Check in person or by phone that the new key begins with {}",
-            key_stub(change.author)
+            abbreviate_key(change.author)
         )
     ]);
     description
 }
 
-pub(super) fn note_outlook(outlook: &RosterForecast, description: &mut ChangeDescription) {
+pub(super) fn add_forecast_notes(outlook: &RosterForecast, description: &mut ChangeDescription) {
     if outlook.is_held_back {
         description.note(
             "This waits until earlier newcomers have finished joining, and then continues by itself.",
@@ -161,26 +161,26 @@ pub(super) fn note_outlook(outlook: &RosterForecast, description: &mut ChangeDes
     if outlook.earlier > 0 {
         description.note(format!(
             "This takes effect only after {} of members.",
-            count(outlook.earlier, "earlier change")
+            format_number_with_noun(outlook.earlier, "earlier change")
         ));
     }
     if let Some(founder) = outlook.founder {
-        let founder = SentencePart::Possessive(key_text(founder));
+        let founder = SentencePart::Possessive(format_key(founder));
         description.note(words!["Until the founding ends, only ", founder, " vote decides."]);
     }
     if let Some((key, share)) = outlook.share {
         let share = format!(" vote then has {} of all vote power.", percent(share));
-        description.note(words![SentencePart::Possessive(key_text(key)), share]);
+        description.note(words![SentencePart::Possessive(format_key(key)), share]);
     }
-    note_thresholds(&outlook.thresholds, description);
+    add_threshold_notes(&outlook.thresholds, description);
 }
 
-fn note_thresholds(thresholds: &ThresholdChanges, description: &mut ChangeDescription) {
+fn add_threshold_notes(thresholds: &ThresholdChanges, description: &mut ChangeDescription) {
     for (threshold, what) in thresholds.iter().zip(["names", "members or rules"]) {
         let Some((old, new)) = threshold else { continue };
         if old != new {
-            let old = votes(old);
-            let new = votes(new);
+            let old = format_vote_threshold(old);
+            let new = format_vote_threshold(new);
             description.note(format!("A change of {what} then needs {new} votes (now {old})."));
         }
         if new.least == 1 && old.least > 1 {
@@ -190,16 +190,16 @@ fn note_thresholds(thresholds: &ThresholdChanges, description: &mut ChangeDescri
 }
 
 /// "2 of 5", or "2 to 4 of 5" with unequal power.
-fn votes(&VoteThreshold { least, most, participants }: &VoteThreshold) -> String {
-    let range = if least == most { String::new() } else { format!(" to {}", number(most)) };
-    format!("{}{range} of {}", number(least), number(participants))
+fn format_vote_threshold(&VoteThreshold { least, most, participants }: &VoteThreshold) -> String {
+    let range = if least == most { String::new() } else { format!(" to {}", format_number(most)) };
+    format!("{}{range} of {}", format_number(least), format_number(participants))
 }
 
 /// A clause for each rule that changes. Without the previous rules, for every rule.
-fn rules(old: Option<&Parameters>, new: &Parameters, page: SentencePart) -> ChangeDescription {
-    let old = old.map(rule_texts);
+fn describe_rule_changes(old: Option<&Parameters>, new: &Parameters, page: SentencePart) -> ChangeDescription {
+    let old = old.map(format_rules);
     let mut description = ChangeDescription::default();
-    for (n, (rule, value)) in rule_texts(new).into_iter().enumerate() {
+    for (n, (rule, value)) in format_rules(new).into_iter().enumerate() {
         description.clauses.extend(match old.as_ref().map(|old| &old[n].1) {
             Some(old) if *old == value => None,
             Some(old) => {
@@ -224,7 +224,7 @@ fn rules(old: Option<&Parameters>, new: &Parameters, page: SentencePart) -> Chan
     description
 }
 
-fn rule_texts(parameters: &Parameters) -> [(&'static str, String); 6] {
+fn format_rules(parameters: &Parameters) -> [(&'static str, String); 6] {
     let Parameters {
         track1_bp,
         track2_bp,
@@ -236,9 +236,9 @@ fn rule_texts(parameters: &Parameters) -> [(&'static str, String); 6] {
     [
         ("the share of votes for a change of names", percent(*track1_bp)),
         ("the share of votes for a change of members or rules", percent(*track2_bp)),
-        ("the minimum number of people who must agree", number(*min_voters as usize)),
-        ("the time until changes become final", exactly(*seal_interval)),
-        ("the cache time of changes that are not final", exactly(*soft_ttl_max)),
-        ("the limit of open proposals for each member", number(*open_operations_max as usize)),
+        ("the minimum number of people who must agree", format_number(*min_voters as usize)),
+        ("the time until changes become final", format_exact_duration(*seal_interval)),
+        ("the cache time of changes that are not final", format_exact_duration(*soft_ttl_max)),
+        ("the limit of open proposals for each member", format_number(*open_operations_max as usize)),
     ]
 }

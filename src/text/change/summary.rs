@@ -6,15 +6,15 @@ use crate::{
     api::change::OperationSubject,
     governance::operation::RosterChange,
     key::{PublicKey, RawKey},
-    text::people::People,
+    text::people::DisplayNames,
 };
 
 impl OperationSubject {
     /// The summary with the names of people. The audit log hashes the summary without names, so the words must not change.
-    pub fn named(&self, people: &People) -> String {
+    pub fn named(&self, people: &DisplayNames) -> String {
         let name = |key: RawKey| {
             PublicKey::admit(key)
-                .map_or_else(|refusal| refusal.to_string(), |key| people.brief(&key))
+                .map_or_else(|refusal| refusal.to_string(), |key| people.brief_name(&key))
         };
         match self {
             OperationSubject::Entry { owner, is_deletion: true, .. } => format!("delete {owner}"),
@@ -48,6 +48,6 @@ impl OperationSubject {
 
 impl fmt::Display for OperationSubject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.named(&People::unnamed()))
+        f.write_str(&self.named(&DisplayNames::unnamed()))
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     page::genesis::Parameters,
-    text::{people::People, shell_word::typed},
+    text::{people::DisplayNames, shell_word::shell_quote},
 };
 
 impl AppliedChanges {
@@ -23,13 +23,13 @@ impl AppliedChanges {
     }
 
     /// For each operation that a change of names cannot undo, a sentence with the command that undoes it.
-    pub fn obstacles(&self, people: &People) -> Vec<String> {
+    pub fn obstacles(&self, people: &DisplayNames) -> Vec<String> {
         let sentence = |(id, why): &(Id, IrreversibleReason)| match why {
             IrreversibleReason::NotNames(subject, previous) => format!(
                 "{} ({}) cannot be undone by a name change\nRun {}",
                 id.short(),
                 subject.named(people),
-                command(&typed(&self.page), subject, previous)
+                format_undo_command(&shell_quote(&self.page), subject, previous)
             ),
             IrreversibleReason::RecordsNotStored(owner) => {
                 let page = self.page.clone();
@@ -42,7 +42,7 @@ impl AppliedChanges {
 }
 
 /// The command that undoes a change of participants, parameters or a subpage's owner.
-fn command(page: &str, subject: &OperationSubject, previous: &PreviousValues) -> String {
+fn format_undo_command(page: &str, subject: &OperationSubject, previous: &PreviousValues) -> String {
     let word = |key: RawKey| PublicKey::admit(key).map_or(String::new(), |key| key.to_string());
     let with_power = |key: RawKey| {
         let power = previous.power.map_or_else(|| "POWER".to_owned(), |power| power.to_string());
@@ -52,12 +52,12 @@ fn command(page: &str, subject: &OperationSubject, previous: &PreviousValues) ->
     let change = match subject {
         // `propose revert` undoes every other change of an entry.
         OperationSubject::Entry { owner, .. } => {
-            return format!("`djdns propose {page} unlink {}`", typed(owner));
+            return format!("`djdns propose {page} unlink {}`", shell_quote(owner));
         }
         OperationSubject::Link { owner, page: new } => {
             let old = previous.link.map_or_else(|| "PAGE-ID".to_owned(), |old| old.to_string());
             let verb = if new.is_none() { "link" } else { "relink" };
-            return format!("`djdns propose {page} {verb} {} {old}`", typed(owner));
+            return format!("`djdns propose {page} {verb} {} {old}`", shell_quote(owner));
         }
         OperationSubject::Roster(change) => &**change,
     };
@@ -107,7 +107,7 @@ mod tests {
                 PreviousValues { link: None, power: Some(3), parameters: Some(Parameters::default()) };
             let previous = if is_known { known } else { PreviousValues::default() };
             assert_eq!(
-                command("ct.", &subject, &previous),
+                format_undo_command("ct.", &subject, &previous),
                 format!("`djdns propose ct. {expect}`")
             );
         };

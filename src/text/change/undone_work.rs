@@ -1,6 +1,6 @@
 //! Names the work of other people that a proposal undoes.
 
-use super::{name, quoted};
+use super::{domain_name_part, quote_user_text};
 use crate::{
     api::{
         change::UndoneWork,
@@ -10,8 +10,8 @@ use crate::{
     limits::{REVIEW_PEOPLE_MAX, REVIEW_VALUES_MAX},
     page::name::Name,
     text::{
-        sentence::{count, words},
-        shell_word::typed_page,
+        sentence::{format_number_with_noun, words},
+        shell_word::quote_page_name,
     },
     util::{plural::agree, sort::Order as _},
 };
@@ -20,7 +20,7 @@ use crate::{
 const HEADLINE_PEOPLE_MAX: usize = 2;
 
 /// "ben and cleo".
-pub(crate) fn people(undone: &[UndoneWork]) -> RichText {
+pub(crate) fn format_authors(undone: &[UndoneWork]) -> RichText {
     let authors = authors(undone);
     let named = authors.iter().take(HEADLINE_PEOPLE_MAX);
     let named = named.map(|key| RichText::from(SentencePart::Person(key.to_string())));
@@ -38,7 +38,7 @@ fn authors(undone: &[UndoneWork]) -> Vec<PublicKey> {
 }
 
 /// "ben's changes of www.ourclub and wiki.ourclub", for each author.
-pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<RichText> {
+pub(crate) fn describe_by_author(page: &Name, undone: &[UndoneWork]) -> Vec<RichText> {
     let authors = authors(undone);
 
     let mut texts = Vec::new();
@@ -47,7 +47,7 @@ pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<RichText> {
             undone.iter().filter(|work| work.author == *author).collect();
         own.order_by_key(|work| work.owner.to_string());
 
-        let places = own.iter().take(REVIEW_VALUES_MAX).map(|work| place(page, work));
+        let places = own.iter().take(REVIEW_VALUES_MAX).map(|work| describe_name_or_files(page, work));
         texts.push(words![
             SentencePart::Possessive(author.to_string()),
             agree(own.len(), " change of ", " changes of "),
@@ -55,29 +55,29 @@ pub(crate) fn by_author(page: &Name, undone: &[UndoneWork]) -> Vec<RichText> {
         ]);
     }
     if authors.len() > REVIEW_PEOPLE_MAX {
-        let more = count(authors.len() - REVIEW_PEOPLE_MAX, "more member");
+        let more = format_number_with_noun(authors.len() - REVIEW_PEOPLE_MAX, "more member");
         texts.push(words!["the changes of ", more]);
     }
     texts
 }
 
 /// What the author of a zone file can do about undone work.
-pub(crate) fn file_remedy(page: &str) -> String {
+pub(crate) fn zone_file_remedy(page: &str) -> String {
     format!(
         "If the file is an older copy, add that work to it. `djdns page export {}` prints the served records",
-        typed_page(page)
+        quote_page_name(page)
     )
 }
 
 /// The name, or the files of its site.
-fn place(page: &Name, work: &UndoneWork) -> RichText {
-    let name = name(page, &work.owner);
+fn describe_name_or_files(page: &Name, work: &UndoneWork) -> RichText {
+    let name = domain_name_part(page, &work.owner);
     if work.files.is_empty() {
         return name.into();
     }
 
     let files = RichText::list(
-        work.files.iter().map(|path| quoted(&format!("/{path}"))),
+        work.files.iter().map(|path| quote_user_text(&format!("/{path}"))),
         work.more_files,
         "and",
     );

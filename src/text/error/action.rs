@@ -14,17 +14,17 @@ use crate::{
     page::{entry::EntryRefusal, name::Name},
     text::{
         self,
-        shell_word::{typed, typed_name, typed_page},
+        shell_word::{shell_quote, quote_full_name, quote_page_name},
     },
     util::plural::{counted, percent},
 };
 
 /// How other processes name the holder of a lock.
-pub(crate) const WATCHER: &str = "djdns watch";
-pub(crate) const UNINSTALLER: &str = "djdns uninstall";
+pub(crate) const WATCHER_LOCK_HOLDER: &str = "djdns watch";
+pub(crate) const UNINSTALLER_LOCK_HOLDER: &str = "djdns uninstall";
 
-const JOIN_AGAIN: &str = "Run `djdns join` again to send a new request";
-const OVERWRITES: &str = "nothing was proposed, because later changes touched the same records";
+const JOIN_AGAIN_HINT: &str = "Run `djdns join` again to send a new request";
+const REVERT_CONFLICT_MESSAGE: &str = "nothing was proposed, because later changes touched the same records";
 
 impl Display for ActionError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -57,11 +57,11 @@ impl Display for ActionError {
                 "you have no permission to use the system service, which is this machine's djdns\n\
                  Only the group `djdns` may use it. Run `sudo usermod -aG djdns {}`, and log in again\n\
                  Or start a separate node of your own: `djdns serve --background`",
-                user.as_ref().map_or_else(|| "$USER".to_owned(), typed)
+                user.as_ref().map_or_else(|| "$USER".to_owned(), shell_quote)
             ),
             ServiceFilesDenied { own_dir } => {
                 let own = own_dir.as_ref().map(|dir| {
-                    format!("\nFor a separate node of your own, add `--data-dir {}`", typed(dir.display()))
+                    format!("\nFor a separate node of your own, add `--data-dir {}`", shell_quote(dir.display()))
                 });
                 format!(
                     "you have no permission for the files of the system service, which this command needs\n\
@@ -123,7 +123,7 @@ impl Display for ActionError {
                 [key] => format!(
                     "{key} calls itself `{person}`\n\
                      If that is the person you mean, confirm it once: `djdns key name {} {key}`",
-                    typed(person)
+                    shell_quote(person)
                 ),
                 _ => format!(
                     "{} participants call themselves `{person}`: {}\n\
@@ -131,7 +131,7 @@ impl Display for ActionError {
                      Then confirm it once: `djdns key name {} KEY`",
                     keys.len(),
                     keys.join(", "),
-                    typed(person)
+                    shell_quote(person)
                 ),
             },
             PersonNameTaken { person, key } => format!(
@@ -147,14 +147,14 @@ impl Display for ActionError {
                  A second vote for you can fork the page\n\
                  Try again after that change, or run `djdns host {0} --old-node-lost` if that \
                  node never runs again",
-                typed(name)
+                shell_quote(name)
             ),
             LostKeyNeeded { page, lost } => format!(
                 "{0} cannot replace your key, because that needs the vote of the lost key too\n\
                  Look for your recovery code, or for a backup of your key\n\
                  Otherwise another member renews the club with its names, and invites you again: \
                  `djdns page renew {0} --without {1}`",
-                typed_page(page),
+                quote_page_name(page),
                 lost.stub().trim_end_matches('…')
             ),
 
@@ -165,29 +165,29 @@ impl Display for ActionError {
             NoFriendAdmitted { page } => format!(
                 "no friend is admitted yet, so the founding cannot end\n\
                  `djdns admit {}` shows who has requested to join",
-                typed_page(page)
+                quote_page_name(page)
             ),
             NotFounding { page } => {
-                format!("{} is not being founded, so --done has no effect", typed_page(page))
+                format!("{} is not being founded, so --done has no effect", quote_page_name(page))
             }
             NotFounder { page } => format!(
                 "{} is being founded, and only its founder can admit people now",
-                typed_page(page)
+                quote_page_name(page)
             ),
             FoundingAlreadyEnding { page } => format!(
                 "the founding of {} is already ending\n\
                  `djdns status` shows what it waits for. If you are removing a friend, try again once that is final",
-                typed_page(page)
+                quote_page_name(page)
             ),
             FoundingTakesNoFriends { page } => format!(
                 "the founding of {} is ending, so no more friends can be admitted now\n\
                  Try again once it has ended, which often takes a minute. `djdns status` shows what it waits for",
-                typed_page(page)
+                quote_page_name(page)
             ),
             TooFewPlaces { page, applicants, places } => format!(
                 "{1} to join {0}, but it has {2} left\n\
                  Anyone who has the invitation can send a request. Name the people that you know: `djdns admit {0} NAME…`",
-                typed_page(page),
+                quote_page_name(page),
                 counted(*applicants, "request"),
                 counted(*places, "place")
             ),
@@ -198,26 +198,26 @@ impl Display for ActionError {
             InvitationWithoutHost { page } => format!(
                 "no node hosts {page}, so requests to join would reach no participant\n\
                  A participant has to run `djdns host {}` first",
-                typed(page)
+                shell_quote(page)
             ),
             PageIdAsInvitation { page, id } => format!(
                 "this is not an invitation, but a page id. To trust that page: `djdns page join {} {id}`",
-                typed(page.as_deref().unwrap_or("NAME"))
+                shell_quote(page.as_deref().unwrap_or("NAME"))
             ),
             BeaconAsInvitation { code } => format!(
                 "this is not an invitation, but the beacon of a node. To connect to it: `djdns connect {code}`"
             ),
             JoinRequestExpired { page } => {
-                format!("your request to join {page} has expired\n{JOIN_AGAIN}")
+                format!("your request to join {page} has expired\n{JOIN_AGAIN_HINT}")
             }
             AdmissionFailed { page } => {
-                format!("the proposal to admit you to {page} has failed\n{JOIN_AGAIN}")
+                format!("the proposal to admit you to {page} has failed\n{JOIN_AGAIN_HINT}")
             }
             OnlyParticipant { name, page } => format!(
                 "you are the only participant of {name}, so you cannot leave\n\
                  A page without participants could never change\n\
                  Add another participant first, or remove the page from this machine with `djdns page forget {} --yes`",
-                typed(page)
+                shell_quote(page)
             ),
 
             UnknownPagePrefix { digits } => format!(
@@ -227,38 +227,38 @@ impl Display for ActionError {
             OtherPageInBundle { page, name, id } => format!(
                 "the bundle has the page {name} ({id}), not `{page}`\n\
                  To import it, run `djdns page import {} FILE`",
-                typed(name)
+                shell_quote(name)
             ),
             LostKeyNotParticipant { page, key } => format!(
                 "{key} is not a participant of {page}\n`djdns page participants {}` lists all participants",
-                typed(page)
+                shell_quote(page)
             ),
             RenewalWithoutParticipants { page } => format!(
                 "no participant would be left\n\
                  To found a page with new participants, run `djdns page create {}`",
-                typed(page)
+                shell_quote(page)
             ),
             RenewalNotNeeded { page, lost } => format!(
                 "the page needs no renewal: the other participants have enough votes to remove the lost keys\n\
                  The page then keeps its id. Run `djdns propose {} participant remove {lost}`",
-                typed(page)
+                shell_quote(page)
             ),
             NotClaimed { name } => format!(
                 "this machine has not claimed {name}\n`djdns name list` shows the claimed names\n{}",
-                release_elsewhere(name)
+                suggest_releasing_name(name)
             ),
             ClaimBelowDemonstration { name } => format!(
                 "{name} is not below a page that could grant it\nClaim a name such as `home.ourclub`. {}",
-                claim_page(name)
+                suggest_claiming_page(name)
             ),
             ClaimWithoutParent { name, cause } => format!(
                 "{cause}\nOnly a name directly below a page can be claimed. {}",
-                claim_page(name)
+                suggest_claiming_page(name)
             ),
 
             InvalidEntry { name, owner, cause: cause @ EntryRefusal::CnameNotAlone } => format!(
                 "invalid entry at `{owner}`: {cause}\n\
-                 First delete the other records: `djdns delete {}`", typed_name(owner, name)
+                 First delete the other records: `djdns delete {}`", quote_full_name(owner, name)
             ),
             InvalidEntry { owner, cause, .. } => format!("invalid entry at `{owner}`: {cause}"),
             ZoneFileRelinks { owner } => format!(
@@ -276,10 +276,10 @@ impl Display for ActionError {
             NotAnAcceptance { code } => format!(
                 "`{code}` is not an acceptance code: expected accept:… from `djdns page accept`"
             ),
-            RevertOverwrites { newest: None, .. } => OVERWRITES.into(),
+            RevertOverwrites { newest: None, .. } => REVERT_CONFLICT_MESSAGE.into(),
             RevertOverwrites { page, newest: Some(newest) } => format!(
-                "{OVERWRITES}\nTo undo the later changes first, run `djdns propose {} revert {newest}`",
-                typed(page)
+                "{REVERT_CONFLICT_MESSAGE}\nTo undo the later changes first, run `djdns propose {} revert {newest}`",
+                shell_quote(page)
             ),
             SeveralClubs { pages } => format!(
                 "you are in several clubs: {0}\n\
@@ -302,12 +302,12 @@ impl Display for ActionError {
             ),
             PetitionDecided { page, state, open_proposal } => {
                 let vote = open_proposal.map(|id| {
-                    format!(". To vote on it: `djdns vote {} {}`", typed(page), id.short())
+                    format!(". To vote on it: `djdns vote {} {}`", shell_quote(page), id.short())
                 });
                 format!("the request is already {}{}", state.as_str(), vote.unwrap_or_default())
             }
             VoteOnPetition { page, petition, state, proposal, proposal_state } => {
-                let page = typed(page);
+                let page = shell_quote(page);
                 let petition = petition.short();
                 let rest = match (proposal.map(|id| id.short()), *proposal_state) {
                     (None, _) if *state == PetitionState::Waiting => format!(
@@ -321,7 +321,7 @@ impl Display for ActionError {
                     {
                         format!(
                             "proposed as operation {id}, which is {}",
-                            text::proposal::state(state)
+                            text::proposal::state_label(state)
                         )
                     }
                     (Some(id), Some(_)) => format!(
@@ -335,38 +335,38 @@ impl Display for ActionError {
 }
 
 /// How to free a name that another machine has claimed.
-fn release_elsewhere(name: &Name) -> String {
+fn suggest_releasing_name(name: &Name) -> String {
     let there = "If another machine has claimed it, release it there";
     if let Some(parent) = name.parent().filter(|parent| !parent.is_root())
         && let Ok(label) = name.relative_to(&parent)
     {
         return format!(
             "{there}. If that machine is lost, participants can free the name with `djdns propose {} unlink {}`",
-            typed_page(&parent),
-            typed(&label)
+            quote_page_name(&parent),
+            shell_quote(&label)
         );
     }
     there.to_owned()
 }
 
-fn claim_page(name: &Name) -> String {
-    format!("For a page of your own: `djdns name claim --page {}`", typed_page(name))
+fn suggest_claiming_page(name: &Name) -> String {
+    format!("For a page of your own: `djdns name claim --page {}`", quote_page_name(name))
 }
 
 /// How to copy a page before it is deleted.
-pub(crate) fn keep_a_copy(page: &str) -> String {
-    format!("Keep a copy with `djdns page export {} --format bundle -o FILE`", typed(page))
+pub(crate) fn suggest_exporting_copy(page: &str) -> String {
+    format!("Keep a copy with `djdns page export {} --format bundle -o FILE`", shell_quote(page))
 }
 
 /// The command with which a participant chooses a node: here with the key `own`, or else on the participant's machine.
 pub(crate) fn host_command(page: &str, own: Option<&str>, node: &str) -> String {
     let option = own.map_or_else(|| format!("--node {node}"), |own| format!("--as {own}"));
-    format!("djdns host {} {option}", typed(page))
+    format!("djdns host {} {option}", shell_quote(page))
 }
 
 impl Display for SlotIncreaseProposal {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let page = typed(&self.page);
+        let page = shell_quote(&self.page);
         let slots = self.slots;
         let needed = percent(self.needed_bp);
         write!(
@@ -382,7 +382,7 @@ impl Display for ExhaustedSlots {
         let states: Vec<String> =
             occupied.iter().map(|(state, count)| format!("{count} {state}")).collect();
         let states = states.join(", ");
-        let page = typed(&more.page);
+        let page = shell_quote(&more.page);
         let all = if *reserved == 0 { "all".into() } else { format!("all but {reserved}") };
         writeln!(
             f,

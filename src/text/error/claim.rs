@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     api::error::claim::ClaimError,
     limits::NAME_KEYS_MAX,
-    text::shell_word::{typed, typed_name, typed_page},
+    text::shell_word::{shell_quote, quote_full_name, quote_page_name},
 };
 
 impl Display for ClaimError {
@@ -16,7 +16,7 @@ impl Display for ClaimError {
                 f,
                 "this machine has not claimed {name}\n\
                  `djdns name list` shows the claimed names. To claim it: `djdns name claim {}`",
-                typed_page(name)
+                quote_page_name(name)
             ),
             NotFollowed { name } => write!(
                 f,
@@ -25,7 +25,7 @@ impl Display for ClaimError {
             StillClaimed { name } => write!(
                 f,
                 "this machine has claimed {0}\nRun `djdns name release {0}` first",
-                typed_page(name)
+                quote_page_name(name)
             ),
             TooMany => write!(
                 f,
@@ -37,13 +37,13 @@ impl Display for ClaimError {
                 "{name} comes from another page, which a new page would hide on this machine\n\
                  `djdns explain {}` shows that page. Claim the name by a vote, without `--page`\n\
                  If you no longer need that page, remove it with `djdns page forget`",
-                typed_page(name)
+                quote_page_name(name)
             ),
             HidesNames { name, parent } => write!(
                 f,
                 "{0} has names below {name}, which the claim would hide\n\
                  Delete them first. `djdns page export {0}` lists all names",
-                typed_page(parent)
+                quote_page_name(parent)
             ),
             Taken { name, parent, owner, subpage } => write!(
                 f,
@@ -51,14 +51,14 @@ impl Display for ClaimError {
                  Choose another name. Participants can free this name with `djdns propose {} unlink {}`\n\
                  The name is free once that change is final",
                 subpage.short(),
-                typed_page(parent),
-                typed(owner)
+                quote_page_name(parent),
+                shell_quote(owner)
             ),
             RecordsCannotMove { name, parent, owner, cause } => write!(
                 f,
                 "the records of {name} cannot move into a page of their own\n{cause}\n\
                  Delete them first: `djdns delete {}`",
-                typed_name(owner, parent)
+                quote_full_name(owner, parent)
             ),
         }
     }

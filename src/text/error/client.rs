@@ -8,10 +8,10 @@ use std::{
 use crate::{
     api::{error::client::ClientError, files::SERVICE_DATA_DIR, request::UnexpectedAnswer},
     os::systemd,
-    text::problem::RESTART,
+    text::problem::RESTART_COMMAND,
 };
 
-pub(crate) const OLDER_DAEMON: &str = concat!(
+pub(crate) const OLDER_DAEMON_MESSAGE: &str = concat!(
     "the daemon runs an older version of djdns than this command, which is ",
     env!("CARGO_PKG_VERSION")
 );
@@ -33,7 +33,7 @@ impl Display for ClientError {
             NoDaemon { data_dir } => {
                 format!("no daemon runs for {}. Start it with `djdns serve`", data_dir.display())
             }
-            OlderDaemon => format!("{OLDER_DAEMON}\nTo restart it with this version: `{RESTART}`"),
+            OlderDaemon => format!("{OLDER_DAEMON_MESSAGE}\nTo restart it with this version: `{RESTART_COMMAND}`"),
             UnexpectedResponse => UnexpectedAnswer.to_string(),
             PassphraseRequired { key } => format!("the key `{key}` needs a passphrase"),
             NameInUse { name } => format!(
@@ -61,7 +61,7 @@ impl Display for ClientError {
                 keys.join(", ")
             ),
             Unchanged { name } => format!("`{name}` already has exactly these records"),
-            NoKey { name, is_elsewhere } => no_key(name.as_deref(), *is_elsewhere),
+            NoKey { name, is_elsewhere } => describe_missing_key(name.as_deref(), *is_elsewhere),
             RootRequired => "only root can change this machine's settings".into(),
             Cancelled => "the output was closed".into(),
             WrongPassphrase { path } => format!("{}: {WRONG_PASSPHRASE}", path.display()),
@@ -75,7 +75,7 @@ impl Display for ClientError {
     }
 }
 
-fn no_key(name: Option<&str>, is_elsewhere: bool) -> String {
+fn describe_missing_key(name: Option<&str>, is_elsewhere: bool) -> String {
     let problem = match name {
         Some(name) => format!("you have no key `{name}`. See `djdns key list`"),
         None => "you have no identity key".to_owned(),

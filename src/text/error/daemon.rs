@@ -40,12 +40,12 @@ impl Display for HandlerPanicked {
 }
 
 /// The warning at the start of a daemon whose root page is the demonstration.
-pub(crate) const DEMONSTRATION_ROOT: &str = "\
+pub(crate) const DEMO_ROOT_WARNING: &str = "\
     The root page is the public demonstration. Its keys are public and everyone can vote,\n\
     so do not rely on its names. `djdns page join . PAGE-ID` chooses another root page.";
 
 /// Why a daemon stops by itself.
-pub(crate) fn data_dir_replaced(dir: &std::path::Path) -> String {
+pub(crate) fn describe_replaced_data_dir(dir: &std::path::Path) -> String {
     format!(
         "the daemon has stopped, because its data directory is gone\n\
          {} is missing or another directory now, as when a disk is mounted or unmounted there\n\

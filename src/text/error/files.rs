@@ -11,19 +11,19 @@ use crate::{
     },
     text::{
         advice::{Advice, advice, display_advice},
-        hooks::{Consequences, TextHooks},
+        hooks::{FileLossConsequences, TextHooks},
     },
 };
 
 /// The consequence of a lost file. The test below checks that every file has a sentence.
-pub(crate) fn consequence(file: &Declared) -> &'static str {
-    let mut rows = CONSEQUENCES.iter().chain(Features::LOSSES.iter().copied().flatten());
+pub(crate) fn describe_file_loss(file: &Declared) -> &'static str {
+    let mut rows = FILE_LOSS_CONSEQUENCES.iter().chain(Features::FILE_LOSS_CONSEQUENCES.iter().copied().flatten());
     let row = rows.find(|(names, _)| names.contains(&file.name));
     row.map_or("", |(_, consequence)| consequence)
 }
 
 #[rustfmt::skip]
-const CONSEQUENCES: Consequences = &[
+const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["node.key"], "This node signs no seals with its earlier key. If it has a new key, participants run `djdns host PAGE --old-node-lost`"),
     (&["name-keys"], "Claimed names keep their last records, and cannot be changed. Without their keys, the participants unlink them and you claim them again"),
     (&["dns-key.pem"], "DoT, DoH and DoQ use another key, so clients have to trust a new certificate"),
@@ -97,7 +97,7 @@ impl LostFile {
         advice!(
             "{}", self.title();
             "{}\n{}Take the file from a backup{backup}: `djdns repair --from BACKUP`. Or go on without it: `djdns repair --reset {}`",
-            consequence(self.file), if is_unreadable { give } else { "" }, self.file.name
+            describe_file_loss(self.file), if is_unreadable { give } else { "" }, self.file.name
         )
     }
 }
@@ -114,7 +114,7 @@ impl FileNotice {
                 let fact = advice!("the file `{name}` {loss}, and is made again");
                 match Declared::of(name) {
                     Some(file) => {
-                        fact.because(advice!(": it held {}", file.holds; "{}", consequence(file)))
+                        fact.because(advice!(": it held {}", file.holds; "{}", describe_file_loss(file)))
                     }
                     None => fact,
                 }
@@ -160,7 +160,7 @@ mod tests {
             "| file | class | in backups | holds | if it is lost |\n|---|---|---|---|---|\n";
         let mut table = HEAD.to_owned();
         for file @ Declared { name, class, saved, holds, .. } in Declared::all() {
-            let lost = consequence(file);
+            let lost = describe_file_loss(file);
             assert!(!lost.is_empty(), "{name} has no consequence");
             let class = format!("{class:?}").to_lowercase();
             let saved = match saved {

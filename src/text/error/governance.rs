@@ -10,15 +10,15 @@ use crate::{
     },
     limits::*,
     sync::outbox::OutboxRefusal,
-    text::people::{Describe, People, display_unnamed},
+    text::people::{DisplayWithNames, DisplayNames, display_unnamed},
 };
 
 impl SubmitError {
-    pub(crate) fn failure(&self, people: &People) -> Failure {
+    pub(crate) fn to_failure(&self, people: &DisplayNames) -> Failure {
         Failure::refused(match self {
-            SubmitError::Refused(refusal) => refusal.named(people),
+            SubmitError::Refused(refusal) => refusal.to_string_with_names(people),
             SubmitError::Faulty(fault) => {
-                format!("this proposed change can never take effect: {}", fault.named(people))
+                format!("this proposed change can never take effect: {}", fault.to_string_with_names(people))
             }
             SubmitError::SamePower(key, power) => {
                 format!("{} has the power {power} already", people.person(key))
@@ -27,10 +27,10 @@ impl SubmitError {
     }
 }
 
-impl Describe for Fault {
-    fn describe(&self, f: &mut Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for Fault {
+    fn fmt_with_names(&self, f: &mut Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         match self {
-            Fault::Roster(cause) => cause.describe(f, people),
+            Fault::Roster(cause) => cause.fmt_with_names(f, people),
             _ => self.fmt(f),
         }
     }
@@ -38,8 +38,8 @@ impl Describe for Fault {
 
 display_unnamed!(Refusal, RosterChangeRefusal);
 
-impl Describe for Refusal {
-    fn describe(&self, f: &mut Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for Refusal {
+    fn fmt_with_names(&self, f: &mut Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         use Refusal::*;
         match self {
             OtherPage(page) => write!(f, "the statement is for page {page}, not this one"),
@@ -57,7 +57,7 @@ impl Describe for Refusal {
             ),
             Closed(operation, outcome) => write!(f, "operation {operation} is closed: {outcome}"),
             Entry(cause) => write!(f, "invalid change: {cause}"),
-            Roster(cause) => write!(f, "invalid change: {}", cause.named(people)),
+            Roster(cause) => write!(f, "invalid change: {}", cause.to_string_with_names(people)),
             JoinedLater(key) => write!(
                 f,
                 "{} joined the page after the seal that the change is based on\nPropose the change again",
@@ -101,8 +101,8 @@ impl Describe for Refusal {
     }
 }
 
-impl Describe for RosterChangeRefusal {
-    fn describe(&self, f: &mut Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for RosterChangeRefusal {
+    fn fmt_with_names(&self, f: &mut Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         use RosterChangeRefusal::*;
         match self {
             TakesPart(key) => write!(f, "{} is already a participant", people.person(key)),

@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     api::error::increment::IncrementError,
     limits::INCREMENT_BYTES_MAX,
-    text::{page_title, shell_word::typed_page},
+    text::{display_page_name, shell_word::quote_page_name},
     util::plural::size,
 };
 
@@ -42,35 +42,35 @@ impl Display for IncrementError {
                 f,
                 "the file begins after height {since}, but this machine has {} only up to height {height}\n\
                  Nothing is imported. Ask for the file from `djdns page export {} --since {height} -o FILE`",
-                page_title(name),
-                typed_page(name)
+                display_page_name(name),
+                quote_page_name(name)
             ),
             OtherHistory { name } => write!(
                 f,
                 "the file has another history of {} than this machine\n\
                  The whole page shows where the two diverge. Ask for the file from `djdns page export {} --format bundle -o FILE`",
-                page_title(name),
-                typed_page(name)
+                display_page_name(name),
+                quote_page_name(name)
             ),
             NoSuchHeight { name, height } => write!(
                 f,
                 "this machine has {} only up to height {height}\n\
                  Give `--since {height}`, or the lower height that another machine has",
-                page_title(name)
+                display_page_name(name)
             ),
             HistoryMissing { name, lowest } => write!(
                 f,
                 "this machine has the seals of {} only after height {lowest}\n\
                  For a machine with a lower height, first write the whole page: `djdns page export {} --format bundle -o FILE`",
-                page_title(name),
-                typed_page(name)
+                display_page_name(name),
+                quote_page_name(name)
             ),
             TooLarge { name } => write!(
                 f,
                 "the changes after that height have more than {}\n\
                  First write the whole page with `djdns page export {} --format bundle -o FILE`, and then give a higher height",
                 size(INCREMENT_BYTES_MAX as u64),
-                typed_page(name)
+                quote_page_name(name)
             ),
             NotStored { is_disk_full: true } => write!(
                 f,

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::{
     api::{error::link::LinkError, links::LinkDefect},
-    text::{bare, shell_word::typed_page},
+    text::{display_domain, shell_word::quote_page_name},
 };
 
 impl fmt::Display for LinkError {
@@ -14,13 +14,13 @@ impl fmt::Display for LinkError {
             Defective { name, page, defect: LinkDefect::OtherName(actual) } => format!(
                 "the page {page} cannot be linked as {name}, because its name is {actual}\n\
                  A page keeps its name. `djdns found {} --zone FILE` founds a page that can be linked there",
-                typed_page(name)
+                quote_page_name(name)
             ),
             Defective { name, page, defect: LinkDefect::Demonstration } => format!(
                 "the page {} cannot be linked, because it is part of the demonstration\n\
                  Its keys are public, and no machine shares it. `djdns found {}` founds a real page",
                 page.short(),
-                typed_page(name)
+                quote_page_name(name)
             ),
             ChangeNotAlone => "the change of a link needs a request of its own, because it needs more votes\n\
                                Nothing was requested. Request the other changes separately".to_owned(),
@@ -32,13 +32,13 @@ impl fmt::Display for LinkError {
             NoParent { name } => format!(
                 "no link can be requested, because this machine trusts no page directly above {}\n\
                  Nothing was founded. First run `djdns join LINE --only-follow` with an invitation to that page",
-                bare(name)
+                display_domain(name)
             ),
             ParentUnavailable { name } => format!(
                 "no link can be requested, because a page above {} has not arrived\n\
                  Nothing was founded. `djdns explain {}` says why. Then run this command again",
-                bare(name),
-                typed_page(name)
+                display_domain(name),
+                quote_page_name(name)
             ),
         })
     }

@@ -5,8 +5,8 @@ use crate::{
     key::PublicKey,
     text::{
         advice::{Advice, advice},
-        bare,
-        shell_word::{typed, typed_page},
+        display_domain,
+        shell_word::{shell_quote, quote_page_name},
     },
     util::plural::agree,
 };
@@ -23,35 +23,35 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
     match note {
         HostedElsewhere { page } => advice!(
             "that node keeps the page's sites, requests and messages only if its operator chose the page";
-            "If the page is not joined there, run on that machine: `djdns page follow {} --announce`", typed(page)
+            "If the page is not joined there, run on that machine: `djdns page follow {} --announce`", shell_quote(page)
         ),
         NodeNotMet { page, node } => advice!(
             "this machine has had no contact with {} in the last hour", machine(node);
-            "Check the node key, and that the node has the page: `djdns page join {} …`", typed(page)
+            "Check the node key, and that the node has the page: `djdns page join {} …`", shell_quote(page)
         ),
         Handover { page, old, new } => advice!(
             "{} signs for you until the next final change", machine(old);
             "If that node is permanently lost and too few other nodes can sign, run \
-             `djdns host {} --node {new} --old-node-lost`", typed(page)
+             `djdns host {} --node {new} --old-node-lost`", shell_quote(page)
         ),
         Outlook { page, shares, quorum, step } => {
-            outlook(&typed_page(page), &shares.describe_as_members(*quorum), step).into()
+            describe_hosting_remedy(&quote_page_name(page), &shares.describe_as_members(*quorum), step).into()
         }
         DelegationOutlasts { name, shares, quorum } => advice!(
             "the delegation ends only with a final change after that time";
             "Changes of {0} become final once the machines of {1} have signed\n\
-             `djdns delegate {0} --back` ends it at any time", typed_page(name), shares.describe_as_members(*quorum)
+             `djdns delegate {0} --back` ends it at any time", quote_page_name(name), shares.describe_as_members(*quorum)
         ),
         DelegateLeft { name, delegate } => advice!(
             "{} has left {}, so your vote is not lent to them any more",
             person(delegate),
-            bare(name)
+            display_domain(name)
         ),
         AlreadyProposed { page, proposal, author, approval } => {
             let proposal = proposal.short();
             let vote = match approval {
                 DuplicateApproval::NotCast => {
-                    format!("To vote for it, run `djdns vote {} {proposal}`", typed(page))
+                    format!("To vote for it, run `djdns vote {} {proposal}`", shell_quote(page))
                 }
                 DuplicateApproval::Earlier => "You have approved it already".into(),
                 DuplicateApproval::Cast => "You approved that proposal instead".into(),
@@ -61,12 +61,12 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
         SubpageUnknown { id, name } => advice!(
             "the page {id} is not on this machine, so its name cannot be checked";
             "The link works only if the name is {name}\n\
-             To get the page, run `djdns page import {} FILE.bundle`", typed(name)
+             To get the page, run `djdns page import {} FILE.bundle`", shell_quote(name)
         ),
         ReleasedNameLinked { name, parent, label } => advice!(
             "{name} stays linked to its empty page until a participant runs `djdns propose {} unlink {}`",
-            typed_page(parent),
-            typed(label)
+            quote_page_name(parent),
+            shell_quote(label)
         ),
         NameNeverResolves { name } => {
             advice!(
@@ -84,18 +84,18 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
         NamesTakenOver { name, usage } => advice!(
             "{name} {}", usage.fact();
             "On this machine the page now replaces all {} below {name}\n\
-             To undo this, run `djdns page forget {} --untrust`", usage.names(), typed(name)
+             To undo this, run `djdns page forget {} --untrust`", usage.names(), shell_quote(name)
         ),
         NameserverWithoutAddress { page, server } => advice!(
             "the nameserver `{server}` is inside the page but has no address record";
             "Other nameservers will refuse the zone.\n\
-             Add an address: `djdns propose {} set {server} A ADDRESS`", typed(page)
+             Add an address: `djdns propose {} set {server} A ADDRESS`", shell_quote(page)
         ),
         RestoreUnchecked => advice!("it is unknown what does not work yet. Run `djdns status`"),
     }
 }
 
-fn outlook(page: &str, members: &str, step: &HostingRemedy) -> String {
+fn describe_hosting_remedy(page: &str, members: &str, step: &HostingRemedy) -> String {
     let so_far =
         |count: usize| format!("so far {count} {} chosen a machine", agree(count, "has", "have"));
     let signed = format!("once the machines of {members} have signed");

@@ -12,8 +12,8 @@ use crate::{
     },
     page::record::RecordType,
     text::{
-        people::{Describe, People, display_unnamed},
-        shell_word::{typed, typed_page},
+        people::{DisplayWithNames, DisplayNames, display_unnamed},
+        shell_word::{shell_quote, quote_page_name},
     },
 };
 
@@ -22,7 +22,7 @@ impl fmt::Display for OwnerError {
         use OwnerError::*;
         f.write_str(&match self {
             LeftOut { page, request, obstacle } => {
-                let page = typed(page);
+                let page = shell_quote(page);
                 let request = request.short();
                 let remedy = match &**obstacle {
                     RequestSkipReason::NoFreeSlot => "Approve it when your other proposals are final".into(),
@@ -37,17 +37,17 @@ impl fmt::Display for OwnerError {
                     ),
                     RequestSkipReason::Linked { name, .. } => format!(
                         "Use `relink` or `unlink`, which need more votes: `djdns propose {page} unlink {}`",
-                        typed(name)
+                        shell_quote(name)
                     ),
                     _ => format!("To refuse it: `djdns request refuse {request} --reason TEXT`"),
                 };
-                format!("the request {request} is not proposed: {}\n{remedy}", cause(obstacle))
+                format!("the request {request} is not proposed: {}\n{remedy}", describe_obstacle(obstacle))
             }
             JoinInBatch { page, request } => format!(
                 "the request {0} asks to join, and is proposed by itself: `djdns propose {1} --from-request {0}`\n\
                  `djdns admit {1} --all` admits many people with one vote",
                 request.short(),
-                typed(page)
+                shell_quote(page)
             ),
             NoSlotForOwner { name } => format!(
                 "nothing was proposed: this change also removes the owner of `{name}`, and you have only one free slot\n\
@@ -68,14 +68,14 @@ impl fmt::Display for OwnerError {
 
 display_unnamed!(OwnerNote);
 
-impl Describe for OwnerNote {
-    fn describe(&self, f: &mut fmt::Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for OwnerNote {
+    fn fmt_with_names(&self, f: &mut fmt::Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         use OwnerNote::*;
         f.write_str(&match self {
             NotFromOwner { request, owner } => format!(
                 "the request {} is not from the owner of the name, who is {}",
                 request.short(),
-                people.brief(owner)
+                people.brief_name(owner)
             ),
             Outdated { request } => format!(
                 "the request {} is not newer than the owner's last applied request",
@@ -83,32 +83,32 @@ impl Describe for OwnerNote {
             ),
             OwnerRemoved { name } => format!("this also removes the owner of `{name}`"),
             VoteCovers(OwnerRecordChange { name, after: Some(owner), .. }) => {
-                format!("your vote also covers that {} owns `{name}`", people.brief(owner))
+                format!("your vote also covers that {} owns `{name}`", people.brief_name(owner))
             }
             VoteCovers(OwnerRecordChange { name, .. }) => {
                 format!("your vote also covers that `{name}` loses its owner")
             }
             Approved { page, request, name } => format!(
                 "{}: approved the request {} for `{name}`, from its owner",
-                typed_page(page),
+                quote_page_name(page),
                 request.short()
             ),
             NeedsPerson { page, request, reason } => format!(
                 "{}: the request {} waits for a person: {}",
-                typed_page(page),
+                quote_page_name(page),
                 request.short(),
-                why(reason)
+                describe_manual_review_reason(reason)
             ),
             NoRequestsArrive { page } => format!(
                 "this machine does not host {0}, so requests from other machines do not arrive here\n\
                  To host it: `djdns host {0}`",
-                typed_page(page)
+                quote_page_name(page)
             ),
         })
     }
 }
 
-fn cause(obstacle: &RequestSkipReason) -> String {
+fn describe_obstacle(obstacle: &RequestSkipReason) -> String {
     match obstacle {
         RequestSkipReason::WritesOwner(name) => {
             format!("it writes the owner of `{name}`, and is not a handover by that owner")
@@ -137,7 +137,7 @@ fn cause(obstacle: &RequestSkipReason) -> String {
     }
 }
 
-fn why(reason: &ManualReviewReason) -> String {
+fn describe_manual_review_reason(reason: &ManualReviewReason) -> String {
     match reason {
         ManualReviewReason::Standing(AuthorRelation::HandsOver(_)) => "it hands a name over".into(),
         ManualReviewReason::Standing(AuthorRelation::GivesUp) => "it gives a name up".into(),
@@ -165,6 +165,6 @@ fn why(reason: &ManualReviewReason) -> String {
             format!("{OWNER_APPROVALS_MAX} requests of its owner were approved in the last hour")
         }
         ManualReviewReason::TotalRate => format!("{TOTAL_APPROVALS_MAX} requests were approved in the last hour"),
-        ManualReviewReason::Impossible(obstacle) => cause(obstacle),
+        ManualReviewReason::Impossible(obstacle) => describe_obstacle(obstacle),
     }
 }

@@ -9,10 +9,10 @@ use crate::{
     },
     id::Id,
     limits::{TREES_MAX, WISHES_MAX},
-    text::shell_word::{typed, typed_page},
+    text::shell_word::{shell_quote, quote_page_name},
 };
 
-const ROOT_IS_A_DOT: &str = "there is no page `root` here\n\
+const ROOT_NAME_HINT: &str = "there is no page `root` here\n\
                              The root page is written `.`, as in `djdns page show .`";
 
 /// Whether a word has the form of the id on a card.
@@ -24,8 +24,8 @@ impl Display for PageError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         use PageError::*;
         match self {
-            Unknown { selector } if selector == "root" => f.write_str(ROOT_IS_A_DOT),
-            NotLinked { name } if crate::text::bare(name) == "root" => f.write_str(ROOT_IS_A_DOT),
+            Unknown { selector } if selector == "root" => f.write_str(ROOT_NAME_HINT),
+            NotLinked { name } if crate::text::display_domain(name) == "root" => f.write_str(ROOT_NAME_HINT),
             Unknown { selector } if is_like_short_id(selector) => write!(
                 f,
                 "there is no page `{selector}` here\n\
@@ -41,8 +41,8 @@ impl Display for PageError {
                 "there is no page `{}` here\n\
                  No link leads to such a page. `djdns page list --tree` shows the linked pages\n\
                  For a name and its last change: `djdns explain {}`",
-                crate::text::bare(name),
-                typed_page(name)
+                crate::text::display_domain(name),
+                quote_page_name(name)
             ),
             OnlyNamesake { selector, page } => write!(
                 f,
@@ -58,7 +58,7 @@ impl Display for PageError {
                 page.short()
             ),
             LinkedMissing { name, page, progress } => {
-                write!(f, "{}", crate::text::tree::missing_link(name, page, progress.as_ref()))
+                write!(f, "{}", crate::text::tree::explain_missing_linked_page(name, page, progress.as_ref()))
             }
             TooManyTrees => write!(
                 f,
@@ -79,31 +79,31 @@ impl Display for PageError {
                 f,
                 "the page {page}, trusted for {selector}, is not here\n\
                  To stop trusting it: `djdns page forget {} --untrust`",
-                typed(selector)
+                shell_quote(selector)
             ),
             MissingWithoutDaemon { name, page } => write!(
                 f,
                 "the page {page} is not here\n\
                  `djdns serve` fetches it from peers. To import a bundle of it: `djdns page import {} FILE.bundle`",
-                typed(name)
+                shell_quote(name)
             ),
             MissingWithoutPeers { name, page } => write!(
                 f,
                 "the page {page} is not here, and {PEERS_OFF_MESSAGE}\n\
                  To import it from a bundle: `djdns page import {} FILE.bundle`",
-                typed(name)
+                shell_quote(name)
             ),
             OtherName { page, name, bound } => write!(
                 f,
                 "the page {page} is bound to the name {bound}, not {name}: `djdns page join {} {}`",
-                typed(bound),
+                shell_quote(bound),
                 page.short()
             ),
             OnlyLightCopy { name, selector } => write!(
                 f,
                 "{name} is a light copy here, and this command needs the whole page\n\
                  To fetch the whole page: `djdns page follow {} --whole`",
-                typed(selector)
+                shell_quote(selector)
             ),
             StaysWhole { name, reason } => write!(f, "{name} stays whole: {reason}"),
             TooManyPolicies => write!(
@@ -124,14 +124,14 @@ impl Display for PageError {
             LogDamaged { name, cause } => write!(
                 f,
                 "the log of {name} is damaged: {cause}\n`djdns page verify {}` shows details",
-                typed(name)
+                shell_quote(name)
             ),
             BundleRejected { name, height, seal, chosen } => write!(
                 f,
                 "nothing of the bundle is imported: at height {height} of {name} it has the seal {seal}, but you chose \
                  {}. To change that: `djdns page choose {} {seal}`",
                 chosen.short(),
-                typed(name),
+                shell_quote(name),
                 seal = seal.short()
             ),
             NoHistoryToRollBack { name, height } => write!(
@@ -141,7 +141,7 @@ impl Display for PageError {
                  Keep a copy with `djdns page export {0} --format bundle -o FILE`, then remove the page with `djdns \
                  page forget {0}`. Fetch the other history from a peer that has it, or import a bundle of it: `djdns \
                  page import {0} FILE`",
-                typed(name)
+                shell_quote(name)
             ),
         }
     }

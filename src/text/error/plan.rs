@@ -5,7 +5,7 @@ use std::fmt;
 use crate::{
     api::error::plan::{PlanError, PlanNote},
     page::{record::RecordType, relations::Reference},
-    text::{bare, change::full_name, shell_word::typed_page},
+    text::{display_domain, change::full_name, shell_word::quote_page_name},
 };
 
 impl fmt::Display for PlanError {
@@ -26,16 +26,16 @@ impl fmt::Display for PlanError {
                 f,
                 "a record at {} would never answer, because {} is a page of its own\n\
                  Change the name in that page, with `djdns propose {page} …` or `djdns request {page} …`",
-                bare(name),
-                bare(at),
-                page = typed_page(at)
+                display_domain(name),
+                display_domain(at),
+                page = quote_page_name(at)
             ),
             PlanError::Hidden { name, at, by } => write!(
                 f,
                 "a record at {} would never answer, because the {by} record at {} hides it\n\
                  Add the record where the {by} record leads, or delete the {by} record first",
-                bare(name),
-                bare(at)
+                display_domain(name),
+                display_domain(at)
             ),
             PlanError::NotSent => f.write_str(
                 "nothing was sent to the page's hosts, because no daemon runs\n\
@@ -59,7 +59,7 @@ impl fmt::Display for PlanNote {
                 f,
                 "names below {} keep their names: {names}\n\
                  Rename each of them with `djdns names rename`",
-                bare(below)
+                display_domain(below)
             ),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{api::error::proposal::ProposalError, text::shell_word::typed};
+use crate::{api::error::proposal::ProposalError, text::shell_word::shell_quote};
 
 impl Display for ProposalError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -11,12 +11,12 @@ impl Display for ProposalError {
             NoOperation { page, prefix } => write!(
                 f,
                 "no operation of {page} starts with `{prefix}`: `djdns proposals {} --all` shows all",
-                typed(page)
+                shell_quote(page)
             ),
             NotInHistory { page, prefix } => write!(
                 f,
                 "no operation or batch of {page} starts with `{prefix}`: `djdns page history {}` shows all",
-                typed(page)
+                shell_quote(page)
             ),
             InNoPage { prefix } => write!(
                 f,
@@ -26,7 +26,7 @@ impl Display for ProposalError {
             NoBatch { page, prefix } => write!(
                 f,
                 "`{prefix}` is an operation, not a batch. `djdns proposals {}` lists the batches",
-                typed(page)
+                shell_quote(page)
             ),
             NotInEffect { page, operation, change } => write!(
                 f,
@@ -34,7 +34,7 @@ impl Display for ProposalError {
                  To withdraw it, its author runs `djdns vote {1} {0} --withdraw`. Other participants can vote with \
                  --reject",
                 operation.short(),
-                typed(page)
+                shell_quote(page)
             ),
             RecordsNotStored { page, owner, operation } => write!(
                 f,
@@ -42,7 +42,7 @@ impl Display for ProposalError {
                  The page was copied from a peer without its earlier history\n\
                  Set the records with `djdns propose {} set`",
                 operation.short(),
-                typed(page)
+                shell_quote(page)
             ),
             NoPetition { prefix } => write!(
                 f,
@@ -92,7 +92,7 @@ impl Display for ProposalError {
                 "the participants renewed {page}, as the page {}\n\
                  Ask a participant for a new invitation (`djdns page invite {}`), and run `djdns join` with it",
                 successor.short(),
-                typed(page)
+                shell_quote(page)
             ),
         }
     }

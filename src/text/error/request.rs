@@ -6,7 +6,7 @@ use crate::{
     api::error::request::{Objector, RequestError, RequestNote},
     governance::petition::request::PARTS_MAX,
     id::Id,
-    text::{plain_text::clean, shell_word::typed},
+    text::{plain_text::sanitize, shell_word::shell_quote},
     util::plural::agree,
 };
 
@@ -32,7 +32,7 @@ impl fmt::Display for RequestError {
                 write!(
                     f,
                     "Take the change out of the file. A member can also change her vote: `djdns vote {} {}`",
-                    typed(page),
+                    shell_quote(page),
                     proposal.short()
                 )
             }
@@ -53,7 +53,7 @@ impl fmt::Display for Objector {
             "" => self.name.clone(),
             reason => format!("{}: {reason}", self.name),
         };
-        f.write_str(&clean(&line).replace('\n', " "))
+        f.write_str(&sanitize(&line).replace('\n', " "))
     }
 }
 
@@ -64,21 +64,21 @@ impl fmt::Display for RequestNote {
                 write!(f, "your request {} has this change already", request.short())
             }
             RequestNote::Replaced { withdrawn, sent: 0 } => {
-                write!(f, "withdrew {}. The records stay as they are", yours(withdrawn))
+                write!(f, "withdrew {}. The records stay as they are", format_own_request_ids(withdrawn))
             }
             RequestNote::Replaced { withdrawn, sent: 1 } => {
-                write!(f, "this takes the place of {}", yours(withdrawn))
+                write!(f, "this takes the place of {}", format_own_request_ids(withdrawn))
             }
             RequestNote::Replaced { withdrawn, sent } => write!(
                 f,
                 "{sent} requests take the place of {}, because one holds at most {PARTS_MAX} names",
-                yours(withdrawn)
+                format_own_request_ids(withdrawn)
             ),
             RequestNote::OnlyWithdrawn(withdrawn) => write!(
                 f,
                 "withdrew {}, but the correction is not sent\n\
                  `djdns request status` shows the withdrawn changes. Request them again",
-                yours(withdrawn)
+                format_own_request_ids(withdrawn)
             ),
             RequestNote::ApprovalAdded { request, proposal } => write!(
                 f,
@@ -90,7 +90,7 @@ impl fmt::Display for RequestNote {
     }
 }
 
-fn yours(requests: &[Id]) -> String {
+fn format_own_request_ids(requests: &[Id]) -> String {
     let ids: Vec<String> = requests.iter().map(Id::short).collect();
     format!("your {} {}", agree(ids.len(), "request", "requests"), ids.join(", "))
 }

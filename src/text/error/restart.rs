@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     api::error::restart::RestartError,
     os::systemd,
-    text::{problem::RESTART, shell_word::typed},
+    text::{problem::RESTART_COMMAND, shell_word::shell_quote},
     util::plural::joined,
 };
 
@@ -32,8 +32,8 @@ impl Display for RestartError {
             PortForbidden { port, program } => write!(
                 f,
                 "the daemon was not restarted, because this program may not use its port {port}\n\
-                 Run `sudo setcap cap_net_bind_service=+ep {}`, and then `{RESTART}`",
-                typed(program.display())
+                 Run `sudo setcap cap_net_bind_service=+ep {}`, and then `{RESTART_COMMAND}`",
+                shell_quote(program.display())
             ),
             NeedsAdministrator => write!(
                 f,
@@ -42,13 +42,13 @@ impl Display for RestartError {
             ),
             Failed { cause } => write!(f, "the daemon was not restarted: {cause}"),
             CommandFailed { command, cause } => {
-                let command = joined(command.iter().map(typed), " ");
+                let command = joined(command.iter().map(shell_quote), " ");
                 write!(f, "the daemon was not restarted, because `{command}` has failed\n{cause}")
             }
             NotStarted { arguments, cause } => write!(
                 f,
                 "the daemon has stopped, and did not start again\n{cause}\nAfter you have fixed that, run `{}`",
-                joined(["djdns".to_owned()].iter().chain(arguments).map(typed), " ")
+                joined(["djdns".to_owned()].iter().chain(arguments).map(shell_quote), " ")
             ),
             NotResponding => write!(
                 f,

@@ -6,8 +6,8 @@ use crate::{
     api::error::successor::SuccessorError,
     id::Id,
     text::{
-        bare,
-        shell_word::{typed, typed_page},
+        display_domain,
+        shell_word::{shell_quote, quote_page_name},
     },
     util::plural::counted,
 };
@@ -19,14 +19,14 @@ impl fmt::Display for SuccessorError {
             NoSuccessor { name } => format!(
                 "no member of {} endorses a successor\n\
                  An endorsement arrives from a connected member's machine. `djdns page renew` founds a successor",
-                bare(name)
+                display_domain(name)
             ),
             Rivals { selector, successors } => {
                 let ids: Vec<String> = successors.iter().map(Id::short).collect();
                 format!(
                     "the members endorse different successors: {}\n\
                      Compare them with `djdns page successors {}`, which also prints the command for each",
-                    ids.join(", "), typed_page(selector)
+                    ids.join(", "), quote_page_name(selector)
                 )
             }
             NotEndorsed { page, successor } => format!(
@@ -48,20 +48,20 @@ impl fmt::Display for SuccessorError {
                 "the page is split, so nothing was changed: the successor is endorsed by {}\n{}\n\
                  Check its id with members you know. To follow it anyway: `djdns page switch {} {} --replace`",
                 shares.describe_as_members(*power),
-                crate::text::reader_news::reasons(hearing, *shares, *successor, *power).join("\n"),
-                typed_page(selector),
+                crate::text::reader_news::explain_support(hearing, *shares, *successor, *power).join("\n"),
+                quote_page_name(selector),
                 successor.short()
             ),
             NoLinkToChange { name } => format!(
                 "no parent page on this machine links the old page of {}\n\
                  The parent links the successor already, links another page, or is not followed here",
-                bare(name)
+                display_domain(name)
             ),
             ParentMissing => "the parent page has not arrived".to_owned(),
             ParentNotAsked { name, cause } => format!(
                 "the parent page was not asked for the new link\n{cause}\n\
                  To try again: `djdns page ask-parent {}`",
-                typed_page(name)
+                quote_page_name(name)
             ),
             NotMemberOfBoth { key } => {
                 format!("the key {} is not a member of both the old and the new page", key.stub())
@@ -75,7 +75,7 @@ impl fmt::Display for SuccessorError {
             NoConsent { selector, successor } => format!(
                 "nothing was changed, because the switch needs your approval\n\
                  If you agree with the comparison, run `djdns page switch {} {} --yes`",
-                typed_page(selector),
+                quote_page_name(selector),
                 successor.short()
             ),
             NotSigned { page, cause } => format!(
@@ -90,16 +90,16 @@ impl fmt::Display for SuccessorError {
                 page.short()
             ),
             NoMissedChanges { name } => {
-                format!("no change of an old page of {} waits to be proposed again", bare(name))
+                format!("no change of an old page of {} waits to be proposed again", display_domain(name))
             }
             LinkChanged { successor, owner } => format!(
                 "the change of the link `{owner}` is left out, because it needs more votes\n\
                  Propose it by itself, with `djdns propose {0} relink {1} PAGE-ID` or `djdns propose {0} unlink {1}`",
                 successor.short(),
-                typed(owner)
+                shell_quote(owner)
             ),
             NotSwitched { name } => {
-                format!("you have not switched to a successor of {}", bare(name))
+                format!("you have not switched to a successor of {}", display_domain(name))
             }
         })
     }

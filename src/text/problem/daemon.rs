@@ -17,7 +17,7 @@ use crate::{
     page::name::Name,
     text::{
         advice::{Advice, advice, display_advice},
-        shell_word::typed,
+        shell_word::shell_quote,
     },
     util::plural::size,
 };
@@ -74,7 +74,7 @@ impl DaemonProblem {
             Secondary(problem) => problem.advice(),
             DomainAmbiguous { domain } => advice!(
                 "the public domain {domain} is not transferred: it is not clear which page of that name you mean";
-                "Choose the page: `djdns page join {} PAGE-ID`. `djdns page list` shows the ids", typed(domain)
+                "Choose the page: `djdns page join {} PAGE-ID`. `djdns page list` shows the ids", shell_quote(domain)
             ),
             DomainHeldBack { domain } => advice!(
                 "secondaries get no changes of the public domain {domain} while its page is missing or may be behind";
@@ -115,7 +115,7 @@ impl ConfigFault {
 }
 
 /// Why a peer can never be found by this name.
-pub(crate) fn no_host_name(name: &Name) -> Advice {
+pub(crate) fn explain_unusable_host_name(name: &Name) -> Advice {
     advice!(
         "`{}` is neither an address nor a host name", name.to_string().trim_end_matches('.');
         "List each peer separately, such as \"192.0.2.7\" or \"node.example\""
@@ -145,7 +145,7 @@ impl SettingProblem {
         use SettingProblem::*;
         match self {
             InFile(fault) => fault.advice(),
-            PeerArgument { name } => advice!("--peer: ").because(no_host_name(name)),
+            PeerArgument { name } => advice!("--peer: ").because(explain_unusable_host_name(name)),
             LiteralDirectory { is_for_keys, path } => {
                 advice!("the {} directory ", if *is_for_keys { "key" } else { "data" })
                     .because(path.advice())
@@ -201,7 +201,7 @@ impl Display for Reason {
 
 impl BindFailure {
     /// The command that shows the program on the port.
-    fn owner_command(&self, platform: Platform) -> String {
+    fn port_owner_command(&self, platform: Platform) -> String {
         port_owner::command(platform, if self.is_udp { "udp" } else { "tcp" }, self.address.port())
     }
 }
@@ -215,7 +215,7 @@ impl Display for BindFailure {
             BindReason::Taken(None) if self.is_udp => write!(
                 f,
                 "{address}{udp} is taken. `{}` shows by which program",
-                self.owner_command(Platform::CURRENT)
+                self.port_owner_command(Platform::CURRENT)
             ),
             BindReason::Taken(None) => write!(f, "{address} is taken"),
             BindReason::NoAddress if self.is_udp => {
@@ -227,7 +227,7 @@ impl Display for BindFailure {
 }
 
 /// Says in one line why `port` is used in place of port 53, with the next step.
-pub(super) fn fallback_line(platform: Platform, failure: &BindFailure, port: u16) -> String {
+pub(super) fn summarize_port_fallback(platform: Platform, failure: &BindFailure, port: u16) -> String {
     let why = match &failure.reason {
         BindReason::NotAllowed => "port 53 is not permitted".to_owned(),
         BindReason::Taken(Some(holder)) => format!("port 53 is taken by {}", holder.name),
@@ -244,7 +244,7 @@ pub(super) fn fallback_line(platform: Platform, failure: &BindFailure, port: u16
 }
 
 /// Says why port 53 is not used, where DNS is answered instead, and what to do.
-pub(super) fn fallback_notice(
+pub(super) fn explain_port_fallback(
     platform: Platform,
     failure: &BindFailure,
     second: SocketAddr,
@@ -256,14 +256,14 @@ pub(super) fn fallback_notice(
     };
     let fact = advice!("{why}, so DNS is answered on {second} instead. What you can do:");
     let ways = match platform {
-        Platform::Linux => remedies(failure, second),
-        _ => remedies_elsewhere(platform, failure, second),
+        Platform::Linux => port_conflict_remedies(failure, second),
+        _ => non_linux_port_remedies(platform, failure, second),
     };
     ways.iter().fold(fact, |advice, way| advice.then(&format!("  - {way}")))
 }
 
 /// The remedies on macOS and Windows.
-fn remedies_elsewhere(
+fn non_linux_port_remedies(
     platform: Platform,
     failure: &BindFailure,
     second: SocketAddr,
@@ -279,7 +279,7 @@ fn remedies_elsewhere(
         )),
         BindReason::Taken(Some(holder)) => Some(format!("stop {}", holder.name)),
         BindReason::Taken(None) => {
-            Some(format!("find that program: `{}`. Then stop it", failure.owner_command(platform)))
+            Some(format!("find that program: `{}`. Then stop it", failure.port_owner_command(platform)))
         }
         _ => None,
     };
@@ -296,9 +296,9 @@ fn remedies_elsewhere(
 }
 
 /// How a user asks for a port 53 that another server had.
-pub(crate) const TAKE_PORT_53: &str = "run `djdns config set dns 127.0.0.1:53` and `djdns serve --restart`, for the Debian package with sudo";
+pub(crate) const TAKE_PORT_53_HINT: &str = "run `djdns config set dns 127.0.0.1:53` and `djdns serve --restart`, for the Debian package with sudo";
 
-fn remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
+fn port_conflict_remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
     let mut ways = vec![format!(
         "keep {second}. `djdns system enable` makes this machine's programs use djdns"
     )];
@@ -308,16 +308,16 @@ fn remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
         Some(holder) if holder.name.starts_with("djdns") => {
             "free the port: another djdns is running, see `djdns system status`".to_owned()
         }
-        Some(holder) => match SERVICES.iter().find(|(name, _)| *name == holder.name) {
+        Some(holder) => match KNOWN_PORT_53_PROGRAMS.iter().find(|(name, _)| *name == holder.name) {
             Some((_, how)) => format!("free the port: {how}"),
             None => format!("stop {}. `ps -fp {}` shows its command", holder.name, holder.pid),
         },
         None => format!(
             "find that program, as root: `{}`. Then stop it",
-            failure.owner_command(Platform::Linux)
+            failure.port_owner_command(Platform::Linux)
         ),
     });
-    ways.push(format!("once the port is free for good, take it: {TAKE_PORT_53}"));
+    ways.push(format!("once the port is free for good, take it: {TAKE_PORT_53_HINT}"));
     ways.push(
         "answer on another address of this machine, where port 53 may be free: `--dns \
          127.0.0.2:53`"
@@ -327,7 +327,7 @@ fn remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
 }
 
 /// Programs that often use port 53, by their process names, and how to free the port from each.
-const SERVICES: [(&str, &str); 7] = [
+const KNOWN_PORT_53_PROGRAMS: [(&str, &str); 7] = [
     (
         "systemd-resolve",
         "`DNSStubListenerExtra=` in /etc/systemd/resolved.conf names this address. Remove it and \
@@ -356,7 +356,7 @@ mod tests {
         let line = |platform, reason| {
             let address = "127.0.0.1:53".parse().unwrap();
             let failure = BindFailure { address, is_udp: true, reason, cause: String::new() };
-            fallback_line(platform, &failure, 5300)
+            summarize_port_fallback(platform, &failure, 5300)
         };
         let dnsmasq = Holder { name: "dnsmasq".to_owned(), pid: 7 };
 
@@ -382,7 +382,7 @@ mod tests {
         };
         let not_allowed = failure(BindReason::NotAllowed, String::new());
         let check = |error: &BindFailure, expect: &[&str]| {
-            let text = fallback_notice(Platform::Linux, error, second).to_string();
+            let text = explain_port_fallback(Platform::Linux, error, second).to_string();
             assert!(text.contains("DNS is answered on 127.0.0.1:5300 instead"), "{text}");
             for words in expect {
                 assert!(text.contains(words), "{words}: {text}");
@@ -396,7 +396,7 @@ mod tests {
         let errors = [taken(None), taken(Some(("svchost.exe", 7))), not_allowed.clone()];
         for error in &errors {
             let [macos, windows] = [Platform::MacOs, Platform::Windows]
-                .map(|on| fallback_notice(on, error, second).to_string());
+                .map(|on| explain_port_fallback(on, error, second).to_string());
             assert!(!windows.contains("sudo") && windows.contains("127.0.0.2:53"), "{windows}");
             assert!(macos.contains("`djdns system enable`"), "{macos}");
             assert!(!macos.contains("systemd") && !macos.contains("127.0.0.2"), "{macos}");

@@ -24,48 +24,48 @@ pub(crate) struct Headline<'a> {
 
 pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
     use ProblemKind::*;
-    const NOTICES: &str = ". See the notices";
-    const BELOW: &str = ", see below";
+    const NOTICES_HEADLINE: &str = ". See the notices";
+    const SEE_BELOW: &str = ", see below";
     let (rank, text, pointer) = match &problem.kind {
         NoDaemon => (0, NO_DAEMON, ""),
-        OlderDaemon { .. } => (1, "the daemon runs an older version of djdns", BELOW),
+        OlderDaemon { .. } => (1, "the daemon runs an older version of djdns", SEE_BELOW),
         ReadOnly => (2, READ_ONLY, ""),
         DiskFull => (3, DISK_FULL, ""),
         FileLost { .. } | FileNotSaved { .. } => {
-            (4, "a stored file is damaged, missing or not saved", NOTICES)
+            (4, "a stored file is damaged, missing or not saved", NOTICES_HEADLINE)
         }
         Other(OtherProblem(InternalProblem::KeyMissing(_))) => {
-            (14, "one of your keys is missing", BELOW)
+            (14, "one of your keys is missing", SEE_BELOW)
         }
         Other(OtherProblem(InternalProblem::Trust(problem))) if problem.is_alarm() => {
-            (4, "a page has a false seal, and its names may be forged", NOTICES)
+            (4, "a page has a false seal, and its names may be forged", NOTICES_HEADLINE)
         }
         NoRoot => (5, NO_ROOT, ""),
         PageTooLarge { .. } => {
-            (6, "a page is too large for a 32-bit machine: names below it do not resolve", NOTICES)
+            (6, "a page is too large for a 32-bit machine: names below it do not resolve", NOTICES_HEADLINE)
         }
         PageDamaged { is_trusted: true, .. } => {
-            (7, "a trusted page is damaged: names below it do not resolve", NOTICES)
+            (7, "a trusted page is damaged: names below it do not resolve", NOTICES_HEADLINE)
         }
         PageMissing { is_out_of_space: true, .. } => (
             8,
             "the disk is full and a trusted page does not fit: names below it do not resolve",
-            NOTICES,
+            NOTICES_HEADLINE,
         ),
         PageMissing { .. } => (
             9,
             "a trusted page is missing: names below it do not resolve",
             ". See the notices, or import it with `djdns page import`",
         ),
-        PageDamaged { .. } => (10, "a page is damaged: names below it do not resolve", NOTICES),
+        PageDamaged { .. } => (10, "a page is damaged: names below it do not resolve", NOTICES_HEADLINE),
         PageRefetching { .. } | PageInRepair { .. } => {
-            (11, "a damaged page is being repaired, and its answers may be out of date", NOTICES)
+            (11, "a damaged page is being repaired, and its answers may be out of date", NOTICES_HEADLINE)
         }
         PageForked { .. } => {
-            (12, "a page has two histories, and is not updated until you choose one", NOTICES)
+            (12, "a page has two histories, and is not updated until you choose one", NOTICES_HEADLINE)
         }
         PageBehind { .. } => {
-            (13, "this node may be behind on a page, and takes no changes of it yet", NOTICES)
+            (13, "this node may be behind on a page, and takes no changes of it yet", NOTICES_HEADLINE)
         }
         NoUpstream { .. } | UpstreamsDropped | UpstreamsDown { .. } | RootKeysRejected { .. } => {
             (14, ONLY_PAGES_RESOLVE, ". See below")
@@ -74,21 +74,21 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
             (14, problem.headline(), ". See below")
         }
         Peers(PeerProblem::CutOff { .. }) => {
-            (14, "this machine is cut off from the other machines", BELOW)
+            (14, "this machine is cut off from the other machines", SEE_BELOW)
         }
         Peers(PeerProblem::PageCutOff { .. }) => {
-            (14, "a page is cut off from its other machines", BELOW)
+            (14, "a page is cut off from its other machines", SEE_BELOW)
         }
         Peers(PeerProblem::SendsRefused { .. }) => {
-            (14, "this machine is not allowed to send to other machines", BELOW)
+            (14, "this machine is not allowed to send to other machines", SEE_BELOW)
         }
         Other(OtherProblem(InternalProblem::Nameserver(problem))) if problem.is_outage() => {
-            (1, "this machine's programs cannot use djdns", BELOW)
+            (1, "this machine's programs cannot use djdns", SEE_BELOW)
         }
         Other(OtherProblem(InternalProblem::Nameserver(problem))) if problem.is_pause() => {
-            (14, "djdns is paused as this machine's nameserver", BELOW)
+            (14, "djdns is paused as this machine's nameserver", SEE_BELOW)
         }
-        Other(OtherProblem(InternalProblem::Stop(stop))) => (14, stop.headline(), BELOW),
+        Other(OtherProblem(InternalProblem::Stop(stop))) => (14, stop.headline(), SEE_BELOW),
         PageAlmostTooLarge { .. }
         | PageHidden { .. }
         | BeaconExpiring { .. }
@@ -107,20 +107,20 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         | UpdateSecretsUnreadable { .. }
         | AgentsUnconfined(_)
         | Foreign { area: ProblemArea::Storage | ProblemArea::General, .. } => {
-            (15, "there are notices", BELOW)
+            (15, "there are notices", SEE_BELOW)
         }
         ChosenSealMissing { .. }
         | SealBlocked(_)
         | SealHeldBack { .. }
         | Foreign { area: ProblemArea::Sealing, .. } => {
-            (16, "changes to a page cannot become final", BELOW)
+            (16, "changes to a page cannot become final", SEE_BELOW)
         }
-        PageStale { .. } | LightCopyStale { .. } => (17, "a page may be out of date", BELOW),
-        SealPending(_) => (18, "changes are waiting for signatures", BELOW),
+        PageStale { .. } | LightCopyStale { .. } => (17, "a page may be out of date", SEE_BELOW),
+        SealPending(_) => (18, "changes are waiting for signatures", SEE_BELOW),
         VotesAwaited { .. } | RequestsWaiting { .. } => {
-            (19, "changes are waiting for members", BELOW)
+            (19, "changes are waiting for members", SEE_BELOW)
         }
-        _ => (20, "something needs attention", BELOW),
+        _ => (20, "something needs attention", SEE_BELOW),
     };
     Headline { rank, text, pointer }
 }

@@ -7,21 +7,21 @@ use crate::{
     page::name::Name,
     text::{
         advice::{Advice, advice, display_advice},
-        people::{Describe, People, display_unnamed},
-        shell_word::typed_page,
+        people::{DisplayWithNames, DisplayNames, display_unnamed},
+        shell_word::quote_page_name,
     },
     time::lasted,
     util::plural::progress_percent,
 };
 
-pub(super) fn held_back(page: &Name, reason: &HeldBack) -> Advice {
+pub(super) fn explain_withheld_seal(page: &Name, reason: &HeldBack) -> Advice {
     match reason {
         HeldBack::KeyUsedTwice => advice!(
             "this node does not vote on {page}: its key has voted twice, and has the power to fork the page";
             "Either the node has forgotten a vote after a restore, or a copy of its data directory runs elsewhere\n\
              Stop any such copy. Then stop djdns here, remove `node.key` from the data directory, and run `djdns repair --reset node.key`\n\
              Start djdns again, and run `djdns host {} --old-node-lost`",
-            typed_page(page)
+            quote_page_name(page)
         ),
         HeldBack::Restored => advice!(
             "this node does not vote on {page} yet: it was restored from a backup, and may have voted since";
@@ -58,8 +58,8 @@ pub(super) fn held_back(page: &Name, reason: &HeldBack) -> Advice {
 display_unnamed!(StaleReason);
 
 /// A clause that follows "may be out of date:".
-impl Describe for StaleReason {
-    fn describe(&self, f: &mut Formatter<'_>, people: &People) -> fmt::Result {
+impl DisplayWithNames for StaleReason {
+    fn fmt_with_names(&self, f: &mut Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         use StaleReason::*;
         match self {
             Forked { height } => write!(f, "two seals of height {height} contradict each other"),
@@ -104,7 +104,7 @@ impl FetchProgress {
             FetchProgress::SendsRefused => {
                 advice!("this machine is not allowed to send to other machines")
             }
-            FetchProgress::NoIpv4 => PeerProblem::NoIpv4.advice(&People::unnamed()),
+            FetchProgress::NoIpv4 => PeerProblem::NoIpv4.advice(&DisplayNames::unnamed()),
             FetchProgress::NoSource { connected, is_in_dht } => {
                 let fact = match connected {
                     0 => advice!("no peer is connected. "),
@@ -129,14 +129,14 @@ impl NameProblem {
         match self {
             KeysUnreadable { cause } | Refused { cause } => Advice::quoting(cause),
             PageMissing { name, page } => advice!(
-                "the page of the claimed name {} is missing or damaged", typed_page(name);
-                "Fetch it with `djdns page join {0} {page}`, or give it up with `djdns name release {0}`", typed_page(name)
+                "the page of the claimed name {} is missing or damaged", quote_page_name(name);
+                "Fetch it with `djdns page join {0} {page}`, or give it up with `djdns name release {0}`", quote_page_name(name)
             ),
             SealedElsewhere { name, is_trusted } => advice!(
-                "this machine has the key of {}, but another node seals its page", typed_page(name);
+                "this machine has the key of {}, but another node seals its page", quote_page_name(name);
                 "First let djdns connect to a peer of the page, if there is one: it may have later changes\n\
                  If that node never runs again, move the name here: `djdns name claim {}{}`",
-                if *is_trusted { "--page " } else { "" }, typed_page(name)
+                if *is_trusted { "--page " } else { "" }, quote_page_name(name)
             ),
             AddressUnknown => advice!(
                 "this machine's public IPv4 address is not known yet";

@@ -5,33 +5,33 @@ use crate::{
     os::platform::Platform,
     text::{
         advice::{Advice, advice, display_advice},
-        page_title,
-        people::People,
-        shell_word::typed_page,
+        display_page_name,
+        people::DisplayNames,
+        shell_word::quote_page_name,
     },
     util::plural::joined,
 };
 
 /// How a node gets a key of its own.
-const OWN_KEY: &str = "remove `node.key` from its data directory while it is stopped, and run `djdns repair \
+const NEW_NODE_KEY_HINT: &str = "remove `node.key` from its data directory while it is stopped, and run `djdns repair \
                        --reset node.key`. `djdns serve` then makes a new key";
 
-display_advice!(PeerProblem, &People::unnamed());
+display_advice!(PeerProblem, &DisplayNames::unnamed());
 
-fn cut_off(has_resolver: bool, web_failure: Option<&str>) -> Advice {
+fn describe_isolation(has_resolver: bool, web_failure: Option<&str>) -> Advice {
     let cause = if has_resolver {
         "This network probably blocks UDP, or it blocks the DHT and the other machines are off"
     } else {
         "Names do not resolve either. The machine is offline, or its network passes neither UDP nor DNS"
     };
-    let web = web_advice(web_failure);
+    let web = suggest_https_fallback(web_failure);
     advice!(
         "no peer and no node of the DHT responds, so changes stay on this machine";
         "{cause}\n{web}"
     )
 }
 
-fn web_advice(failure: Option<&str>) -> String {
+fn suggest_https_fallback(failure: Option<&str>) -> String {
     let web = match failure {
         Some(failure) => format!("The way over https has failed too: {failure}"),
         None => "Pages also sync over https, with a gateway of your club: `djdns connect https://DOMAIN`".to_owned(),
@@ -40,33 +40,33 @@ fn web_advice(failure: Option<&str>) -> String {
 }
 
 impl PeerProblem {
-    pub(crate) fn advice(&self, people: &People) -> Advice {
+    pub(crate) fn advice(&self, people: &DisplayNames) -> Advice {
         use PeerProblem::*;
         match self {
             OwnKeyUsedTwice { at } => advice!(
                 "another node uses this node's key{}, so each closes the other's connections",
                 at.map(|at| format!(" (at {at})")).unwrap_or_default();
-                "Stop one of them and give it a key of its own: {OWN_KEY}"
+                "Stop one of them and give it a key of its own: {NEW_NODE_KEY_HINT}"
             ),
             KeyUsedTwice { key, at: [one, other] } => advice!(
                 "two nodes use the key {} (at {one} and at {other}), so each closes the other's connections",
                 people.person(key);
-                "One of them has to be stopped and given a key of its own: {OWN_KEY}"
+                "One of them has to be stopped and given a key of its own: {NEW_NODE_KEY_HINT}"
             ),
             SymmetricRouter { ip, seen_ports, port } => advice!(
                 "this node's router gives it another port for each peer ({ip}, ports {})", joined(seen_ports, ", ");
                 "Nodes behind other routers therefore often connect through a relay, which is slower\n\
                  For direct connections turn on UPnP in the router, forward UDP port {port} to this machine, or use IPv6"
             ),
-            CutOff { has_resolver, web_failure } => cut_off(*has_resolver, web_failure.as_deref()),
+            CutOff { has_resolver, web_failure } => describe_isolation(*has_resolver, web_failure.as_deref()),
             PageCutOff { page, web_failure } => advice!(
-                "{} is cut off: none of its machines outside this network responds", page_title(page);
-                "UDP is blocked or turned off\n{}", web_advice(web_failure.as_deref())
+                "{} is cut off: none of its machines outside this network responds", display_page_name(page);
+                "UDP is blocked or turned off\n{}", suggest_https_fallback(web_failure.as_deref())
             ),
             HostAddressOutdated { page } => advice!(
-                "this machine's address in {} differs from its settings", page_title(page);
+                "this machine's address in {} differs from its settings", display_page_name(page);
                 "A copy of the page finds its hosts by these addresses\n\
-                 `djdns host {}` writes `public-address` and the web address into the page, for all readers to see", typed_page(page)
+                 `djdns host {}` writes `public-address` and the web address into the page, for all readers to see", quote_page_name(page)
             ),
             WebListenerUnbound { address, cause } => advice!(
                 "this node's web address does not work: cannot listen on {address}";
@@ -90,20 +90,20 @@ impl PeerProblem {
             ),
             SendsRefused { to, is_on_link, cause } => advice!(
                 "this machine's system refuses to send to {to}: {cause}";
-                "{}", send_setting(Platform::CURRENT, *is_on_link)
+                "{}", send_permission_hint(Platform::CURRENT, *is_on_link)
             ),
             BroadcastsRefused { cause } => advice!(
                 "this machine's system refuses to send the broadcasts that find machines on the local network: {cause}";
                 "{}\n\
                  If that is intended, set `lan = false` below [peers] in the configuration",
-                send_setting(Platform::CURRENT, true)
+                send_permission_hint(Platform::CURRENT, true)
             ),
         }
     }
 }
 
 /// The setting that lets djdns send.
-fn send_setting(platform: Platform, is_on_link: bool) -> &'static str {
+fn send_permission_hint(platform: Platform, is_on_link: bool) -> &'static str {
     match platform {
         Platform::MacOs if is_on_link => {
             "Turn on djdns in System Settings > Privacy & Security > Local Network. If it is on, check your VPN or firewall app"
@@ -129,10 +129,10 @@ mod tests {
 
     #[test]
     fn a_refused_send_names_the_setting_of_its_system() {
-        assert!(send_setting(Platform::MacOs, true).contains("Local Network"));
-        assert!(!send_setting(Platform::MacOs, false).contains("Local Network"));
-        assert!(send_setting(Platform::Windows, true).contains("Firewall & network protection"));
-        assert!(send_setting(Platform::Linux, false).contains("nftables"));
+        assert!(send_permission_hint(Platform::MacOs, true).contains("Local Network"));
+        assert!(!send_permission_hint(Platform::MacOs, false).contains("Local Network"));
+        assert!(send_permission_hint(Platform::Windows, true).contains("Firewall & network protection"));
+        assert!(send_permission_hint(Platform::Linux, false).contains("nftables"));
     }
 
     #[test]

@@ -6,47 +6,47 @@ use crate::{
     page::name::Name,
     text::{
         advice::{Advice, advice},
-        bare, capitalized,
-        people::People,
+        display_domain, capitalize,
+        people::DisplayNames,
         quorum,
-        shell_word::{typed, typed_page},
+        shell_word::{shell_quote, quote_page_name},
     },
     time::lasted,
     util::plural::{agree, joined},
 };
 
 /// The awaited members that a message names (choice: one line).
-const NAMED_MAX: usize = 6;
+const LISTED_MEMBERS_MAX: usize = 6;
 
 impl PageStall {
-    pub(crate) fn advice(&self, people: &People) -> Advice {
+    pub(crate) fn advice(&self, people: &DisplayNames) -> Advice {
         match self {
             PageStall::NotCatchingUp { page, peer, duration } => advice!(
-                "{} does not catch up: nothing has arrived for {}", bare(page), lasted(duration.as_secs());
+                "{} does not catch up: nothing has arrived for {}", display_domain(page), lasted(duration.as_secs());
                 "The machine of {} has newer changes. A VPN or a router that drops large packets can cause this\n\
                  Try another network. `djdns peers` shows the connections, and `djdns -v serve` logs each failed request",
                 people.person(peer)
             ),
             PageStall::ChangesClaimed { page, node, duration } => advice!(
-                "{} may be out of date: a peer claims newer changes, but nothing has arrived for {}", bare(page), lasted(duration.as_secs());
+                "{} may be out of date: a peer claims newer changes, but nothing has arrived for {}", display_domain(page), lasted(duration.as_secs());
                 "The peer {} signs no seals, so the claim may be false. If it is true, a VPN or a router may drop large packets\n\
                  Try another network, or be online together with a member's machine. `djdns peers` shows the connections",
                 node.stub()
             ),
             PageStall::SealOverdue { page, selector, duration, progress } => advice!(
-                "the next seal of {} is overdue: enough machines have been online for {}", bare(page), lasted(duration.as_secs());
+                "the next seal of {} is overdue: enough machines have been online for {}", display_domain(page), lasted(duration.as_secs());
                 "{}A machine that replaces a lost one with many seats may wait for members who are away, and its status names them\n\
                  Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
                  If nothing else helps, the members can move to a new page: {}",
-                progress.as_ref().map(|seal_progress| capitalized(&quorum::progress(seal_progress, people)) + "\n").unwrap_or_default(),
+                progress.as_ref().map(|seal_progress| capitalize(&quorum::describe_seal_progress(seal_progress, people)) + "\n").unwrap_or_default(),
                 match selector {
-                    Some(selector) => format!("`djdns page renew {}`", typed(selector)),
+                    Some(selector) => format!("`djdns page renew {}`", shell_quote(selector)),
                     None => "`djdns inbox` shows the successor that members have proposed".to_owned(),
                 }
             ),
-            PageStall::AwaitsWitnesses { page, members } => awaits_witnesses(page, members, people),
+            PageStall::AwaitsWitnesses { page, members } => describe_awaited_witnesses(page, members, people),
             PageStall::TooManyBallots { page, operation } => advice!(
-                "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), bare(page);
+                "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), display_domain(page);
                 "One seal cannot hold all the votes that it needs. Other changes still become final\n\
                  Have members vote again without long reasons, or lend their votes to delegates before the change is proposed again"
             ),
@@ -66,26 +66,26 @@ impl PageStall {
     }
 }
 
-fn awaits_witnesses(page: &Name, members: &[PublicKey], people: &People) -> Advice {
+fn describe_awaited_witnesses(page: &Name, members: &[PublicKey], people: &DisplayNames) -> Advice {
     let cause = "This machine replaces a lost one with so many seats that signing again could fork the page";
     let risk = format!(
         "run `djdns page confirm {} --accept-fork-risk`. The page forks if the lost machine has signed a seal that is missing here",
-        typed_page(page)
+        quote_page_name(page)
     );
     if members.is_empty() {
         return advice!(
-            "this machine does not sign the next seal of {}: the lost machine may have signed another", bare(page);
+            "this machine does not sign the next seal of {}: the lost machine may have signed another", display_domain(page);
             "{cause}\nIf that lasts although all other machines are connected, {risk}"
         );
     }
 
     let mut names =
-        joined(members.iter().take(NAMED_MAX).map(|member| people.person(member)), ", ");
-    if members.len() > NAMED_MAX {
-        names += &format!(" and {} more", members.len() - NAMED_MAX);
+        joined(members.iter().take(LISTED_MEMBERS_MAX).map(|member| people.person(member)), ", ");
+    if members.len() > LISTED_MEMBERS_MAX {
+        names += &format!(" and {} more", members.len() - LISTED_MEMBERS_MAX);
     }
     advice!(
-        "{} makes no changes final until this machine has met {} of {names}", bare(page), agree(members.len(), "the machine", "more machines");
+        "{} makes no changes final until this machine has met {} of {names}", display_domain(page), agree(members.len(), "the machine", "more machines");
         "{cause}\n\
          Connect to them, together or one by one, to learn what it has signed. A mailbox or a file is not enough\n\
          If that is impossible, {risk}"

@@ -59,7 +59,7 @@ impl StorageProblem {
     }
 }
 
-pub(super) fn lost_file(name: &str, loss: &Loss, is_repair_waiting: bool) -> Advice {
+pub(super) fn describe_lost_file(name: &str, loss: &Loss, is_repair_waiting: bool) -> Advice {
     let Some(file) = Declared::of(name) else { return advice!("the file `{name}` {loss}") };
     let lost = LostFile { file, loss: loss.clone(), fingerprint: None };
     if is_repair_waiting {
@@ -69,7 +69,7 @@ pub(super) fn lost_file(name: &str, loss: &Loss, is_repair_waiting: bool) -> Adv
     }
 }
 
-pub(super) fn unsaved_file(name: &str) -> Advice {
+pub(super) fn describe_unsaved_file(name: &str) -> Advice {
     let holds = Declared::of(name).map(|file| format!(": it holds {}", file.holds));
     advice!(
         "the file `{name}` is not stored yet{}", holds.unwrap_or_default();
@@ -77,7 +77,7 @@ pub(super) fn unsaved_file(name: &str) -> Advice {
     )
 }
 
-pub(super) fn damaged_page(page: &Id, name: Option<&Name>, damage: &LogDamage) -> Advice {
+pub(super) fn describe_damaged_page(page: &Id, name: Option<&Name>, damage: &LogDamage) -> Advice {
     let name = name.map(|name| format!("{name}, ")).unwrap_or_default();
     match damage {
         LogDamage::Bytes(fault) => advice!("{name}page {page}, is not available: ").quote(fault),

@@ -20,17 +20,17 @@ use crate::{
     key::PublicKey,
     text::{
         advice::Advice,
-        bare,
-        people::People,
-        sentence::{Reader, words},
-        shell_word::{typed, typed_page},
+        display_domain,
+        people::DisplayNames,
+        sentence::{ReaderContext, words},
+        shell_word::{shell_quote, quote_page_name},
     },
     time::{Timestamp, lasted, left},
     util::plural::{agree, counted, joined},
 };
 
 /// The state of a proposal, as the words after its id.
-pub(crate) fn state(state: ProposalState, expires_in: Option<Duration>) -> String {
+pub(crate) fn describe_proposal_state(state: ProposalState, expires_in: Option<Duration>) -> String {
     use ProposalState::*;
     let words = match (state, expires_in) {
         (Open, Some(time)) => return format!("is open for {}", left(time.as_secs())),
@@ -53,15 +53,15 @@ pub(crate) fn state(state: ProposalState, expires_in: Option<Duration>) -> Strin
 }
 
 /// The state of a batch that is no longer offered, after its id.
-pub(crate) const INCOMPLETE: &str =
+pub(crate) const INCOMPLETE_BATCH_LABEL: &str =
     "is no longer offered, because one of its changes was withdrawn or has failed";
 /// The state of an operation that is no longer offered, after its id.
-pub(crate) const WOULD_SPLIT: &str = "is no longer offered, because a batch has changed the same name";
+pub(crate) const WOULD_SPLIT_BATCH_LABEL: &str = "is no longer offered, because a batch has changed the same name";
 
 /// The warning about a target of a vote.
-pub(crate) fn caution(caution: VoteCaution, page: &str) -> String {
+pub(crate) fn describe_vote_caution(caution: VoteCaution, page: &str) -> String {
     let target = caution.target().short();
-    let page = typed_page(page);
+    let page = quote_page_name(page);
     match caution {
         VoteCaution::Part { batch, .. } => format!(
             "{target} is only one of the changes of the batch {0}\n\
@@ -90,7 +90,7 @@ pub(crate) fn caution(caution: VoteCaution, page: &str) -> String {
 }
 
 /// The warning about an approval that covers only the rest of a batch.
-pub(crate) fn partial_vote(batch: Id, changes: usize) -> String {
+pub(crate) fn warn_of_partial_vote(batch: Id, changes: usize) -> String {
     format!(
         "your vote covers only {} of {}, because its other changes were withdrawn or have failed\n\
          Its author can propose the missing changes again",
@@ -100,29 +100,29 @@ pub(crate) fn partial_vote(batch: Id, changes: usize) -> String {
 }
 
 /// The failure of a command whose approval covers only a part of these batches.
-pub(crate) fn partly_approved(batches: &[Id]) -> String {
+pub(crate) fn describe_partial_approval(batches: &[Id]) -> String {
     let batches = joined(batches.iter().map(Id::short), ", ");
     format!("your approval was cast, but for only a part of {batches}")
 }
 
 /// The note for a voter who withdraws from a batch that was replaced.
-pub(crate) fn replacement_withdrawn(batch: Id, later: Id) -> String {
+pub(crate) fn describe_replaced_batch_vote(batch: Id, later: Id) -> String {
     format!("your withdrawal covers {}, which has replaced {}", later.short(), batch.short())
 }
 
 /// The warning for an author whose vote on a batch that she has corrected is not cast.
-pub(crate) fn withdrawn_already(batch: Id, later: Id, page: &str) -> String {
+pub(crate) fn warn_already_withdrawn(batch: Id, later: Id, page: &str) -> String {
     format!(
         "nothing has changed, because your correction {0} has replaced {1}\n\
          To take the correction back: `djdns vote {2} {0} --withdraw`",
         later.short(),
         batch.short(),
-        typed_page(page)
+        quote_page_name(page)
     )
 }
 
 /// The warning about an approval of a proposal that its author has taken back.
-pub(crate) fn taken_back(id: Id, author: &str, review: Option<&ChangeReview>, reader: Reader<'_>) -> String {
+pub(crate) fn warn_of_withdrawn_proposal(id: Id, author: &str, review: Option<&ChangeReview>, reader: ReaderContext<'_>) -> String {
     let mut lines = vec![format!("{author} has taken the proposal {} back", id.short())];
     if let Some(review) = review {
         lines.push(words!["It is ", review.description.aim(), "."].line(reader));
@@ -150,13 +150,13 @@ pub(crate) fn closed(
         return format!("the proposal {id} is closed");
     }
 
-    let fact = format!("the proposal {id} is closed: it {}", state(ending, None));
+    let fact = format!("the proposal {id} is closed: it {}", describe_proposal_state(ending, None));
     match (ending == ProposalState::Sealed, choice == Choice::Approve) {
         (true, true) => fact,
         (true, false) => {
-            let mut command = format!("djdns propose {} revert {id}", typed_page(page));
+            let mut command = format!("djdns propose {} revert {id}", quote_page_name(page));
             if !reason.is_empty() {
-                command += &format!(" --reason {}", typed(reason));
+                command += &format!(" --reason {}", shell_quote(reason));
             }
             format!("{fact}\nTo propose to undo it: `{command}`")
         }
@@ -168,14 +168,14 @@ pub(crate) fn closed(
 /// The error for the id of a request, where a proposal is expected.
 pub(crate) fn request_instead(petition: &Petition) -> String {
     let id = petition.id.short();
-    let page = typed_page(&petition.page);
+    let page = quote_page_name(&petition.page);
     format!("`{id}` is a request, not a proposal\nTo read it: `djdns requests {page} {id}`")
 }
 
 /// The line about the members without a vote, if there are any.
-pub(crate) fn not_voted(members: &VoterGroup, is_open: bool, reader: Reader<'_>) -> Option<String> {
+pub(crate) fn not_voted(members: &VoterGroup, is_open: bool, reader: ReaderContext<'_>) -> Option<String> {
     let label = if is_open { "Not voted yet: " } else { "Did not vote: " };
-    (!members.is_empty()).then(|| words![label, members.text("and"), "."].line(reader))
+    (!members.is_empty()).then(|| words![label, members.format_names("and"), "."].line(reader))
 }
 
 /// The line about an operation that is shown without the rest of its batch.
@@ -203,18 +203,18 @@ pub(crate) fn next_step(review: &ChangeReview, state: Option<ProposalState>) -> 
 }
 
 /// Whose machine the accepted changes of a page wait for. `None` before signing begins.
-pub(crate) fn signatures(
+pub(crate) fn describe_awaited_signatures(
     page: &str,
     seal: &NextSealStatus,
     now: Timestamp,
-    reader: Reader<'_>,
+    reader: ReaderContext<'_>,
 ) -> Option<String> {
     if seal.waiting == 0 || now < seal.due {
         return None;
     }
     let mut text = words![format!(
         "changes of {} have {} % of the signatures that make them final",
-        bare(page),
+        display_domain(page),
         seal.percent
     )];
     if seal.awaited.is_empty() {
@@ -227,7 +227,7 @@ pub(crate) fn signatures(
 }
 
 /// The way out for a user whose own seat is on another machine, if a seal waits for that machine.
-pub(crate) fn own_machine_awaited(
+pub(crate) fn advise_if_own_machine_awaited(
     progress: &SealProgress,
     own_keys: &[PublicKey],
 ) -> Option<String> {
@@ -236,7 +236,7 @@ pub(crate) fn own_machine_awaited(
 
     Some(format!(
         "Another machine signs for you. If it is permanently lost, run `djdns host {} --old-node-lost` here",
-        typed_page(&progress.page)
+        quote_page_name(&progress.page)
     ))
 }
 
@@ -248,43 +248,43 @@ impl NextSealStatus {
     }
 
     /// Why this node holds the seal back.
-    pub fn held_back(&self, people: &People) -> Option<Advice> {
+    pub fn held_back(&self, people: &DisplayNames) -> Option<Advice> {
         let delay =
             self.needs.as_ref().and_then(|needs| Some(needs.delay.as_ref()?.advice(people)));
         delay.or_else(|| self.delay.as_ref().map(Advice::quoting))
     }
 
     /// Why no seal is possible.
-    pub fn blocked(&self, reader: Reader<'_>) -> Option<Advice> {
-        Some(obstacle(self.needs.as_ref()?.obstacle.as_ref()?, reader))
+    pub fn blocked(&self, reader: ReaderContext<'_>) -> Option<Advice> {
+        Some(describe_obstacle(self.needs.as_ref()?.obstacle.as_ref()?, reader))
     }
 }
 
-pub(crate) fn obstacle(obstacle: &QuorumObstacle, reader: Reader<'_>) -> Advice {
-    advice("", obstacle, reader)
+pub(crate) fn describe_obstacle(obstacle: &QuorumObstacle, reader: ReaderContext<'_>) -> Advice {
+    build_obstacle_advice("", obstacle, reader)
 }
 
-pub(crate) fn warning(warning: &QuorumWarning, reader: Reader<'_>) -> Advice {
+pub(crate) fn describe_quorum_warning(warning: &QuorumWarning, reader: ReaderContext<'_>) -> Advice {
     match warning {
-        QuorumWarning::Obstacle(obstacle) => advice("after this change, ", obstacle, reader),
+        QuorumWarning::Obstacle(obstacle) => build_obstacle_advice("after this change, ", obstacle, reader),
         QuorumWarning::AllNeeded { page, participants } => Advice::new(
             format!(
                 "after this change, the machines of all {participants} members are needed to make changes of {} final",
-                bare(page)
+                display_domain(page)
             ),
             "They need not be on together: `djdns status` says whose turn it is".to_owned(),
         ),
     }
 }
 
-fn advice(when: &str, obstacle: &QuorumObstacle, reader: Reader<'_>) -> Advice {
+fn build_obstacle_advice(when: &str, obstacle: &QuorumObstacle, reader: ReaderContext<'_>) -> Advice {
     let QuorumObstacle { page, shortfall, moved, lost, stranded, unnamed, .. } = obstacle;
-    let host = format!("djdns host {}", typed_page(page));
-    let names = |them| listed(them, reader);
+    let host = format!("djdns host {}", quote_page_name(page));
+    let names = |them| format_participants(them, reader);
     let needed = shortfall.shares.describe_as_members(shortfall.quorum);
     let fact = format!(
         "{when}changes of {} cannot become final until the machines of {needed} can sign",
-        bare(page)
+        display_domain(page)
     );
     let mut lines = Vec::new();
     if moved.count > 0 {
@@ -328,11 +328,11 @@ fn advice(when: &str, obstacle: &QuorumObstacle, reader: Reader<'_>) -> Advice {
     Advice::new(fact, lines.join("\n"))
 }
 
-fn listed(ParticipantSample { count, first }: &ParticipantSample, reader: Reader<'_>) -> String {
+fn format_participants(ParticipantSample { count, first }: &ParticipantSample, reader: ReaderContext<'_>) -> String {
     // A name, and never "you": the verbs are in the third person.
     let names = first.iter().map(|(key, unseen_for)| {
         let unseen = unseen_for.map(|seconds| format!(" (not seen for {})", lasted(seconds)));
-        words![reader.people.unchecked(*key), unseen.unwrap_or_default()]
+        words![reader.people.name_for_raw_key(*key), unseen.unwrap_or_default()]
     });
     RichText::list(names, count.saturating_sub(first.len()), "and").line(reader)
 }
@@ -350,7 +350,7 @@ mod tests {
     fn an_obstacle_has_names_and_no_raw_power() {
         let mut lost = ParticipantSample::default();
         let ann = SecretKey::from_seed(&[1; 32]).public();
-        let people = People::new([(ann.to_string(), "ann".to_owned())]);
+        let people = DisplayNames::new([(ann.to_string(), "ann".to_owned())]);
         lost.add(ann.raw(), Some(8 * 86_400));
         let shares = PowerShares::of([1_000_000, 1, 1]);
         let stuck = QuorumObstacle {
@@ -364,7 +364,7 @@ mod tests {
             newcomers: 0,
             can_remove_lost: false,
         };
-        let advice = obstacle(&stuck, people.reader());
+        let advice = describe_obstacle(&stuck, people.reader());
         assert_eq!(
             advice.fact,
             "changes of ourclub cannot become final until the machines of members with 70 % of the votes can sign"

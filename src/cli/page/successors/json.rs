@@ -7,7 +7,7 @@ use crate::{
         reader_news::SuccessorSupport,
         successors::{SuccessorComparison, TruncatedList, Succession, Successor},
     },
-    text::successors::changed_records,
+    text::successors::diff_records,
     time::Timestamp,
 };
 
@@ -37,22 +37,22 @@ struct SuccessorJson {
     /// The remaining fields are null until the page has arrived.
     name: Option<String>,
     height: Option<u64>,
-    differences: Option<Differences>,
+    differences: Option<DifferencesJson>,
 }
 
 #[derive(Serialize)]
-struct Differences {
-    left_out: TruncatedList<Member>,
-    added: TruncatedList<Member>,
-    changed_power: TruncatedList<Changed>,
-    parameters: Vec<Changed>,
+struct DifferencesJson {
+    left_out: TruncatedList<SuccessorMemberJson>,
+    added: TruncatedList<SuccessorMemberJson>,
+    changed_power: TruncatedList<ValueChangeJson>,
+    parameters: Vec<ValueChangeJson>,
     /// Whether the page was founded with members, power or parameters that these lists do not show.
     founded_differently: bool,
-    records: TruncatedList<Records>,
+    records: TruncatedList<RecordDifferenceJson>,
 }
 
 #[derive(Serialize)]
-struct Member {
+struct SuccessorMemberJson {
     key: String,
     power: u32,
     /// Seconds since 1970.
@@ -61,14 +61,14 @@ struct Member {
 
 /// A member's power or a parameter.
 #[derive(Serialize)]
-struct Changed {
+struct ValueChangeJson {
     name: String,
     old: u32,
     new: u32,
 }
 
 #[derive(Serialize)]
-struct Records {
+struct RecordDifferenceJson {
     name: String,
     diff: Vec<String>,
     voted: bool,
@@ -83,7 +83,7 @@ impl SuccessionJson {
             heard_power: succession.hearing.heard_power,
             switched_to: succession.switched_to.map(|id| id.to_string()),
             missed_changes: succession.missed_changes,
-            missed_removals: convert(&succession.missed_removals, ToString::to_string),
+            missed_removals: map_sample(&succession.missed_removals, ToString::to_string),
             successors: succession
                 .successors
                 .first
@@ -101,7 +101,7 @@ impl SuccessorJson {
 
         SuccessorJson {
             page_id: successor.page.to_string(),
-            endorsers: convert(&successor.endorsers, ToString::to_string),
+            endorsers: map_sample(&successor.endorsers, ToString::to_string),
             power: successor.power,
             declined: successor.is_declined,
             for_readers: match succession.hearing.classify_support(successor.page, successor.power) {
@@ -112,15 +112,15 @@ impl SuccessorJson {
             name: stored.map(|stored| stored.name.to_string()),
             height: stored.map(|stored| stored.height),
             differences: stored
-                .and_then(|stored| Some(Differences::new(stored.comparison.as_ref()?, &stored.last_seen))),
+                .and_then(|stored| Some(DifferencesJson::new(stored.comparison.as_ref()?, &stored.last_seen))),
         }
     }
 }
 
-impl Differences {
-    fn new(comparison: &SuccessorComparison, last_seen: &[Option<Timestamp>]) -> Differences {
+impl DifferencesJson {
+    fn new(comparison: &SuccessorComparison, last_seen: &[Option<Timestamp>]) -> DifferencesJson {
         let [mut left_out, added] = [&comparison.left_out, &comparison.added].map(|members| {
-            convert(members, |(key, power)| Member {
+            map_sample(members, |(key, power)| SuccessorMemberJson {
                 key: key.to_string(),
                 power: *power,
                 last_seen: None,
@@ -131,25 +131,25 @@ impl Differences {
         }
 
         let parameters = comparison.parameters.iter().cloned();
-        Differences {
+        DifferencesJson {
             left_out,
             added,
-            changed_power: convert(&comparison.changed_power, |(key, old, new)| Changed {
+            changed_power: map_sample(&comparison.changed_power, |(key, old, new)| ValueChangeJson {
                 name: key.to_string(),
                 old: *old,
                 new: *new,
             }),
-            parameters: parameters.map(|(name, old, new)| Changed { name, old, new }).collect(),
+            parameters: parameters.map(|(name, old, new)| ValueChangeJson { name, old, new }).collect(),
             founded_differently: comparison.founding.is_some(),
-            records: convert(&comparison.records, |difference| Records {
+            records: map_sample(&comparison.records, |difference| RecordDifferenceJson {
                 name: difference.owner.to_string(),
-                diff: changed_records(difference),
+                diff: diff_records(difference),
                 voted: difference.is_voted,
             }),
         }
     }
 }
 
-fn convert<T, U>(sample: &TruncatedList<T>, item: impl Fn(&T) -> U) -> TruncatedList<U> {
+fn map_sample<T, U>(sample: &TruncatedList<T>, item: impl Fn(&T) -> U) -> TruncatedList<U> {
     TruncatedList { first: sample.first.iter().map(item).collect(), count: sample.count }
 }

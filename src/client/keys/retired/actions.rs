@@ -33,7 +33,7 @@ use crate::{
         codec,
         name::{Name, Owner},
     },
-    text::{bare, old_key},
+    text::{display_domain, old_key},
 };
 
 /// The reason that voters and moderators read.
@@ -193,7 +193,7 @@ impl Client {
                 self.revoke_remaining_grants(&mut key, &review, &pair, &is_ready, &mut progress);
 
                 for proposal in progress.proposals {
-                    let club = bare(&proposal.page);
+                    let club = display_domain(&proposal.page);
                     self.show_note(format!("you proposed to replace your old key in {club} too"));
                 }
             }
@@ -225,7 +225,7 @@ impl Client {
         for grant in remaining.iter().filter(|grant| grant.right.revocation_method() == RevocationMethod::OnThisMachine) {
             match (Features::revoke_local_grant(self, grant), &grant.right) {
                 (Ok(true), GrantedRight::AgentTasks { agent }) => {
-                    self.show_note(old_key::agent_closed(agent, &key.new));
+                    self.show_note(old_key::describe_agent_revocation(agent, &key.new));
                 }
                 (Ok(_), _) => {}
                 // `status` still lists the grant.
@@ -255,7 +255,7 @@ impl Client {
                 Err(error) if is_vote && progress.failure.is_none() => {
                     progress.failure = Some(error);
                 }
-                Err(error) => self.warn(format!("in {}: {error}", bare(&page.name))),
+                Err(error) => self.warn(format!("in {}: {error}", display_domain(&page.name))),
             }
         }
     }

@@ -12,7 +12,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{codec, name::Name},
-    text::{bare, plain_text::clean, spelling::spelt},
+    text::{display_domain, plain_text::sanitize, spelling::to_unicode_name},
 };
 
 /// The most problems that are listed for one old key (choice: one screen).
@@ -82,7 +82,7 @@ impl RetiredKey {
             SuspectKind::Machine(_) | SuspectKind::Subpage(_) => true,
         });
         for page in &review.light_copies {
-            self.add_suspect(SuspectKind::LightCopy(page.id), bare(&page.name), None);
+            self.add_suspect(SuspectKind::LightCopy(page.id), display_domain(&page.name), None);
         }
 
         let old = self.old;
@@ -100,7 +100,7 @@ impl RetiredKey {
             let label = match (&listing, &subject) {
                 (Some(MachineListing { name: Some(name), .. }), _) => Some(name.clone()),
                 (Some(_), SuspectKind::Machine(node)) => Some(node.stub()),
-                _ => recorded_name(grant).map(bare),
+                _ => recorded_name(grant).map(display_domain),
             };
             let Some(label) = label else { continue };
 
@@ -113,7 +113,7 @@ impl RetiredKey {
             _ => None,
         });
         for (node, name) in lost_holders {
-            self.add_suspect(SuspectKind::Machine(node), bare(name), None);
+            self.add_suspect(SuspectKind::Machine(node), display_domain(name), None);
         }
 
         for suspect in self.suspects.iter_mut().filter(|suspect| suspect.is_stolen.is_none()) {
@@ -288,7 +288,7 @@ impl RetiredKey {
     }
 
     fn record_answer(&mut self, review: &OldKeyAudit, text: &str, is_stolen: bool) -> Result<()> {
-        let shown = clean(text);
+        let shown = sanitize(text);
         let this = review.this_node.map(SuspectKind::Machine);
         let is_other = |suspect: &&PossiblyStolenItem| Some(&suspect.subject) != this.as_ref();
         let others = || self.suspects.iter().filter(is_other);
@@ -296,7 +296,7 @@ impl RetiredKey {
         let named: Vec<&PossiblyStolenItem> = others().filter(|suspect| suspect.matches_name(text)).collect();
         let choices = |suspects: &[&PossiblyStolenItem]| -> String {
             let selectors = suspects.iter().take(PROBLEMS_MAX).map(|suspect| self.suspect_selector(suspect));
-            clean(&selectors.collect::<Vec<_>>().join(", "))
+            sanitize(&selectors.collect::<Vec<_>>().join(", "))
         };
         if named.iter().filter(|suspect| suspect.is_listed).count() > 1 {
             return Err(ClientError::invalid(format!(
@@ -336,7 +336,7 @@ impl PossiblyStolenItem {
             _ => false,
         };
 
-        has_key || is_same_name(&self.label, &spelt(text.trim())) || self.label == bare(text)
+        has_key || is_same_name(&self.label, &to_unicode_name(text.trim())) || self.label == display_domain(text)
     }
 
     fn holds_grant(&self, review: &OldKeyAudit, grant: &AccessGrant) -> bool {
@@ -418,7 +418,7 @@ impl Client {
             }
 
             let suspect = &mut key.suspects[at];
-            let label = clean(&suspect.label);
+            let label = sanitize(&suspect.label);
             suspect.is_stolen = Some(if suspect.is_listed {
                 !self.confirm(&format!("Do you still have your machine {label}, and trust it?"))?
             } else {

@@ -6,7 +6,7 @@ use crate::{
     client::{Client, propose::diff::EntryDiff},
     control::calls,
     page::relations::{Reference, loses_addresses, references},
-    text::bare,
+    text::display_domain,
     util::{plural::counted, sort::Order as _},
 };
 
@@ -34,7 +34,7 @@ pub(super) fn warn_of_dangling_references(client: &mut Client, plan: &EditPlan, 
     }
     if found.len() > WARNINGS_MAX {
         let more = counted(found.len() - WARNINGS_MAX, "more record");
-        client.warn(format!("{more} of {} lose their targets too", bare(page)));
+        client.warn(format!("{more} of {} lose their targets too", display_domain(page)));
     }
 }
 

@@ -11,9 +11,9 @@ use crate::{
     },
     text::{
         advice::{Advice, advice},
-        plain_text::clean,
-        record_kinds::text_data,
-        shortened,
+        plain_text::sanitize,
+        record_kinds::encode_txt_rdata,
+        truncate_with_length,
     },
 };
 
@@ -72,15 +72,15 @@ impl TypedText {
     }
 
     pub(crate) fn data(&self) -> Result<Rdata, RdataRefusal> {
-        let data: Vec<u8> = self.strings.iter().flat_map(text_data).collect();
+        let data: Vec<u8> = self.strings.iter().flat_map(encode_txt_rdata).collect();
         rdata::check(RecordType::TXT, &data)?;
         Ok(Rdata(data.into()))
     }
 
     /// Says so if readers get another text than the typed one.
     pub(crate) fn warning(&self) -> Option<Advice> {
-        let stored = clean(&String::from_utf8_lossy(&self.strings.concat()));
-        let stored = shortened(stored, SHOWN_CHARS_MAX);
+        let stored = sanitize(&String::from_utf8_lossy(&self.strings.concat()));
+        let stored = truncate_with_length(stored, SHOWN_CHARS_MAX);
 
         if self.has_doubtful_escape {
             return Some(advice!(
@@ -126,7 +126,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::text::change::diff::data_text;
+    use crate::text::change::diff::format_rdata;
 
     fn read(argument: &str) -> TypedText {
         TypedText::read(&[argument.to_owned()]).unwrap()
@@ -185,13 +185,13 @@ mod tests {
         #[test]
         fn no_text_is_changed_in_silence(typed in r#"[a0 ü;(][a012 ü;()"\\]{0,12}"#) {
             let text = read(&typed);
-            prop_assert_eq!(text.data().unwrap().0[..] == text_data(&typed)[..], is_silent(&text));
+            prop_assert_eq!(text.data().unwrap().0[..] == encode_txt_rdata(&typed)[..], is_silent(&text));
         }
 
         #[test]
         fn printed_data_reads_back_in_silence(bytes in prop::collection::vec(any::<u8>(), 0..600)) {
-            let data = text_data(&bytes);
-            let text = read(data_text(RecordType::TXT, &data).trim_start());
+            let data = encode_txt_rdata(&bytes);
+            let text = read(format_rdata(RecordType::TXT, &data).trim_start());
             prop_assert_eq!(&text.data().unwrap().0[..], &data[..]);
             prop_assert!(is_silent(&text));
         }

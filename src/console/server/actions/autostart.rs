@@ -5,7 +5,7 @@ use std::{env, path::PathBuf};
 use crate::{
     client::{Client, notices::settings::redact_url},
     console::server::submission::{AtField, Parsed, Refusal, Submission, action},
-    text::plain_text::one_line,
+    text::plain_text::join_lines,
 };
 
 pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -30,7 +30,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                 settings.set_url(url);
                 settings.token = token.or(settings.token).filter(|token| token != "off");
                 let saved = client.save_notice_settings(&before, &settings);
-                saved.map_err(|error| one_line(&error.to_string())).at("url")?;
+                saved.map_err(|error| join_lines(&error.to_string())).at("url")?;
                 start_at_login(client)?;
                 Ok(result.to_owned())
             })

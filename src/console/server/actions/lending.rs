@@ -13,7 +13,7 @@ use crate::{
     },
     key::PublicKey,
     limits::BASIS_POINTS,
-    text::{bare, seats},
+    text::{display_domain, seats},
     time,
     util::plural::percent,
 };
@@ -69,7 +69,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             share => format!("{} ({})", known.display_name(key), percent(share)),
         });
         let parts = parts.collect::<Vec<_>>().join(" and ");
-        Ok(format!("You lent your vote on {} to {parts}.", bare(&update.page)))
+        Ok(format!("You lent your vote on {} to {parts}.", display_domain(&update.page)))
     })
 }
 
@@ -149,7 +149,7 @@ fn check_seat(
         Ok(_) if preview.needs_consent && !has_consent => "allow-concentration",
         Ok(_) => return Ok(()),
     };
-    let advice = seats::preview(&preview, KeyNames::load(client).people());
+    let advice = seats::describe_loan_preview(&preview, KeyNames::load(client).people());
     Err(Refusal::at(field, format!("nothing was changed: {advice}")))
 }
 

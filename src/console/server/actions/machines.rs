@@ -6,7 +6,7 @@ use crate::{
         link,
         server::submission::{AtField, Parsed, Submission, action},
     },
-    text::{capitalized, machines as text, page_title},
+    text::{capitalize, machines as text, display_page_name},
 };
 
 pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -25,7 +25,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             action(move |client, form| {
                 let list =
                     client.add_this_machine(&page, &AddMachineOptions { key: form.key(), name })?;
-                Ok(sentences(&text::added(&list)))
+                Ok(sentences(&text::describe_added_machine(&list)))
             })
         }
         "remove-machine" => {
@@ -42,7 +42,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                     &RemoveMachineOptions { key: form.key(), is_lost },
                 )?;
                 let mut result =
-                    format!("{}\n{}", text::removed(&removal, is_lost), text::KEY_STAYS);
+                    format!("{}\n{}", text::describe_removed_machine(&removal, is_lost), text::KEY_STAYS_WARNING);
                 if is_lost {
                     "key".clone_into(&mut form.back);
                     result += "\nTo prevent that, press “Replace my key” below";
@@ -57,7 +57,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             action(move |client, form| {
                 let node = Some(KeyRef::from(node));
                 let options = HostOptions { key: form.key(), node, ..HostOptions::default() };
-                let club = page_title(client.host(&page, &options)?.page);
+                let club = display_page_name(client.host(&page, &options)?.page);
                 Ok(format!("The always-on machine will make changes of {club} final for you."))
             })
         }
@@ -73,5 +73,5 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 fn sentences(lines: &str) -> String {
-    lines.lines().map(|line| capitalized(line) + ".").collect::<Vec<_>>().join("\n")
+    lines.lines().map(|line| capitalize(line) + ".").collect::<Vec<_>>().join("\n")
 }

@@ -6,7 +6,7 @@ use crate::{
         link,
         server::submission::{AtField, Parsed, Submission, action},
     },
-    text::bare,
+    text::display_domain,
 };
 
 pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -25,7 +25,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                     &[],
                     &DelegateOptions { key: form.key(), ..DelegateOptions::default() },
                 )?;
-                Ok(format!("Your vote on {} is no longer lent.", bare(&update.page)))
+                Ok(format!("Your vote on {} is no longer lent.", display_domain(&update.page)))
             })
         }
         "name-key" => {

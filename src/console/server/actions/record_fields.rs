@@ -16,7 +16,7 @@ use crate::{
         name::Owner,
         rdata,
     },
-    text::record_kinds::{self, Kind},
+    text::record_kinds::{self, RecordFormKind},
 };
 
 /// The name in the field `owner`, with the service of an SRV record. An empty field means the page itself.
@@ -52,7 +52,7 @@ pub(crate) fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal
 pub(crate) fn record(
     client: &Client,
     form: &Submission<'_>,
-    kind: Kind,
+    kind: RecordFormKind,
     page: &Name,
 ) -> Result<(RecordType, Rdata, &'static str), Refusal> {
     let filled = |field: &'static str, missing: &str| {
@@ -61,7 +61,7 @@ pub(crate) fn record(
     let target = || parse_target_name(&filled("target", "enter the name to point to")?, page).at("target");
     let octets = |field| number(form, field, 0).map(u16::to_be_bytes);
     let (rtype, data, field) = match kind {
-        Kind::Address => {
+        RecordFormKind::Address => {
             match address(&filled("address", "enter an IP address, such as 192.168.1.20")?)
                 .at("address")?
             {
@@ -69,16 +69,16 @@ pub(crate) fn record(
                 IpAddr::V6(address) => (RecordType::AAAA, address.octets().to_vec(), "address"),
             }
         }
-        Kind::Alias => (RecordType::CNAME, target()?.wire().to_vec(), "target"),
-        Kind::Text => {
+        RecordFormKind::Alias => (RecordType::CNAME, target()?.wire().to_vec(), "target"),
+        RecordFormKind::Text => {
             filled("text", "enter the text")?;
-            (RecordType::TXT, record_kinds::text_data(form.fields.exact("text")), "text")
+            (RecordType::TXT, record_kinds::encode_txt_rdata(form.fields.exact("text")), "text")
         }
-        Kind::Mail => {
+        RecordFormKind::Mail => {
             let target = target()?;
             (RecordType::MX, [&octets("priority")?[..], target.wire()].concat(), "target")
         }
-        Kind::Server => {
+        RecordFormKind::Server => {
             let target = target()?;
             let port = octets("port")?;
             (
@@ -87,7 +87,7 @@ pub(crate) fn record(
                 "target",
             )
         }
-        Kind::Service | Kind::Other => {
+        RecordFormKind::Service | RecordFormKind::Other => {
             let rtype: RecordType =
                 filled("type", "enter the record's type, such as CAA")?.parse().at("type")?;
             if !rtype.is_data() {
@@ -145,7 +145,7 @@ pub(crate) fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{client::Options, console::Fields, text::change::diff::data_text};
+    use crate::{client::Options, console::Fields, text::change::diff::format_rdata};
 
     /// The owner and the record of a form for the page `club`, or the field with the error.
     fn read(fields: &str) -> Result<String, &'static str> {
@@ -155,8 +155,8 @@ mod tests {
         let read = owner(&form, &page).and_then(|owner| {
             let client = Client::new(Options::default());
             let (rtype, data, _) =
-                record(&client, &form, Kind::parse(form.get("kind")).unwrap(), &page)?;
-            Ok(format!("{owner} {rtype} {}", data_text(rtype, &data.0)))
+                record(&client, &form, RecordFormKind::parse(form.get("kind")).unwrap(), &page)?;
+            Ok(format!("{owner} {rtype} {}", format_rdata(rtype, &data.0)))
         });
         read.map_err(|refusal| refusal.field.unwrap())
     }

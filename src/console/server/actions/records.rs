@@ -22,8 +22,8 @@ use crate::{
         rdata,
     },
     text::{
-        change::{diff::data_text, full_name},
-        record_kinds::Kind,
+        change::{diff::format_rdata, full_name},
+        record_kinds::RecordFormKind,
     },
     util::plural::counted,
 };
@@ -31,7 +31,7 @@ use crate::{
 pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     let run = match form.get("act") {
         // A feature shares the app.
-        "add-record" if form.get("kind") == Kind::Service.word() => return Ok(None),
+        "add-record" if form.get("kind") == RecordFormKind::Service.as_str() => return Ok(None),
         "add-record" => add,
         "change-record" => change,
         "remove-record" => remove,
@@ -76,7 +76,7 @@ struct Typed {
 
 impl Typed {
     fn read(client: &Client, form: &Submission<'_>, target: &Target) -> Result<Typed, Refusal> {
-        let kind = Kind::parse(form.get("kind"))
+        let kind = RecordFormKind::parse(form.get("kind"))
             .ok_or_else(|| Refusal::new("the form has no kind of record. Reload the page"))?;
         let (rtype, data, field) = record_fields::record(client, form, kind, &target.origin)?;
         let ttl = form.optional("ttl").map(|ttl| ttl.parse::<u32>()).transpose().at("ttl")?;
@@ -110,7 +110,7 @@ impl Typed {
             verb.to_owned(),
             target.owner.to_string(),
             self.rtype.to_string(),
-            data_text(self.rtype, &self.data.0),
+            format_rdata(self.rtype, &self.data.0),
         ]
     }
 }

@@ -20,7 +20,7 @@ use crate::{
         server::submission::{AtField, Parsed, Refusal, Submission, action},
     },
     http::plain,
-    text::{advice::Advice, bare, old_key::OTHER_PAGES, recovery::restored},
+    text::{advice::Advice, display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine},
 };
 
 pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -63,15 +63,15 @@ fn replace_key(form: &mut Submission<'_>) -> Parsed {
         for proposal in replaced.proposals.iter().filter(|proposal| proposal.needs_other_machine) {
             client.warn(format!(
                 "{} cannot make this final without your other machine. If that machine is gone for good, remove it as lost",
-                bare(&proposal.page)
+                display_domain(&proposal.page)
             ));
         }
-        let clubs: Vec<String> = replaced.proposals.iter().map(|proposal| bare(&proposal.page)).collect();
+        let clubs: Vec<String> = replaced.proposals.iter().map(|proposal| display_domain(&proposal.page)).collect();
         let begun = match &clubs[..] {
             [] => "You asked to give your names to a new key".to_owned(),
             _ => format!("You proposed to replace your key in {}", clubs.join(", ")),
         };
-        client.show_note(OTHER_PAGES);
+        client.show_note(OTHER_PAGES_NOTE);
         Ok(format!(
             "{begun}.\n\
              Tell the other members in person or by phone that your new key begins with {}.\n\
@@ -141,7 +141,7 @@ fn restore(form: &mut Submission<'_>) -> Parsed {
     form.back = String::new();
     action(move |client, form| {
         form.folds_notes = true;
-        let mut result = restored(&client.restore_member(page, member, lost.as_slice())?)
+        let mut result = describe_restored_machine(&client.restore_member(page, member, lost.as_slice())?)
             .replace('\n', ".\n")
             + ".";
         if lost.is_some() {

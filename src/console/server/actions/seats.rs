@@ -14,7 +14,7 @@ use crate::{
         server::submission::{AtField, Parsed, Refusal, Submission, action},
     },
     key::PublicKey,
-    text::{capitalized, member_batch, seats as text},
+    text::{capitalize, member_batch, seats as text},
     util::plural::joined,
 };
 
@@ -32,7 +32,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
         let Some(Pruning { members, size }) =
             client.plan_pruning(&page, options.key.as_deref(), &[])?
         else {
-            return Ok(capitalized(member_batch::NONE_VANISHED) + ".");
+            return Ok(capitalize(member_batch::NONE_VANISHED) + ".");
         };
 
         let known = KeyNames::load(client);
@@ -45,7 +45,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
         sentences.extend(member_batch::duration(members.len(), size.seal_interval));
         sentences.extend(size.waiting.map(|waiting| waiting.to_string()));
         let lines = sentences.iter().flat_map(|sentence| sentence.lines());
-        Ok(joined(lines.map(|line| capitalized(line) + "."), "\n"))
+        Ok(joined(lines.map(|line| capitalize(line) + "."), "\n"))
     })
 }
 
@@ -81,7 +81,7 @@ pub(super) fn check_loan_in_turn(
 
 fn departure_refusal(client: &mut Client, departure: &DepartureForecast) -> Refusal {
     let field = if departure.vanished.is_empty() { DEPARTURE } else { VANISHED };
-    Refusal::at(field, text::departure(departure, KeyNames::load(client).people()))
+    Refusal::at(field, text::describe_departure(departure, KeyNames::load(client).people()))
 }
 
 /// A newcomer's choice in the form for joining.

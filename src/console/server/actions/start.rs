@@ -25,7 +25,7 @@ use crate::{
     },
     governance::founding::FRIENDS_MAX,
     page::icann,
-    text::{advice::Advice, bare, capitalized, founding::no_https, links::parent_of, page_title},
+    text::{advice::Advice, display_domain, capitalize, founding::warn_if_https_impossible, links::format_parent_name, display_page_name},
     util::plural::counted,
 };
 
@@ -75,12 +75,12 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
                     HostOptions { key: form.key(), old_node_lost, ..HostOptions::default() };
                 let update = client.host(&page, &options)?;
                 if update.seat_lent_to.is_some() {
-                    let club = page_title(&update.page);
+                    let club = display_page_name(&update.page);
                     return Ok(format!("Your vote and your seat in {club} are lent."));
                 }
                 Ok(format!(
                     "This machine now makes changes of {} final for you.",
-                    page_title(&update.page)
+                    display_page_name(&update.page)
                 ))
             })
         }
@@ -173,7 +173,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
     let created = client.create_page(&new)?;
     let result = format!(
         "You founded {} with {}.\n{}",
-        page_title(&created.page.name),
+        display_page_name(&created.page.name),
         counted(created.page.participants, "member"),
         created.survival.describe()
     );
@@ -181,7 +181,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
 }
 
 fn trusted(page: &TrustedPage) -> String {
-    let mut result = format!("This machine now uses the names of {}.", page_title(&page.name));
+    let mut result = format!("This machine now uses the names of {}.", display_page_name(&page.name));
     if let Some(replaced) = page.replaced {
         result += &format!("\nPage {} replaces page {}.", page.page.short(), replaced.short());
     }
@@ -275,7 +275,7 @@ fn ending(
 
     match form.get("ending") {
         "replace" => {
-            form.command.option("ending", &bare(&ending));
+            form.command.option("ending", &display_domain(&ending));
             Ok(SuffixPolicy::Replace(ending))
         }
         "leave-out" => Ok(SuffixPolicy::LeaveOut),
@@ -286,9 +286,9 @@ fn ending(
 /// Founds a page, and creates the user's key if there is none.
 fn found(form: &mut Submission<'_>) -> Parsed {
     let name = club_name(form)?;
-    form.command.arguments(&["found", &bare(&name)]);
+    form.command.arguments(&["found", &display_domain(&name)]);
 
-    if let Some(warning) = no_https(&name).filter(|_| !form.is_checked("no-https")) {
+    if let Some(warning) = warn_if_https_impossible(&name).filter(|_| !form.is_checked("no-https")) {
         return Err(Refusal::at("no-https", warning.to_string()));
     }
 
@@ -323,7 +323,7 @@ fn found(form: &mut Submission<'_>) -> Parsed {
 
         let page = founded.invitation.page;
         let verb = if founded.is_new { "You founded" } else { "You have already founded" };
-        let mut result = format!("{verb} {}.", page_title(&name));
+        let mut result = format!("{verb} {}.", display_page_name(&name));
         if founded.friends == 0 {
             form.back = link("page", &[("id", &page.to_string())]);
         } else {
@@ -333,7 +333,7 @@ fn found(form: &mut Submission<'_>) -> Parsed {
 
         if wants_link {
             match client.link_to_parent(&name, page, key) {
-                Ok(Some(_)) => result += &format!("\nYou asked {} for the link.", parent_of(&name)),
+                Ok(Some(_)) => result += &format!("\nYou asked {} for the link.", format_parent_name(&name)),
                 Ok(None) => {}
                 Err(error) => client.warn(format!("the link is not requested: {error}")),
             }
@@ -388,7 +388,7 @@ fn admit_all(form: &mut Submission<'_>) -> Parsed {
 
         let options = AdmitOptions { key: form.key(), done: false };
         let waiting = client.fit_applicants(&page, &mut applicants, &options)?;
-        let waiting = waiting.map(|waiting| format!("\n{}.", capitalized(&waiting.to_string())));
+        let waiting = waiting.map(|waiting| format!("\n{}.", capitalize(&waiting.to_string())));
         let waiting = waiting.unwrap_or_default();
 
         let admitted = client.admit(&page, &applicants, &options)?;
@@ -478,12 +478,12 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             }
         };
         let Some(request) = request else {
-            return Ok(format!("You are already in {}.", page_title(&page_name)));
+            return Ok(format!("You are already in {}.", display_page_name(&page_name)));
         };
         client.save_planned_loan(page, request.key, loan);
         client.save_join_reminder(&page_name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
-        Ok(format!("You asked to join {}.", page_title(&page_name)))
+        Ok(format!("You asked to join {}.", display_page_name(&page_name)))
     })
 }
 
@@ -509,7 +509,7 @@ fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
 
 /// Says what follows an admission.
 fn next_step(page: &Name, founding: FoundingState) -> String {
-    let page = page_title(page);
+    let page = display_page_name(page);
     match founding {
         FoundingState::Open { places } => {
             format!("{page} expects {}.", counted(places, "more friend"))

@@ -10,7 +10,7 @@ use crate::{
             submission::{AtField, Parsed, Refusal, Submission, action},
         },
     },
-    text::bare,
+    text::display_domain,
 };
 
 pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
@@ -68,7 +68,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             action(move |client, form| {
                 let succession = client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
                 client.switch_back_to_old_page(&succession, form.key().as_deref())?;
-                Ok(format!("This machine uses the old page of {} again.", bare(&succession.name)))
+                Ok(format!("This machine uses the old page of {} again.", display_domain(&succession.name)))
             })
         }
         "propose-missed" => {
@@ -135,7 +135,7 @@ fn renew(form: &mut Submission<'_>) -> Parsed {
         form.back = link("page", &[("id", &renewed.id.to_string())]);
         Ok(format!(
             "You renewed {}.\nEach remaining member now finds the new page under Votes, and approves it there.",
-            bare(&renewed.name)
+            display_domain(&renewed.name)
         ))
     })
 }
@@ -158,13 +158,13 @@ fn switch(form: &mut Submission<'_>) -> Parsed {
         let options = SwitchOptions { key: form.key(), replace, accept_split };
         if rejoins {
             let name = client.rejoin_successor(old, new, &options)?;
-            return Ok(format!("You asked the members of {} to admit you again.", bare(&name)));
+            return Ok(format!("You asked the members of {} to admit you again.", display_domain(&name)));
         }
 
         let switched = client.switch_to_successor(old, new, &options)?;
 
         form.back = view_of(form, link("page", &[("id", &new.to_string())]));
-        Ok(format!("You switched to the new page of {}.", bare(&switched.name)))
+        Ok(format!("You switched to the new page of {}.", display_domain(&switched.name)))
     })
 }
 

@@ -36,7 +36,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             command.flag("delete-data", deleting.data).flag("delete-keys", deleting.keys);
             PATH.clone_into(&mut form.back);
             action(move |client, _| {
-                Ok(client.uninstall(deleting, &SystemOptions::default())?.lines().join("\n"))
+                Ok(client.uninstall(deleting, &SystemOptions::default())?.to_lines().join("\n"))
             })
         }
         _ => Ok(None),

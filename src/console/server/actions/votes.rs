@@ -117,7 +117,7 @@ fn revert(
     let known = KeyNames::load(client);
     let later = revert.describe_later_changes().map(|work| work.line(known.reader()));
     if let Some(hindrance) = revert.find_blocker() {
-        return Err(Refusal::new(hindrance.of_final_change(later.as_deref())));
+        return Err(Refusal::new(hindrance.explain_for_final_change(later.as_deref())));
     }
 
     let result = match revert.propose(client)? {

@@ -28,7 +28,7 @@ use crate::{
         participant_key,
     },
     sync::{light_copy::LightCopy, outbox::Sent},
-    text::change::diff::full,
+    text::change::diff::all_diff_lines,
     time::Timestamp,
 };
 
@@ -115,7 +115,7 @@ fn report_sent_part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
     let entry = entry_change_for_display(&copy.name, petition, words.edit.as_ref(), before);
     let purpose = PetitionPurpose::Records(OperationSubject::of_entry(&entry));
     let link = super::newly_linked_page(&entry);
-    let lines = full(&ChangeDiff { id, entry, lists_unchanged: false, grant: None, site: None });
+    let lines = all_diff_lines(&ChangeDiff { id, entry, lists_unchanged: false, grant: None, site: None });
     Reported {
         id,
         page: copy.name.clone(),

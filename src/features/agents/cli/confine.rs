@@ -10,7 +10,7 @@ use std::{
 use clap::Args;
 
 use crate::{
-    cli::context::Context,
+    cli::context::CommandContext,
     client::{ClientError, Result},
     features::agents::daemon::confine::{Limits, Reach, run},
     os::{confinement, descriptors},
@@ -57,7 +57,7 @@ pub(crate) struct Confine {
 }
 
 impl Confine {
-    pub(crate) fn run(self, _: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, _: &mut CommandContext) -> Result<()> {
         if let Some(refusal) = confinement::refusal() {
             return Err(ClientError::refused(refusal));
         }

@@ -4,13 +4,13 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Args};
 
-use super::{Created, People, json};
+use super::{Created, DisplayNames, json};
 use crate::{
     cli::{
         args,
-        context::Context,
+        context::CommandContext,
         output,
-        propose::{self, Casting},
+        propose::{self, ProposerArgs},
     },
     client::Result,
     features::agents::client::edit::AgentEdit,
@@ -43,11 +43,11 @@ pub(super) struct Edit {
     #[arg(long, value_name = "S", value_parser = args::size, group = "setting")]
     max_size: Option<u64>,
     #[command(flatten)]
-    casting: Casting,
+    casting: ProposerArgs,
 }
 
 impl Edit {
-    pub(super) fn run(self, context: &mut Context) -> Result<()> {
+    pub(super) fn run(self, context: &mut CommandContext) -> Result<()> {
         let Edit { name, capabilities, words, run, time, memory, max_size, casting } = self;
         let edit =
             AgentEdit { capabilities, description: words, program: run, time, memory, max_size };
@@ -64,7 +64,7 @@ impl Edit {
             context.show_note(format!(
                 "{} {}",
                 proposal.id.short(),
-                propose::tally(&proposal, &People::unnamed())
+                propose::describe_proposal_state(&proposal, &DisplayNames::unnamed())
             ));
         }
         Ok(())

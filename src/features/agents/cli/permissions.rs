@@ -6,8 +6,8 @@ use clap::Args;
 
 use crate::{
     cli::{
-        context::Context,
-        output::{self, clean},
+        context::CommandContext,
+        output::{self, sanitize},
     },
     client::{Result, signing::KeyNames},
     features::agents::client::permissions::AgentPermissions,
@@ -37,7 +37,7 @@ impl From<Permissions> for AgentPermissions {
     }
 }
 
-pub(crate) fn print(context: &mut Context, permissions: &AgentPermissions) -> Result<()> {
+pub(crate) fn print(context: &mut CommandContext, permissions: &AgentPermissions) -> Result<()> {
     let AgentPermissions { allow_read, allow_write, no_network, only_from } = permissions;
     if context.json {
         return output::print_json(&serde_json::json!({
@@ -49,13 +49,13 @@ pub(crate) fn print(context: &mut Context, permissions: &AgentPermissions) -> Re
     }
     let list = |first: &str, paths: &[PathBuf]| {
         let paths = paths.iter().map(|path| match path.parent() {
-            Some(_) => clean(&path.display().to_string()),
+            Some(_) => sanitize(&path.display().to_string()),
             None => "every file of the daemon's user except the keys and data of djdns".to_owned(),
         });
         [first.to_owned()].into_iter().chain(paths).collect::<Vec<_>>().join(", ")
     };
     let known = KeyNames::load_with_key_suffixes(context);
-    let senders = only_from.iter().map(|sender| clean(known.name(sender).unwrap_or(sender)));
+    let senders = only_from.iter().map(|sender| sanitize(known.name(sender).unwrap_or(sender)));
     let senders = senders.collect::<Vec<_>>().join(", ");
     output::print(&format!(
         "reads       {}\nwrites      {}\nnetwork     {}\ntasks from  {}\n",

@@ -6,7 +6,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::{
-    cli::{args::Author, context::Context, output, qr},
+    cli::{args::SignerArgs, context::CommandContext, output, qr},
     client::Result,
     features::gateway::{
         client::passes::parse_domain,
@@ -36,7 +36,7 @@ pub(crate) struct Pass {
     #[arg(long)]
     header: bool,
     #[command(flatten)]
-    author: Author,
+    author: SignerArgs,
 }
 
 #[derive(Serialize)]
@@ -48,7 +48,7 @@ struct PassJson<'a> {
 }
 
 impl Pass {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let domain = parse_domain(&self.domain)?;
         let pass = context.issue_pass(&domain, self.author.key.as_deref())?;
         let link = pass.link.as_str();

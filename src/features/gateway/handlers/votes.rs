@@ -11,13 +11,13 @@ use crate::{
     features::gateway::{limits::passes::START_VOTES_MAX, pass::Bearer},
     id::Id,
     page::name::Name,
-    text::people::People,
+    text::people::DisplayNames,
 };
 
 /// What waits for one member.
 pub(crate) struct Waiting {
     /// The names that the members of these pages give themselves.
-    pub people: People,
+    pub people: DisplayNames,
     /// Proposals and requests, each with its page.
     pub votes: Vec<(Name, ChangeReview)>,
     /// The number of votes that are not listed.
@@ -28,7 +28,7 @@ pub(crate) struct Waiting {
 pub(crate) fn waiting(api: Api<'_>, bearer: &Bearer) -> Result<Waiting, Failure> {
     let pages = bearer.pages.iter().filter_map(|id| api.node.page(id));
     let names = pages.flat_map(|page| keys::list_key_names_on_page(api.node, &page));
-    let mut waiting = Waiting { people: People::chosen(names), votes: Vec::new(), more: 0 };
+    let mut waiting = Waiting { people: DisplayNames::from_chosen_names(names), votes: Vec::new(), more: 0 };
     let mut clubs = news::collect_news(api, &[bearer.key])?;
     clubs.retain(|club| bearer.pages.contains(&club.page_id));
     for club in clubs {

@@ -12,7 +12,7 @@ use crate::{
     },
     text::{
         advice::{Advice, advice, display_advice},
-        shell_word::typed_page,
+        shell_word::quote_page_name,
     },
     util::plural::counted,
 };
@@ -27,7 +27,7 @@ impl GatewayProblem {
                 "Choose another address for `listen` in [gateway], and restart the daemon. `djdns gateway` then prints the Caddyfile"
             ),
             GatewayProblem::PageMissing(page) => advice!(
-                "the public gateway cannot serve {}, because this machine does not have that whole page", typed_page(page);
+                "the public gateway cannot serve {}, because this machine does not have that whole page", quote_page_name(page);
                 "Check `pages` in [gateway]. To fetch a club's page, run `djdns join INVITATION --only-follow`"
             ),
         }
@@ -140,7 +140,7 @@ impl Display for Finding {
             Page(PublicPage { name, sites, services, .. }) => {
                 let sites = counted(sites.len(), "site");
                 let services = counted(services.len(), "service");
-                write!(f, "{} has {sites} and {services}", typed_page(name))
+                write!(f, "{} has {sites} and {services}", quote_page_name(name))
             }
         }
     }

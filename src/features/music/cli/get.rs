@@ -8,8 +8,8 @@ use std::{
 
 use crate::{
     cli::{
-        context::Context,
-        out::{Out, means_stdout},
+        context::CommandContext,
+        out::{OutputDestination, is_stdout_path},
         output,
     },
     client::{ClientError, QuestionKind, Result},
@@ -34,9 +34,9 @@ enum Destination {
 }
 
 /// Fetches a track or album, and writes it to `output` if that is given. `yes` replaces a named file without a question.
-pub(crate) fn run(context: &mut Context, name: &str, output: Option<PathBuf>, yes: bool) -> Result<()> {
+pub(crate) fn run(context: &mut CommandContext, name: &str, output: Option<PathBuf>, yes: bool) -> Result<()> {
     let Selection { tracks, is_album, .. } = context.find_music(name)?;
-    let is_stdout = output.as_deref().is_some_and(means_stdout);
+    let is_stdout = output.as_deref().is_some_and(is_stdout_path);
     if is_album && is_stdout {
         return Err(ClientError::invalid(
             "an album cannot be written to standard output. Name a folder",
@@ -64,7 +64,7 @@ pub(crate) fn run(context: &mut Context, name: &str, output: Option<PathBuf>, ye
     if context.json && !is_stdout { output::print_json(&all) } else { Ok(()) }
 }
 
-fn get(context: &mut Context, track: &Track, destination: &Destination) -> Result<Fetched> {
+fn get(context: &mut CommandContext, track: &Track, destination: &Destination) -> Result<Fetched> {
     let fetched = context.fetch_track(track)?;
     for (peer, count) in &fetched.faulty_peers {
         context.show_note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
@@ -72,9 +72,9 @@ fn get(context: &mut Context, track: &Track, destination: &Destination) -> Resul
 
     let out = match destination {
         Destination::Store | Destination::Equal(_) => None,
-        Destination::Stdout => Some(Out::Stdout),
-        Destination::Named(path) => Some(Out::open(Some(path.as_path()))?),
-        Destination::New(path) => Some(Out::create_new(path)?),
+        Destination::Stdout => Some(OutputDestination::Stdout),
+        Destination::Named(path) => Some(OutputDestination::open(Some(path.as_path()))?),
+        Destination::New(path) => Some(OutputDestination::create_new(path)?),
     };
     if let Some(mut out) = out {
         context.read_track(track, &fetched, &mut |bytes| out.write(bytes))?;
@@ -115,7 +115,7 @@ fn in_folder(folder: &Path, track: &Track) -> Result<Destination> {
 }
 
 /// The file that the user has named. On a terminal, this asks before it loses other contents.
-fn named(context: &mut Context, path: &Path, track: &Track, yes: bool) -> Result<Destination> {
+fn named(context: &mut CommandContext, path: &Path, track: &Track, yes: bool) -> Result<Destination> {
     let has_bytes = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
     if has_bytes && !yes && !has_track(path, track) {
         let fact = format!("{} exists, and has other contents", path.display());

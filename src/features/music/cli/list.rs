@@ -4,9 +4,9 @@ use serde::Serialize;
 
 use crate::{
     cli::{
-        context::Context,
+        context::CommandContext,
         output,
-        table::{Table, number, text},
+        table::{TextTable, number_cell, text_cell},
     },
     client::Result,
     features::music::{
@@ -14,7 +14,7 @@ use crate::{
         client::catalog::{self, minutes},
         text::heading,
     },
-    text::plain_text::clean,
+    text::plain_text::sanitize,
 };
 
 #[derive(Serialize)]
@@ -76,7 +76,7 @@ fn album_json<'a>((album, details): (&'a AlbumRow, &'a AlbumDetails)) -> AlbumJs
     }
 }
 
-pub(super) fn run(context: &mut Context, page: Option<&str>) -> Result<()> {
+pub(super) fn run(context: &mut CommandContext, page: Option<&str>) -> Result<()> {
     let (report, details) = catalog::albums(context, page)?;
     if page.is_none() {
         context.report_omitted_pages()?;
@@ -98,19 +98,19 @@ pub(super) fn run(context: &mut Context, page: Option<&str>) -> Result<()> {
     for (album, details) in albums {
         shown += &format!("{} ({})", heading(album), &album.id[..8]);
         if !details.genres.is_empty() {
-            shown += &format!("  {}", clean(&details.genres.join(", ")));
+            shown += &format!("  {}", sanitize(&details.genres.join(", ")));
         }
         shown.push('\n');
-        let mut table = Table::new(["", "", "", "", "", ""]);
+        let mut table = TextTable::new(["", "", "", "", "", ""]);
         for (track, place) in album.tracks.iter().zip(details.places()) {
             let artist = if track.artist == album.artist { "" } else { &track.artist };
-            table.row([
-                number(place),
-                text(&track.title),
-                text(artist),
-                number(minutes(track.duration)),
-                text(&track.content[..12]),
-                text(if track.state == "away" { "not downloaded" } else { &track.state }),
+            table.add_row([
+                number_cell(place),
+                text_cell(&track.title),
+                text_cell(artist),
+                number_cell(minutes(track.duration)),
+                text_cell(&track.content[..12]),
+                text_cell(if track.state == "away" { "not downloaded" } else { &track.state }),
             ]);
         }
         let (_, rows) = table.lines(context.style);

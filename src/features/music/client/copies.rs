@@ -14,7 +14,7 @@ use crate::{
     },
     id::Id,
     limits::CONTENT_STORE_BYTES,
-    text::{plain_text::clean, shell_word::typed_page},
+    text::{plain_text::sanitize, shell_word::quote_page_name},
     util::plural::counted,
 };
 
@@ -50,7 +50,7 @@ impl Client {
         let mut forgotten = self.call(calls::forget_all(contents.clone(), policy))?;
 
         let last = tracks.iter().filter(|track| forgotten.last.contains(&track.hash));
-        let titles: Vec<String> = last.map(|track| format!("`{}`", clean(&track.title))).collect();
+        let titles: Vec<String> = last.map(|track| format!("`{}`", sanitize(&track.title))).collect();
         let titles = format_first_names(titles.iter().map(String::as_str));
         if !forgotten.last.is_empty() && asks {
             self.confirm_last_copies(&titles)?;
@@ -60,7 +60,7 @@ impl Client {
         }
 
         if let Some(page) = forgotten.kept_page {
-            self.show_note(MusicNote::StillKeeps { page: typed_page(page) });
+            self.show_note(MusicNote::StillKeeps { page: quote_page_name(page) });
         }
         Ok(tracks)
     }

@@ -6,7 +6,7 @@ use crate::{
         formats::suffix,
     },
     os::file_names,
-    text::plain_text::clean,
+    text::plain_text::sanitize,
 };
 
 /// Characters of a title (choice: a line of a file manager).
@@ -19,7 +19,7 @@ const BYTES_MAX: usize = 200;
 pub(crate) fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String {
     let is_safe = |c: char| !c.is_control() && !"/\\:*?\"<>|".contains(c);
     let title: String =
-        clean(&track.title).chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
+        sanitize(&track.title).chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
     let title = title.trim_start_matches(|c: char| c == '.' || c.is_whitespace());
     let title: String = title.chars().take(CHARACTERS_MAX).collect();
     let title = match title[..title.floor_char_boundary(BYTES_MAX)].trim() {

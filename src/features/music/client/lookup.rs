@@ -14,7 +14,7 @@ use crate::{
         search::Query,
         text::{heading, unknown_title},
     },
-    text::plain_text::clean,
+    text::plain_text::sanitize,
     util::folding::fold,
 };
 
@@ -51,7 +51,7 @@ impl<'a> Item<'a> {
 
     fn line(self) -> String {
         let text = match self.track {
-            Some(track) => clean(&format!("{}, {}", track.title, track.artist)),
+            Some(track) => sanitize(&format!("{}, {}", track.title, track.artist)),
             None => heading(self.album),
         };
         format!("\n- {} {text}", self.id().get(..12).unwrap_or_default())

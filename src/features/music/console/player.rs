@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use crate::console::{
     Console,
-    markup::clean,
+    markup::sanitize,
     ui::{Icon, hue, icon},
 };
 
@@ -65,8 +65,8 @@ pub(crate) fn playlist(base: &str, songs: &[Song<'_>]) -> String {
     let songs = songs.iter().map(|song| {
         serde_json::json!({
             "src": address(base, song.content),
-            "title": clean(song.title),
-            "artist": clean(song.artist),
+            "title": sanitize(song.title),
+            "artist": sanitize(song.artist),
             "cover": song.cover.map(|cover| address(base, cover)),
             "seconds": song.seconds,
         })
@@ -77,7 +77,7 @@ pub(crate) fn playlist(base: &str, songs: &[Song<'_>]) -> String {
 /// The icon and text of a button that plays. Both change to "Pause" while the button's music plays. The text may be empty.
 pub(crate) fn play_label(text: &str) -> Markup {
     html! {
-        span .when-paused { (icon(Icon::Play)) (clean(text)) }
+        span .when-paused { (icon(Icon::Play)) (sanitize(text)) }
         span .when-playing { (icon(Icon::Pause)) @if !text.is_empty() { "Pause" } }
     }
 }

@@ -4,9 +4,9 @@ use clap::Args;
 use serde_json::json;
 
 use crate::{
-    cli::{args, context::Context, output},
+    cli::{args, context::CommandContext, output},
     client::{Name, Result},
-    text::shell_word::typed_page,
+    text::shell_word::quote_page_name,
 };
 
 /// Offer a shared service on a local port.
@@ -25,10 +25,10 @@ pub(crate) struct Forward {
 }
 
 impl Forward {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let forwarding = context.forward(&self.name, self.port)?;
         let address = forwarding.address();
-        let name = typed_page(&self.name);
+        let name = quote_page_name(&self.name);
         if context.json {
             output::print_json(&json!({ "name": self.name.to_string(), "address": address }))?;
         } else {

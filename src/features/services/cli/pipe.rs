@@ -10,7 +10,7 @@ use clap::Args;
 
 use crate::{
     api::request::Failure,
-    cli::{args, context::Context},
+    cli::{args, context::CommandContext},
     client::{ClientError, Name, Result},
     features::services::{client::PipeReader, limits::SERVICE_BUFFER_BYTES},
     os::stdio,
@@ -37,7 +37,7 @@ enum Ended {
 }
 
 impl Pipe {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if context.json {
             return Err(ClientError::invalid(
                 "a pipe carries the service's bytes, and has no --json",

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{features::services::forward::ForwardError, text::shell_word::typed_page};
+use crate::{features::services::forward::ForwardError, text::shell_word::quote_page_name};
 
 impl Display for ForwardError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -15,7 +15,7 @@ impl Display for ForwardError {
                 f,
                 "this system does not tell which user opens a connection, so the port would be open to all users\n\
                  `djdns pipe {}` reaches the service without a port",
-                typed_page(name)
+                quote_page_name(name)
             ),
             ForwardError::OtherUser => write!(
                 f,
@@ -25,7 +25,7 @@ impl Display for ForwardError {
                 f,
                 "a connection was refused, because it began with HTTP, TLS or WebRTC, as a web page's would\n\
                  `djdns open {}` opens a web application. Turn TLS off in other programs: djdns encrypts the way",
-                typed_page(name)
+                quote_page_name(name)
             ),
             ForwardError::Broken(error) => write!(f, "a connection broke: {error}"),
         }

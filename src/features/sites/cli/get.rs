@@ -9,8 +9,8 @@ use crate::{
     api::request::Failure,
     cli::{
         args,
-        context::Context,
-        output::{self, clean},
+        context::CommandContext,
+        output::{self, sanitize},
     },
     client::{Result, signing::KeyNames},
     clock,
@@ -50,7 +50,7 @@ pub(crate) struct Versions {
 }
 
 impl Get {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let version = context.site_version(&self.name, self.version.as_deref())?;
         let copy = context.copy_site(version.record, &self.folder)?;
         if context.json {
@@ -84,7 +84,7 @@ impl Get {
 }
 
 impl Versions {
-    pub(crate) fn run(self, context: &mut Context) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let versions = context.site_versions(&self.name)?;
         if context.json {
             return output::print_json(&versions.iter().map(to_json).collect::<Vec<_>>());
@@ -93,7 +93,7 @@ impl Versions {
         for version in &versions {
             let facts = version.facts(&|key| people.name_or_abbreviation(key), clock::timestamp());
             let id = version.record.root.short();
-            output::print(&clean(&format!("{id}  {}: {facts}\n", version.title())))?;
+            output::print(&sanitize(&format!("{id}  {}: {facts}\n", version.title())))?;
         }
         let name = self.name.to_host();
         context.show_note(format!("to copy a version: `djdns site get {name} FOLDER --version ID`"));

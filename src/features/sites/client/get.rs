@@ -20,7 +20,7 @@ use crate::{
     id::Id,
     os::{file_names, file_system, platform::Platform},
     page::{name::Name, rdata::SiteRecord},
-    text::plain_text::clean,
+    text::plain_text::sanitize,
 };
 
 /// The file beside the site's folder in an archive, which names missing and renamed files.
@@ -50,7 +50,7 @@ impl SiteCopy {
     pub(crate) fn remarks(&self) -> impl Iterator<Item = String> {
         let missing = self.missing.iter().map(|path| format!("missing: {path}"));
         let renamed = self.renamed.iter().map(|(old, new)| format!("renamed: {old} is now {new}"));
-        missing.chain(renamed).map(|line| clean(&line))
+        missing.chain(renamed).map(|line| sanitize(&line))
     }
 }
 
@@ -175,7 +175,7 @@ fn allowed_name(platform: Platform, name: &str) -> String {
 }
 
 fn invalid(refusal: SiteRefusal) -> ClientError {
-    ClientError::refused(clean(&format!("this version of the site is invalid\nCause: {refusal}")))
+    ClientError::refused(sanitize(&format!("this version of the site is invalid\nCause: {refusal}")))
 }
 
 /// Reads the parts of one version from the node.

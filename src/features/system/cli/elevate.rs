@@ -3,16 +3,16 @@
 use std::{env, ffi::OsString, path, process::Command};
 
 use crate::{
-    cli::context::Context,
+    cli::context::CommandContext,
     client::{ClientError, Result, session::read_env_var},
     config,
     os::{platform::Platform, privileges, process},
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
     util::plural::joined,
 };
 
 /// At a terminal the command replaces this process, and asks for the password. A script only gets the command.
-pub(crate) fn run_as_root(context: &mut Context) -> Result<()> {
+pub(crate) fn run_as_root(context: &mut CommandContext) -> Result<()> {
     if Platform::CURRENT == Platform::Windows {
         return Err(ClientError::refused(
             "only an administrator can change this machine's settings\n\
@@ -22,11 +22,11 @@ pub(crate) fn run_as_root(context: &mut Context) -> Result<()> {
     }
 
     let words = command_line(context)?;
-    let line = joined(words.iter().map(|word| typed(word.display())), " ");
+    let line = joined(words.iter().map(|word| shell_quote(word.display())), " ");
     let refusal =
         |command| ClientError::refused(format!("{}. Run: {command}", ClientError::RootRequired));
     let Some(tool) = privileges::root_tool() else {
-        return Err(refusal(format!("su -c {}", typed(line))));
+        return Err(refusal(format!("su -c {}", shell_quote(line))));
     };
     if !context.ui().can_confirm() {
         return Err(refusal(format!("{tool} {line}")));
@@ -39,7 +39,7 @@ pub(crate) fn run_as_root(context: &mut Context) -> Result<()> {
 }
 
 /// This command, with the paths that root would not find without the user's variables.
-fn command_line(context: &Context) -> Result<Vec<OsString>> {
+fn command_line(context: &CommandContext) -> Result<Vec<OsString>> {
     let program = env::current_exe().map_err(ClientError::refused)?;
     let mut words: Vec<OsString> =
         [program.into()].into_iter().chain(env::args_os().skip(1)).collect();

@@ -5,7 +5,7 @@ use crate::{
     features::system::api::{Barrier, ContainerNetwork, CutOff, Engine},
     text::{
         advice::{Advice, advice},
-        plain_text::clean,
+        plain_text::sanitize,
     },
     util::plural::{agree, joined},
 };
@@ -47,7 +47,7 @@ impl ContainerNetwork {
             Barrier::Ipvlan => "ipvlan",
             Barrier::Firewall => "behind a firewall",
         };
-        format!("{} ({barrier})", clean(&self.name))
+        format!("{} ({barrier})", sanitize(&self.name))
     }
 }
 

@@ -7,8 +7,8 @@ use crate::{
     features::system::api::other_server::{Forwarding, OtherServerProblem, ServerProgram},
     text::{
         advice::{Advice, advice, display_advice},
-        plain_text::clean,
-        problem::TAKE_PORT_53,
+        plain_text::sanitize,
+        problem::TAKE_PORT_53_HINT,
     },
 };
 
@@ -30,7 +30,7 @@ impl Display for ServerProgram {
             ServerProgram::Dnsmasq => f.write_str("dnsmasq"),
             ServerProgram::Unbound => f.write_str("Unbound"),
             ServerProgram::AdGuardHome => f.write_str("AdGuard Home"),
-            ServerProgram::Unknown { process: Some(name) } => f.write_str(&clean(name)),
+            ServerProgram::Unknown { process: Some(name) } => f.write_str(&sanitize(name)),
             ServerProgram::Unknown { process: None } => f.write_str("another DNS server"),
         }
     }
@@ -86,7 +86,7 @@ impl OtherServerProblem {
             OtherServerProblem::Stopped { address } => advice!(
                 "programs get no page names, because the DNS server that had port 53 does not answer";
                 "djdns leaves the port to that server, and answers at {address}. Start that server\n\
-                 If it is gone for good, {TAKE_PORT_53}"
+                 If it is gone for good, {TAKE_PORT_53_HINT}"
             ),
         }
     }

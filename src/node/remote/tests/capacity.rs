@@ -116,7 +116,7 @@ fn a_full_disk_is_a_problem_before_a_change_fails() {
         let report = Api::offline(&home.node).node_status();
         let is_listed = report.problems.iter().any(|problem| problem.kind == ProblemKind::DiskFull);
         assert_eq!(
-            crate::text::problem::summary(&report.problems).contains("the disk is full"),
+            crate::text::problem::summarize_health(&report.problems).contains("the disk is full"),
             is_listed
         );
         is_listed

@@ -254,7 +254,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let list = proposal_list::list_proposals(Api::offline(&home.node), &page, false, 0);
     let unsealed =
         list.proposals.iter().find_map(|proposal| proposal.delay.as_ref().map(ToString::to_string));
-    for said in [freshness, shown.freshness, remarks::of(&shown.summary), unsealed.unwrap()] {
+    for said in [freshness, shown.freshness, remarks::format_page_remarks(&shown.summary), unsealed.unwrap()] {
         assert!(said.contains(&words), "{said}");
     }
     // A bundle and a snapshot of the rejected history are refused.

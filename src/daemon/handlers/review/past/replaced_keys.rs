@@ -31,6 +31,6 @@ pub(super) fn filter_mentioned_in_change(replaced: &[ReplacedKey], change: &Chan
     }
 
     let review = ChangeReview::of(change.clone());
-    let people = Vec::from_iter(review.people());
+    let people = Vec::from_iter(review.mentioned_keys());
     replaced.iter().filter(|key| people.contains(&key.old.as_str())).cloned().collect()
 }

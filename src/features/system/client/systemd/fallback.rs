@@ -21,7 +21,7 @@ use crate::{
         record::{Change, RECORD, Record},
     },
     os::file_system,
-    text::shell_word::typed,
+    text::shell_word::shell_quote,
 };
 
 pub(crate) const SCRIPT: &str = "/var/lib/djdns-system/fallback.sh";
@@ -110,7 +110,7 @@ fn spare(path: &str) -> String {
 }
 
 fn script(root: &Root, record: &Record) -> String {
-    let quoted = |path: &str| typed(root.at(path).display());
+    let quoted = |path: &str| shell_quote(root.at(path).display());
     let server = record.desired.addresses.first().map(|address| address.ip().to_string());
     let server = format!("nameserver {}", server.unwrap_or_default());
     let mut lines = vec![
@@ -142,7 +142,7 @@ fn script(root: &Root, record: &Record) -> String {
 
     // A command fails if its service does not run, as during boot and shutdown. That service reads the files when it starts.
     for command in with_resets(&record.commands).iter().filter(|_| root.is_real()) {
-        lines.push(command.iter().map(typed).collect::<Vec<_>>().join(" "));
+        lines.push(command.iter().map(shell_quote).collect::<Vec<_>>().join(" "));
     }
 
     lines.push(format!("rm -f {}", [RECORD, SCRIPT, BLOCKED_SCRIPT].map(quoted).join(" ")));

@@ -14,7 +14,7 @@ use crate::{
         daemon::{ENDED_FILE, ERROR_FILE, FILE, SuffixList},
         limits::{GUARD_PROBE_TIMEOUT, SERVICE_REPORT_BYTES_MAX, SUFFIX_LIST_BYTES_MAX},
     },
-    text::plain_text::clean,
+    text::plain_text::sanitize,
 };
 
 /// The daemon's list, and the time at which the daemon has last renewed it.
@@ -40,7 +40,7 @@ pub(crate) fn answering(root: &Root) -> Option<SuffixList> {
 fn report(root: &Root, dir: &str, name: &str) -> Option<String> {
     let path = root.at(dir).join(name);
     let bytes = file::read_unless_link(&path, SERVICE_REPORT_BYTES_MAX).ok()?;
-    Some(clean(String::from_utf8_lossy(&bytes).trim()))
+    Some(sanitize(String::from_utf8_lossy(&bytes).trim()))
 }
 
 /// Why the daemon has failed or waits.
