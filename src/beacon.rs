@@ -33,21 +33,21 @@ mod verified;
 pub(crate) mod web_address;
 
 pub use code::{Code, CodeRefusal, Short};
-pub(crate) use invitation::HEAD as INVITATION_HEAD;
+pub(crate) use invitation::INVITATION_PREFIX as INVITATION_HEAD;
 pub use invitation::{Invitation, InvitationRefusal};
 pub use pages::{
     beacons_among, beacons_at, beacons_of, beacons_of_link, beacons_of_node, texts_of_record,
 };
-pub(crate) use pages::{host_names_of, joined_strings, link_strings, web_addresses_of};
+pub(crate) use pages::{find_host_names, join_link_strings, split_into_link_strings, find_web_addresses};
 pub use verified::Verified;
 
 /// A well-formed beacon with a valid signature: its node claims that it can be reached at these
 /// addresses. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Beacon(Arc<Inner>);
+pub struct Beacon(Arc<BeaconData>);
 
 #[derive(Debug, PartialEq, Eq)]
-struct Inner {
+struct BeaconData {
     key: PublicKey,
     addresses: Vec<SocketAddr>,
     expires: u64,
@@ -68,7 +68,7 @@ struct RawBeacon {
 /// (P1), which would always be the same, so that a code with four IPv4 addresses fits a
 /// character-string of DNS.
 #[derive(Serialize, Deserialize)]
-struct Signed {
+struct SignedBeacon {
     body: Rdata,
     signature: Signature,
 }
@@ -122,7 +122,7 @@ impl Beacon {
         let addresses = addresses.iter().map(|at| Rdata(octets::of_socket(*at).into())).collect();
         let body = codec::encode(&RawBeacon { key: key.public().raw(), addresses, expires });
         let signature = key.sign(Kind::Beacon, &Id::ZERO, &body);
-        let bytes = codec::encode(&Signed { body: Rdata(body.into()), signature });
+        let bytes = codec::encode(&SignedBeacon { body: Rdata(body.into()), signature });
         if bytes.len() > BEACON_BYTES_MAX {
             return Err(BeaconRefusal::TooLong(bytes.len()));
         }
@@ -142,7 +142,7 @@ impl Beacon {
         letters: usize,
     ) -> Result<Beacon, BeaconRefusal> {
         let mut usable: Vec<SocketAddr> = Vec::new();
-        for address in addresses.iter().map(plain).filter(is_reachable) {
+        for address in addresses.iter().map(normalize_address).filter(is_reachable) {
             if usable.len() < BEACON_ADDRESSES_MAX && !usable.contains(&address) {
                 usable.push(address);
             }
@@ -165,7 +165,7 @@ impl Beacon {
     /// # Errors
     /// The first [`BeaconRefusal`] found.
     pub fn admit(bytes: &[u8]) -> Result<Beacon, BeaconRefusal> {
-        let (inner, Signed { body, signature }) = Inner::read(bytes)?;
+        let (inner, SignedBeacon { body, signature }) = BeaconData::parse_unverified(bytes)?;
         inner.key.verify(Kind::Beacon, &Id::ZERO, &body.0, &signature)?;
         Ok(Beacon(Arc::new(inner)))
     }
@@ -225,10 +225,10 @@ impl Beacon {
     }
 }
 
-impl Inner {
+impl BeaconData {
     /// Reads and checks everything but the signature.
-    fn read(bytes: &[u8]) -> Result<(Inner, Signed), BeaconRefusal> {
-        let signed: Signed = codec::decode(bytes, BEACON_BYTES_MAX)?;
+    fn parse_unverified(bytes: &[u8]) -> Result<(BeaconData, SignedBeacon), BeaconRefusal> {
+        let signed: SignedBeacon = codec::decode(bytes, BEACON_BYTES_MAX)?;
         let RawBeacon { key, addresses, expires } = codec::decode(&signed.body.0, bytes.len())?;
         if addresses.len() > BEACON_ADDRESSES_MAX {
             return Err(BeaconRefusal::ManyAddresses(addresses.len()));
@@ -240,7 +240,7 @@ impl Inner {
         check_addresses(&addresses)?;
         let key = PublicKey::admit(key)?;
         let bytes = bytes.to_vec();
-        Ok((Inner { key, addresses, expires, bytes }, signed))
+        Ok((BeaconData { key, addresses, expires, bytes }, signed))
     }
 }
 
@@ -273,7 +273,7 @@ fn is_reachable(address: &SocketAddr) -> bool {
 
 /// The address without its scope, which only one machine knows (RFC 4007 section 6), and a mapped
 /// IPv4 address as IPv4.
-fn plain(address: &SocketAddr) -> SocketAddr {
+fn normalize_address(address: &SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
 }
 

@@ -305,7 +305,7 @@ impl Config {
             }
             if let Some(DeValue::Array(contacts)) = peers.get_mut("contact").map(Spanned::get_mut) {
                 let is_url = |contact: &Spanned<DeValue>| {
-                    contact.get_ref().as_str().is_some_and(WebAddress::is_meant)
+                    contact.get_ref().as_str().is_some_and(WebAddress::looks_like_url)
                 };
                 *contacts = contacts.iter().filter(|contact| !is_url(contact)).cloned().collect();
             }

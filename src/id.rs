@@ -153,11 +153,11 @@ impl Id {
 
     /// Whether the hexadecimal form of this id starts with `prefix` (any case).
     pub fn has_hex_prefix(&self, prefix: &str) -> bool {
-        Id::with_hex_prefix(prefix).is_some_and(|range| range.contains(self))
+        Id::range_for_hex_prefix(prefix).is_some_and(|range| range.contains(self))
     }
 
     /// The ids whose hexadecimal form starts with `prefix` (any case). `None` if there are no such ids.
-    pub(crate) fn with_hex_prefix(prefix: &str) -> Option<RangeInclusive<Id>> {
+    pub(crate) fn range_for_hex_prefix(prefix: &str) -> Option<RangeInclusive<Id>> {
         let mut first = [0; 32];
         let mut last = [0xff; 32];
         for (n, digit) in prefix.chars().enumerate() {
@@ -190,14 +190,14 @@ impl Serialize for Id {
 
 impl<'de> Deserialize<'de> for Id {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_bytes(ByteArray::<32>).map(Id)
+        deserializer.deserialize_bytes(ByteArrayVisitor::<32>).map(Id)
     }
 }
 
 /// Reads a MessagePack `bin` of exactly `N` bytes; shared by every fixed-size field.
-pub(crate) struct ByteArray<const N: usize>;
+pub(crate) struct ByteArrayVisitor<const N: usize>;
 
-impl<'de, const N: usize> de::Visitor<'de> for ByteArray<N> {
+impl<'de, const N: usize> de::Visitor<'de> for ByteArrayVisitor<N> {
     type Value = [u8; N];
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -9,7 +9,7 @@ use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::{
-    id::{self, ByteArray, Id, Kind},
+    id::{self, ByteArrayVisitor, Id, Kind},
     limits::KNOWN_KEYS_MAX,
     util::memo::Memo,
 };
@@ -80,9 +80,9 @@ pub struct SecretKey(SigningKey);
 const DID_PREFIX: [u8; 2] = [0xed, 0x01];
 
 /// The kind of a pass. It is no [`Kind`], because it has no tag and is never sent as a statement.
-const PASS: &str = "pass";
+const GATEWAY_PASS_KIND: &str = "pass";
 /// The kind of a note of a port search (D10), which has no tag either.
-const NOTE: &str = "port-search";
+const PORT_SEARCH_NOTE_KIND: &str = "port-search";
 
 /// Characters shown of a shortened key (choice: the first four are the same for all keys, the other
 /// eight are 46 bits of its own).
@@ -99,7 +99,7 @@ impl PublicKey {
         // A page's keys come again in each roster, certificate and proof, and each check takes microseconds.
         static VALID_KEYS: Memo = Memo::new();
 
-        VALID_KEYS.check(raw.0, || strong_point(raw).map(drop))?;
+        VALID_KEYS.check(raw.0, || decode_non_weak_key(raw).map(drop))?;
         Ok(PublicKey(raw.0))
     }
 
@@ -118,16 +118,16 @@ impl PublicKey {
     ) -> Result<PublicKey, SignerRefusal> {
         let point = match known.0.get(&raw) {
             Some(point) => *point,
-            None => strong_point(raw)?,
+            None => decode_non_weak_key(raw)?,
         };
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-        let verified = point.verify_strict(&signed_bytes(kind.word(), page, body), &signature);
+        let verified = point.verify_strict(&build_signing_input(kind.word(), page, body), &signature);
         verified.map_err(|_| WrongSignature)?;
         Ok(PublicKey(raw.0))
     }
 
     /// A key that was checked before, from bytes that are proved unchanged.
-    pub(crate) fn admitted_before(raw: RawKey) -> PublicKey {
+    pub(crate) fn from_prevalidated(raw: RawKey) -> PublicKey {
         PublicKey(raw.0)
     }
 
@@ -208,26 +208,26 @@ impl PublicKey {
         body: &[u8],
         signature: &Signature,
     ) -> Result<(), WrongSignature> {
-        self.verify_bytes(&signed_bytes(kind.word(), page, body), signature)
+        self.verify_bytes(&build_signing_input(kind.word(), page, body), signature)
     }
 
-    /// Verifies the signature of [`SecretKey::sign_pass`].
-    pub(crate) fn verify_pass(
+    /// Verifies the signature of [`SecretKey::sign_gateway_pass`].
+    pub(crate) fn verify_gateway_pass(
         &self,
         body: &[u8],
         signature: &Signature,
     ) -> Result<(), WrongSignature> {
-        self.verify_bytes(&signed_bytes(PASS, &Id::ZERO, body), signature)
+        self.verify_bytes(&build_signing_input(GATEWAY_PASS_KIND, &Id::ZERO, body), signature)
     }
 
-    /// Verifies the signature of [`SecretKey::sign_note`].
-    pub(crate) fn verify_note(
+    /// Verifies the signature of [`SecretKey::sign_port_search_note`].
+    pub(crate) fn verify_port_search_note(
         &self,
         to: &PublicKey,
         body: &[u8],
         signature: &Signature,
     ) -> Result<(), WrongSignature> {
-        self.verify_bytes(&signed_bytes(NOTE, &Id::from_bytes(to.0), body), signature)
+        self.verify_bytes(&build_signing_input(PORT_SEARCH_NOTE_KIND, &Id::from_bytes(to.0), body), signature)
     }
 
     fn verify_bytes(&self, bytes: &[u8], signature: &Signature) -> Result<(), WrongSignature> {
@@ -248,11 +248,11 @@ impl KnownKeys {
             self.0.clear();
         }
         // A checked key has a point, and a strong one.
-        self.0.extend(strong_point(key.raw()).ok().map(|point| (key.raw(), point)));
+        self.0.extend(decode_non_weak_key(key.raw()).ok().map(|point| (key.raw(), point)));
     }
 }
 
-fn strong_point(raw: RawKey) -> Result<VerifyingKey, KeyRefusal> {
+fn decode_non_weak_key(raw: RawKey) -> Result<VerifyingKey, KeyRefusal> {
     let point = VerifyingKey::from_bytes(&raw.0).map_err(|_| KeyRefusal::NotAPoint)?;
     if point.is_weak() { Err(KeyRefusal::Weak) } else { Ok(point) }
 }
@@ -275,17 +275,17 @@ impl SecretKey {
 
     /// Signs a statement's body for one page (P3).
     pub fn sign(&self, kind: Kind, page: &Id, body: &[u8]) -> Signature {
-        Signature(self.0.sign(&signed_bytes(kind.word(), page, body)).to_bytes())
+        Signature(self.0.sign(&build_signing_input(kind.word(), page, body)).to_bytes())
     }
 
     /// Signs the body of a pass for a public gateway (P3).
-    pub(crate) fn sign_pass(&self, body: &[u8]) -> Signature {
-        Signature(self.0.sign(&signed_bytes(PASS, &Id::ZERO, body)).to_bytes())
+    pub(crate) fn sign_gateway_pass(&self, body: &[u8]) -> Signature {
+        Signature(self.0.sign(&build_signing_input(GATEWAY_PASS_KIND, &Id::ZERO, body)).to_bytes())
     }
 
     /// Signs the body of a note of a port search, for one recipient (P3).
-    pub(crate) fn sign_note(&self, to: &PublicKey, body: &[u8]) -> Signature {
-        Signature(self.0.sign(&signed_bytes(NOTE, &Id::from_bytes(to.0), body)).to_bytes())
+    pub(crate) fn sign_port_search_note(&self, to: &PublicKey, body: &[u8]) -> Signature {
+        Signature(self.0.sign(&build_signing_input(PORT_SEARCH_NOTE_KIND, &Id::from_bytes(to.0), body)).to_bytes())
     }
 
     /// Signs a mutable item of the DHT (BEP 44). The signed bytes begin with `4:salt`, so they are never a statement.
@@ -298,7 +298,7 @@ impl SecretKey {
 }
 
 /// `"djdns/1/sig/" kind 0x00 page-id SHA-256(body)` (P3).
-fn signed_bytes(kind: &str, page: &Id, body: &[u8]) -> Vec<u8> {
+fn build_signing_input(kind: &str, page: &Id, body: &[u8]) -> Vec<u8> {
     let digest = Id::hash(&[body]);
     [b"djdns/1/sig/", kind.as_bytes(), &[0], page.as_bytes(), digest.as_bytes()].concat()
 }
@@ -336,7 +336,7 @@ impl Serialize for RawKey {
 
 impl<'de> Deserialize<'de> for RawKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_bytes(ByteArray::<32>).map(RawKey)
+        deserializer.deserialize_bytes(ByteArrayVisitor::<32>).map(RawKey)
     }
 }
 
@@ -360,7 +360,7 @@ impl Serialize for Signature {
 
 impl<'de> Deserialize<'de> for Signature {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_bytes(ByteArray::<64>).map(Signature)
+        deserializer.deserialize_bytes(ByteArrayVisitor::<64>).map(Signature)
     }
 }
 

@@ -323,7 +323,7 @@ impl Node {
         let anchors = match anchors::parse_anchors(&anchors_bytes) {
             Ok(anchors) => anchors,
             Err(_) => {
-                store.give_up_file(files::ANCHORS)?;
+                store.quarantine_file(files::ANCHORS)?;
                 Anchors::new()
             }
         };
@@ -348,7 +348,7 @@ impl Node {
         notices.extend(
             store.check_files().into_iter().map(StorageProblem::File).map(NodeNotice::from),
         );
-        let view = View::new().with_lost_anchors(store.is_lost(files::ANCHORS));
+        let view = View::new().with_lost_anchors(store.is_file_lost(files::ANCHORS));
         let loading = PendingLoads::new(images.keys().copied());
         let mut state = NodeState {
             anchors,
@@ -412,7 +412,7 @@ impl Node {
         lock(&node.checkpoints).clear();
         if node.env.demonstration
             && anchors_bytes.is_empty()
-            && !node.store.is_lost(files::ANCHORS)
+            && !node.store.is_file_lost(files::ANCHORS)
             && node.is_fresh_data_directory()?
         {
             node.install_demonstration()?;

@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
-    id::{Id, sha256::Batch},
+    id::{Id, sha256::BatchHasher},
     key::{PublicKey, RawKey},
     limits::{ENTRY_BYTES_MAX, FOUNDING_ENTRIES_MAX},
 };
@@ -98,7 +98,7 @@ impl Encoded {
     /// The record sets.
     pub fn sets(&self) -> RecordSets {
         Page::entry_of(self.0.value())
-            .map_or(RecordSets::NONE, |entry| Entry::decode_admitted(entry).sets)
+            .map_or(RecordSets::NONE, |entry| Entry::decode_validated(entry).sets)
     }
 }
 
@@ -168,7 +168,7 @@ struct RawFounder {
 
 /// A later participant as the state stores it: with the operation that added it.
 #[derive(Serialize, Deserialize)]
-struct RawJoined {
+struct RawJoinedParticipant {
     key: RawKey,
     power: u32,
     joined_by: Id,
@@ -186,7 +186,7 @@ struct RawParameters {
 /// The kind of a leaf in the state; its first byte.
 #[derive(Clone, Copy)]
 #[repr(u8)]
-enum Leaf {
+enum LeafKind {
     Entry = 0,
     Founder = 1,
     Parameters = 2,
@@ -204,7 +204,7 @@ impl Page {
         contents: impl IntoIterator<Item = (Owner, RecordSets)>,
     ) -> Result<(Page, RawPage), PageRefusal> {
         let entries = contents.into_iter().map(|(owner, sets)| Entry::initial(owner, sets));
-        Page::commit(raw, entries.collect())
+        Page::found_from_checked_entries(raw, entries.collect())
     }
 
     /// [`Page::found`] from bytes: a genesis without a state root, and encoded entries. Calls
@@ -218,11 +218,11 @@ impl Page {
     ) -> Result<(Page, RawPage), PageRefusal> {
         let genesis = Genesis::decode(&raw.genesis)?;
         check_entries(&genesis, &raw.entries, progress)?;
-        Page::commit(genesis.raw().clone(), raw.entries)
+        Page::found_from_checked_entries(genesis.raw().clone(), raw.entries)
     }
 
     /// Founds a page from checked entries.
-    fn commit(
+    fn found_from_checked_entries(
         mut raw: RawGenesis,
         entries: Vec<Box<[u8]>>,
     ) -> Result<(Page, RawPage), PageRefusal> {
@@ -230,7 +230,7 @@ impl Page {
         raw.state_root = state.root();
         let genesis = Genesis::admit(raw)?;
         let bytes = genesis.encode();
-        Ok((Page::at_genesis(genesis, state), RawPage { genesis: bytes, entries }))
+        Ok((Page::from_genesis_unchecked(genesis, state), RawPage { genesis: bytes, entries }))
     }
 
     /// Checks the genesis, every entry, and that the page id proves them. Calls `progress` with the
@@ -241,7 +241,7 @@ impl Page {
     pub fn admit(raw: &RawPage, progress: &mut dyn FnMut(usize)) -> Result<Page, PageRefusal> {
         let genesis = Genesis::decode(&raw.genesis)?;
         check_entries(&genesis, &raw.entries, progress)?;
-        Page::proved(genesis, &raw.entries)
+        Page::from_genesis_and_entries(genesis, &raw.entries)
     }
 
     /// Reopens a page that [`Page::admit`] or [`Page::found`] checked before: the state root proves
@@ -250,7 +250,7 @@ impl Page {
     /// # Errors
     /// [`PageRefusal`] when the bytes are not those of the page.
     pub fn reopen(raw: &RawPage) -> Result<Page, PageRefusal> {
-        Page::proved(Genesis::decode(&raw.genesis)?, &raw.entries)
+        Page::from_genesis_and_entries(Genesis::decode(&raw.genesis)?, &raw.entries)
     }
 
     /// [`Page::reopen`] of a genesis and entries, which are freed on the way: a large page is never
@@ -270,30 +270,30 @@ impl Page {
     /// As for [`Page::reopen`].
     pub fn reopen_founding(genesis: &[u8], founding: Founding) -> Result<Page, PageRefusal> {
         let genesis = Genesis::decode(genesis)?;
-        check_count(founding.leaves.len())?;
+        check_entry_count(founding.leaves.len())?;
         if let Some(n) = founding.broken {
             return Err(PageRefusal::NoEntry(n));
         }
         // An owner that appears twice was refused when the page was first checked (P8).
-        let state = founding.state(&genesis);
-        Page::with_state(genesis, state)
+        let state = founding.into_state_trie(&genesis);
+        Page::from_genesis_state(genesis, state)
     }
 
-    fn proved(genesis: Genesis, entries: &[Box<[u8]>]) -> Result<Page, PageRefusal> {
+    fn from_genesis_and_entries(genesis: Genesis, entries: &[Box<[u8]>]) -> Result<Page, PageRefusal> {
         let state = initial_state(&genesis, entries)?;
-        Page::with_state(genesis, state)
+        Page::from_genesis_state(genesis, state)
     }
 
-    fn with_state(genesis: Genesis, state: Trie) -> Result<Page, PageRefusal> {
+    fn from_genesis_state(genesis: Genesis, state: Trie) -> Result<Page, PageRefusal> {
         let named = genesis.raw().state_root;
         let found = state.root();
         if named != found {
             return Err(PageRefusal::OtherStateRoot { named, found });
         }
-        Ok(Page::at_genesis(genesis, state))
+        Ok(Page::from_genesis_unchecked(genesis, state))
     }
 
-    fn at_genesis(genesis: Genesis, state: Trie) -> Page {
+    fn from_genesis_unchecked(genesis: Genesis, state: Trie) -> Page {
         let raw = genesis.raw();
         Page {
             head: Head { height: 0, seal: genesis.id(), time: raw.created },
@@ -333,19 +333,19 @@ impl Page {
     /// A deleted entry keeps its version: if the origin version returned, an old operation on it
     /// would count once more, with its old ballots.
     fn put_entry(&mut self, owner: &Owner, version: Id, sets: &RecordSets) {
-        let was_deleted = self.stored(owner).is_some_and(|entry| entry.sets.is_empty());
+        let was_deleted = self.entry_including_deleted(owner).is_some_and(|entry| entry.sets.is_empty());
         self.deleted -= usize::from(was_deleted);
         self.deleted += usize::from(sets.is_empty());
         let entry = Entry { owner: owner.clone(), version, sets: sets.clone() };
-        self.state.insert(entry_key(owner), leaf(Leaf::Entry, &entry.encode()));
+        self.state.insert(entry_key(owner), encode_leaf(LeafKind::Entry, &entry.encode()));
     }
 
     fn put_seat(&mut self, key: &PublicKey, seat: &Seat) {
-        self.state.insert(participant_key(key), participant_leaf(key, seat));
+        self.state.insert(participant_key(key), encode_participant_leaf(key, seat));
     }
 
     fn put_roster(&mut self, version: Id, roster: &Roster, parameters: &Parameters) {
-        for key in self.roster.differences(roster) {
+        for key in self.roster.differing_keys(roster) {
             let Some(power) = roster.power(&key) else {
                 self.state.remove(&participant_key(&key));
                 continue;
@@ -354,7 +354,7 @@ impl Page {
             self.put_seat(&key, &Seat { power, ..self.seat(&key).unwrap_or(new) });
         }
 
-        self.state.insert(parameters_key(), parameters_leaf(parameters, roster.total(), version));
+        self.state.insert(parameters_key(), encode_parameters_leaf(parameters, roster.total(), version));
         self.roster = Arc::new(roster.clone());
         self.parameters = Arc::new(parameters.clone());
         self.roster_version = version;
@@ -408,7 +408,7 @@ impl Page {
     /// A participant under the newest seal.
     pub fn seat(&self, key: &PublicKey) -> Option<Seat> {
         let value = self.state.get(&participant_key(key))?;
-        // Every value under a participant's key was written by `participant_leaf`.
+        // Every value under a participant's key was written by `encode_participant_leaf`.
         read_seat(value).ok().map(|(_, seat)| seat)
     }
 
@@ -438,8 +438,8 @@ impl Page {
     }
 
     /// [`Page::roll`] of all participants. It shares its memory with `like`, which is a roll under any seal of the page.
-    pub(crate) fn whole_roll(&self, like: &Excerpt) -> Excerpt {
-        let mut batch = Batch::default();
+    pub(crate) fn full_roll_excerpt(&self, like: &Excerpt) -> Excerpt {
+        let mut batch = BatchHasher::default();
         for (key, _) in self.roster.iter() {
             batch.push(&[PARTICIPANT_KEY_PREFIX, key.as_bytes()]);
         }
@@ -447,28 +447,28 @@ impl Page {
         let mut keys = Vec::new();
         batch.finish_into(&mut keys);
         keys.push(parameters_key());
-        self.state.excerpt_sharing(keys, like)
+        self.state.excerpt_sharing_memory(keys, like)
     }
 
     /// The sealed entry at `owner`.
     pub fn entry(&self, owner: &Owner) -> Option<Entry> {
-        self.stored(owner).filter(|entry| !entry.sets.is_empty())
+        self.entry_including_deleted(owner).filter(|entry| !entry.sets.is_empty())
     }
 
     /// The entry at `owner`, even if it was deleted.
-    fn stored(&self, owner: &Owner) -> Option<Entry> {
+    fn entry_including_deleted(&self, owner: &Owner) -> Option<Entry> {
         let bytes = self.state.get(&entry_key(owner))?;
-        Some(Entry::decode_admitted(&bytes[1..]))
+        Some(Entry::decode_validated(&bytes[1..]))
     }
 
     /// All sealed entries, in no meaningful order.
     pub fn entries(&self) -> impl Iterator<Item = Entry> {
-        let is_entry = |value: &&[u8]| value[0] == Leaf::Entry as u8;
+        let is_entry = |value: &&[u8]| value[0] == LeafKind::Entry as u8;
         self.state
             .iter()
             .map(|(_, value)| value)
             .filter(is_entry)
-            .map(|v| Entry::decode_admitted(&v[1..]))
+            .map(|v| Entry::decode_validated(&v[1..]))
             .filter(|entry| !entry.sets.is_empty())
     }
 
@@ -480,7 +480,7 @@ impl Page {
     /// All sealed entries, in no meaningful order: owner, record types, and the rest to be decoded later.
     pub fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, Encoded)> {
         self.state.shared().filter_map(|value| {
-            let (owner, types) = Entry::outline(Page::entry_of(value.value())?);
+            let (owner, types) = Entry::decode_owner_and_types(Page::entry_of(value.value())?);
             (!types.is_empty()).then_some((owner, types, Encoded(value)))
         })
     }
@@ -489,7 +489,7 @@ impl Page {
     pub fn entry_with(value: &[u8], types: &[RecordType]) -> Option<(Owner, RecordSets)> {
         let entry = Page::entry_of(value)?;
         EntryRef::read(entry)?.sets().any(|set| types.contains(&set.rtype)).then(|| {
-            let Entry { owner, sets, .. } = Entry::decode_admitted(entry);
+            let Entry { owner, sets, .. } = Entry::decode_validated(entry);
             (owner, sets)
         })
     }
@@ -506,7 +506,7 @@ impl Page {
 
     /// The version that a change of `owner` must name as its parent, when nothing is open (G3).
     pub fn version(&self, owner: &Owner) -> Id {
-        match self.stored(owner) {
+        match self.entry_including_deleted(owner) {
             Some(entry) if entry.version != Id::ZERO => entry.version,
             _ => origin_version(&self.id(), owner),
         }
@@ -528,7 +528,7 @@ impl Page {
 
 impl Roll {
     /// The founders of a page.
-    pub(crate) fn of_genesis(genesis: &Genesis) -> Roll {
+    pub(crate) fn from_genesis(genesis: &Genesis) -> Roll {
         let mut seats = BTreeMap::new();
         for (key, power) in genesis.roster().iter() {
             seats.insert(*key, Seat { power, joined_by: None, presence: None });
@@ -543,14 +543,14 @@ impl Roll {
     /// # Errors
     /// The first [`RollRefusal`] found.
     pub fn read(excerpt: &Excerpt, state_root: &Id) -> Result<Roll, RollRefusal> {
-        Roll::of_leaves(excerpt.read(state_root)?)
+        Roll::from_leaves(excerpt.read(state_root)?)
     }
 
     /// Reads participants and parameters from verified leaves of a state.
-    pub(crate) fn of_leaves(mut leaves: BTreeMap<Id, &[u8]>) -> Result<Roll, RollRefusal> {
+    pub(crate) fn from_leaves(mut leaves: BTreeMap<Id, &[u8]>) -> Result<Roll, RollRefusal> {
         let parameters = leaves.remove(&parameters_key()).ok_or(RollRefusal::NoParameters)?;
         let RawParameters { values: parameters, total, version } =
-            read_leaf(Leaf::Parameters, parameters)?;
+            read_leaf(LeafKind::Parameters, parameters)?;
         let mut seats = BTreeMap::new();
         for (at, value) in leaves {
             let (key, seat) = read_seat(value)?;
@@ -568,7 +568,7 @@ impl Roll {
     }
 }
 
-fn read_leaf<T: Serialize + DeserializeOwned>(kind: Leaf, value: &[u8]) -> Result<T, RollRefusal> {
+fn read_leaf<T: Serialize + DeserializeOwned>(kind: LeafKind, value: &[u8]) -> Result<T, RollRefusal> {
     match value.split_first() {
         Some((tag, value)) if *tag == kind as u8 => {
             codec::decode(value, ENTRY_BYTES_MAX).map_err(|_| RollRefusal::OtherLeaf)
@@ -601,10 +601,10 @@ pub(crate) fn owner_key(wire: &[u8]) -> Id {
 const ENTRY_KEY_PREFIX: &[u8] = b"djdns/1/state/entry/";
 
 /// Keys that are computed together (choice: their entries stay in the processor's cache).
-const KEYS_AT_ONCE: usize = 256;
+const KEY_HASH_BATCH_SIZE: usize = 256;
 
 /// Adds the message whose hash is [`owner_key`].
-fn push_owner_key(batch: &mut Batch, wire: &[u8]) {
+fn push_owner_key(batch: &mut BatchHasher, wire: &[u8]) {
     batch.push(&[ENTRY_KEY_PREFIX, wire]);
 }
 
@@ -626,18 +626,18 @@ fn check_entries(
     entries: &[Box<[u8]>],
     progress: &mut dyn FnMut(usize),
 ) -> Result<(), PageRefusal> {
-    check_count(entries.len())?;
+    check_entry_count(entries.len())?;
     let page = &genesis.raw().name;
     for (n, bytes) in entries.iter().enumerate() {
-        if !(Entry::is_origin(bytes) && EntryRef::is_plain(bytes, page)) {
-            check_initial(Entry::decode(bytes, page)?)?;
+        if !(Entry::is_unchanged_since_genesis(bytes) && EntryRef::is_plain(bytes, page)) {
+            check_initial_entry(Entry::decode(bytes, page)?)?;
         }
         progress(n + 1);
     }
     Ok(())
 }
 
-fn check_initial(entry: Entry) -> Result<(), PageRefusal> {
+fn check_initial_entry(entry: Entry) -> Result<(), PageRefusal> {
     if entry.version != Id::ZERO {
         return Err(PageRefusal::NotOrigin(entry.owner));
     }
@@ -647,7 +647,7 @@ fn check_initial(entry: Entry) -> Result<(), PageRefusal> {
     Ok(())
 }
 
-fn check_count(entries: usize) -> Result<(), PageRefusal> {
+fn check_entry_count(entries: usize) -> Result<(), PageRefusal> {
     match entries {
         0..=FOUNDING_ENTRIES_MAX => Ok(()),
         many => Err(PageRefusal::TooManyEntries(many)),
@@ -656,17 +656,17 @@ fn check_count(entries: usize) -> Result<(), PageRefusal> {
 
 /// The state at height 0: entries, participants without presence, parameters with T (P9).
 fn initial_state(genesis: &Genesis, entries: &[Box<[u8]>]) -> Result<Trie, PageRefusal> {
-    check_entries_read(entries)?;
-    let state = state_of(genesis, entries);
+    check_entries_decode(entries)?;
+    let state = build_state_trie(genesis, entries);
     if state.len() != entries.len() + genesis.roster().len() + 1 {
-        return Err(PageRefusal::OwnerTwice(first_twice(entries)));
+        return Err(PageRefusal::OwnerTwice(first_duplicate_owner(entries)));
     }
     Ok(state)
 }
 
 /// Refuses too many entries, and bytes that are not an entry.
-fn check_entries_read(entries: &[Box<[u8]>]) -> Result<(), PageRefusal> {
-    check_count(entries.len())?;
+fn check_entries_decode(entries: &[Box<[u8]>]) -> Result<(), PageRefusal> {
+    check_entry_count(entries.len())?;
     match entries.iter().position(|bytes| Entry::owner_wire(bytes).is_none()) {
         Some(n) => Err(PageRefusal::NoEntry(n)),
         None => Ok(()),
@@ -675,10 +675,10 @@ fn check_entries_read(entries: &[Box<[u8]>]) -> Result<(), PageRefusal> {
 
 /// The state of a genesis and of entries with readable owners. Of two entries with one owner the
 /// later counts.
-fn state_of(genesis: &Genesis, entries: &[Box<[u8]>]) -> Trie {
+fn build_state_trie(genesis: &Genesis, entries: &[Box<[u8]>]) -> Trie {
     let mut founding = Founding::default();
     founding.push_all(entries);
-    founding.state(genesis)
+    founding.into_state_trie(genesis)
 }
 
 /// The initial entries of a page on their way into its state.
@@ -692,30 +692,30 @@ pub struct Founding {
 impl Founding {
     /// Adds an encoded entry. Of two with one owner the later counts.
     pub fn push(&mut self, entry: &[u8]) {
-        self.push_keyed(owner_key(Entry::owner_wire(entry).unwrap_or_default()), entry);
+        self.push_with_key(owner_key(Entry::owner_wire(entry).unwrap_or_default()), entry);
     }
 
     /// [`Founding::push`] for each entry. Their keys are hashed together.
     pub(crate) fn push_all(&mut self, entries: &[impl AsRef<[u8]>]) {
-        let mut batch = Batch::default();
+        let mut batch = BatchHasher::default();
         let mut keys = Vec::new();
-        for entries in entries.chunks(KEYS_AT_ONCE) {
+        for entries in entries.chunks(KEY_HASH_BATCH_SIZE) {
             for entry in entries {
                 push_owner_key(&mut batch, Entry::owner_wire(entry.as_ref()).unwrap_or_default());
             }
             batch.finish_into(&mut keys);
 
             for (key, entry) in keys.iter().zip(entries) {
-                self.push_keyed(*key, entry.as_ref());
+                self.push_with_key(*key, entry.as_ref());
             }
         }
     }
 
-    fn push_keyed(&mut self, key: Id, entry: &[u8]) {
+    fn push_with_key(&mut self, key: Id, entry: &[u8]) {
         if Entry::owner_wire(entry).is_none() {
             self.broken.get_or_insert(self.leaves.len());
         }
-        self.leaves.push(key, &[&[Leaf::Entry as u8], entry]);
+        self.leaves.push(key, &[&[LeafKind::Entry as u8], entry]);
     }
 
     /// Whether there is no entry.
@@ -723,51 +723,51 @@ impl Founding {
         self.leaves.is_empty()
     }
 
-    fn state(self, genesis: &Genesis) -> Trie {
+    fn into_state_trie(self, genesis: &Genesis) -> Trie {
         let mut leaves = self.leaves;
         let roster = genesis.roster();
         for (key, power) in roster.iter() {
             let founder = Seat { power, joined_by: None, presence: None };
-            leaves.push(participant_key(key), &[&participant_leaf(key, &founder)]);
+            leaves.push(participant_key(key), &[&encode_participant_leaf(key, &founder)]);
         }
-        let parameters = parameters_leaf(&genesis.raw().parameters, roster.total(), Id::ZERO);
+        let parameters = encode_parameters_leaf(&genesis.raw().parameters, roster.total(), Id::ZERO);
         leaves.push(parameters_key(), &[&parameters]);
         leaves.finish()
     }
 }
 
-pub(crate) fn participant_leaf(key: &PublicKey, seat: &Seat) -> Box<[u8]> {
+pub(crate) fn encode_participant_leaf(key: &PublicKey, seat: &Seat) -> Box<[u8]> {
     let key = key.raw();
     let power = seat.power;
     let presence: Vec<Rdata> = seat.presence.iter().map(|bytes| Rdata(bytes.clone())).collect();
     match seat.joined_by {
-        None => leaf(Leaf::Founder, &codec::encode(&RawFounder { key, power, presence })),
+        None => encode_leaf(LeafKind::Founder, &codec::encode(&RawFounder { key, power, presence })),
         Some(joined_by) => {
-            leaf(Leaf::Joined, &codec::encode(&RawJoined { key, power, joined_by, presence }))
+            encode_leaf(LeafKind::Joined, &codec::encode(&RawJoinedParticipant { key, power, joined_by, presence }))
         }
     }
 }
 
 pub(crate) fn read_seat(value: &[u8]) -> Result<(RawKey, Seat), RollRefusal> {
     let one = |presence: Vec<Rdata>| presence.into_iter().next().map(|presence| presence.0);
-    if value.first() == Some(&(Leaf::Founder as u8)) {
-        let RawFounder { key, power, presence } = read_leaf(Leaf::Founder, value)?;
+    if value.first() == Some(&(LeafKind::Founder as u8)) {
+        let RawFounder { key, power, presence } = read_leaf(LeafKind::Founder, value)?;
         return Ok((key, Seat { power, joined_by: None, presence: one(presence) }));
     }
-    let RawJoined { key, power, joined_by, presence } = read_leaf(Leaf::Joined, value)?;
+    let RawJoinedParticipant { key, power, joined_by, presence } = read_leaf(LeafKind::Joined, value)?;
     Ok((key, Seat { power, joined_by: Some(joined_by), presence: one(presence) }))
 }
 
-fn parameters_leaf(parameters: &Parameters, total: u64, version: Id) -> Box<[u8]> {
+fn encode_parameters_leaf(parameters: &Parameters, total: u64, version: Id) -> Box<[u8]> {
     let values = parameters.clone();
-    leaf(Leaf::Parameters, &codec::encode(&RawParameters { values, total, version }))
+    encode_leaf(LeafKind::Parameters, &codec::encode(&RawParameters { values, total, version }))
 }
 
-fn leaf(kind: Leaf, value: &[u8]) -> Box<[u8]> {
+fn encode_leaf(kind: LeafKind, value: &[u8]) -> Box<[u8]> {
     [&[kind as u8], value].concat().into()
 }
 
-fn first_twice(entries: &[Box<[u8]>]) -> Owner {
+fn first_duplicate_owner(entries: &[Box<[u8]>]) -> Owner {
     let mut seen = std::collections::HashSet::new();
     let mut owners = entries.iter().filter_map(|bytes| Entry::owner_wire(bytes));
     let twice = owners.find(|owner| !seen.insert(*owner)).unwrap_or_default();

@@ -62,13 +62,13 @@ use std::{
 use bytes::Bytes;
 
 use disk::{Access, Disk};
-use extents::{Extent, Extents};
-use frame::{FileHead, LogPosition, Records};
-use index::{Index, IndexFault};
-use lock::Lock;
-use log::{Log, Spot};
+use extents::{RecordExtent, ExtentCache};
+use frame::{FileHead, LogPosition, FrameRecords};
+use index::{RecordIndex, IndexFault};
+use lock::DataDirLock;
+use log::{WriteAheadLog, RecordLocation};
 use pinned_dir::PinnedDir;
-use scan::{CHUNK_POINT, CHUNK_STREAM, Scan, Step};
+use scan::{POINT_READ_BYTES, SEQUENTIAL_READ_BYTES, LogScanner, ScanStep};
 
 #[doc(hidden)]
 pub use crate::compat::paths::store::*;
@@ -76,8 +76,8 @@ pub use frame::FileHeadFault;
 pub use image::Mark;
 pub use journal::Vote;
 pub use petition_box::{Letters, PetitionBox};
-use report::failed;
-pub(crate) use report::lossy_path;
+use report::io_error_context;
+pub(crate) use report::serialize_path_lossy;
 pub use report::{FaultKind, LogFault, Notice, StoreError};
 pub use state_files::StateFile;
 
@@ -153,19 +153,19 @@ pub struct Store {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) dir: PathBuf,
     /// `None` if the store is open for reading only.
-    owner: Option<Owner>,
-    ledger: Mutex<files::ledger::Ledger>,
+    owner: Option<WriterState>,
+    ledger: Mutex<files::ledger::FileLedger>,
 }
 
 /// State that exists only while the process holds the lock.
-pub(crate) struct Owner {
-    _lock: Option<Lock>,
+pub(crate) struct WriterState {
+    _lock: Option<DataDirLock>,
     /// `None` if the store cannot write to a directory of the operating system.
     pinned: Option<Arc<PinnedDir>>,
-    pages: RwLock<BTreeMap<Id, Arc<Page>>>,
+    pages: RwLock<BTreeMap<Id, Arc<PageLogState>>>,
     /// `None` after a failure. Lookups then read the logs.
-    index: RwLock<Option<Index>>,
-    extents: Mutex<Extents>,
+    index: RwLock<Option<RecordIndex>>,
+    extents: Mutex<ExtentCache>,
     /// Held while a page is created or removed.
     pub(crate) structure: Mutex<()>,
     /// Held while an image is written.
@@ -176,11 +176,11 @@ pub(crate) struct Owner {
     is_full: AtomicBool,
 }
 
-enum Page {
+enum PageLogState {
     /// The log is not read yet, but ends here. See [`Store::check`].
     Later(LogPosition),
     Sound {
-        log: Mutex<Log>,
+        log: Mutex<WriteAheadLog>,
         /// Acknowledged bytes of the log. Readers stop there.
         acknowledged: AtomicU64,
     },
@@ -226,7 +226,7 @@ impl Store {
         disk: Arc<dyn Disk>,
         dir: &Path,
         holder: &str,
-        takes: Option<opening::Takes>,
+        takes: Option<opening::ImageAcceptor>,
         locked: &mut dyn FnMut(),
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(Store, Vec<Notice>), StoreError> {
@@ -242,14 +242,14 @@ impl Store {
         page: &Id,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<Vec<Notice>, StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let _one_at_a_time = lock(&owner.structure);
         match &*owner.page(page)? {
-            Page::Later(end) => {
-                opening::check_later(&*self.disk, &self.dir, owner, page, *end, progress)
+            PageLogState::Later(end) => {
+                opening::check_deferred_log(&*self.disk, &self.dir, owner, page, *end, progress)
             }
-            Page::Sound { .. } => Ok(Vec::new()),
-            Page::Damaged(fault) => Err(fault.clone().into()),
+            PageLogState::Sound { .. } => Ok(Vec::new()),
+            PageLogState::Damaged(fault) => Err(fault.clone().into()),
         }
     }
 
@@ -258,8 +258,8 @@ impl Store {
     /// # Errors
     /// [`StoreError::NoStore`], or a disk error.
     pub fn open_read_only(disk: Arc<dyn Disk>, dir: &Path) -> Result<Store, StoreError> {
-        let pages = dir.join(PAGES);
-        if !disk.exists(&pages).map_err(failed("look for", &pages))? {
+        let pages = dir.join(PAGES_DIR);
+        if !disk.exists(&pages).map_err(io_error_context("look for", &pages))? {
             return Err(StoreError::NoStore(dir.to_owned()));
         }
         Ok(Store { disk, dir: dir.to_owned(), owner: None, ledger: Mutex::default() })
@@ -293,35 +293,35 @@ impl Store {
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
-        self.note_disk_space(self.try_found(page, nonce, records))
+        self.record_disk_full_status(self.try_create_log(page, nonce, records))
     }
 
-    fn try_found(
+    fn try_create_log(
         &self,
         page: &Id,
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let _one_at_a_time = lock(&owner.structure);
         if owner.pages().contains_key(page) {
             return Err(StoreError::PageExists(*page));
         }
-        let pages = self.dir.join(PAGES);
+        let pages = self.dir.join(PAGES_DIR);
         let new = pages.join(format!("{NEW_PREFIX}{page}"));
-        let founded = self.found_aside(&new, FileHead { page: *page, nonce }, records);
+        let founded = self.create_temporary_log(&new, FileHead { page: *page, nonce }, records);
         let (log, named) = founded
             .and_then(|founded| {
-                self.disk.rename(&new, &self.page_dir(page)).map_err(failed("rename", &new))?;
+                self.disk.rename(&new, &self.page_dir(page)).map_err(io_error_context("rename", &new))?;
                 Ok(founded)
             })
-            .inspect_err(|_| self.discard(&new))?;
+            .inspect_err(|_| self.discard_failed_write(&new))?;
         if let Err(error) = self.disk.sync_dir(&pages) {
             // The caller gets an error, so the page must not reappear.
             let _ = self.disk.remove(&self.page_dir(page));
-            return Err(failed("sync", &pages)(error));
+            return Err(io_error_context("sync", &pages)(error));
         }
-        let end = self.publish(owner, page, log);
+        let end = self.activate_log(owner, page, log);
         owner.with_index(|index| index.add(page, &named, &end));
         Ok(())
     }
@@ -332,9 +332,9 @@ impl Store {
     /// [`StoreError::NoSuchPage`], [`StoreError::TooLarge`], [`StoreError::DiskFull`] and other disk errors,
     /// [`StoreError::Poisoned`] or [`StoreError::Damaged`]. Nothing is changed then.
     pub fn append(&self, page: &Id, records: &[Record]) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let found = owner.page(page)?;
-        let mut log = found.log()?;
+        let mut log = found.lock_log()?;
         if records.is_empty() {
             return Ok(());
         }
@@ -343,12 +343,12 @@ impl Store {
             return Err(StoreError::NoSuchPage(*page));
         }
         let offset = log.end().offset;
-        self.note_disk_space(log.append(&*self.disk, records))?;
+        self.record_disk_full_status(log.append(&*self.disk, records))?;
         let end = log.end();
-        found.acknowledged()?.store(end.offset, Ordering::Release);
+        found.acknowledged_bytes()?.store(end.offset, Ordering::Release);
         let named = (0u32..).zip(records).filter(|(_, record)| record.is_named());
-        let spots: Vec<(Id, Spot)> =
-            named.map(|(position, record)| (record.id, Spot { offset, position })).collect();
+        let spots: Vec<(Id, RecordLocation)> =
+            named.map(|(position, record)| (record.id, RecordLocation { offset, position })).collect();
         // Still under the log's mutex, so that the index does not skip a change.
         owner.with_index(|index| index.add(page, &spots, &end));
         Ok(())
@@ -365,10 +365,10 @@ impl Store {
         from: Cursor,
         visit: &mut dyn FnMut(Record),
     ) -> Result<Cursor, StoreError> {
-        let mut scan = self.scan(page, CHUNK_STREAM)?;
+        let mut scan = self.open_scan(page, SEQUENTIAL_READ_BYTES)?;
         scan.seek(from.0)?;
         read_records(&mut scan, |_, record| visit(record))?;
-        Ok(Cursor(scan.place().offset))
+        Ok(Cursor(scan.position().offset))
     }
 
     /// Reads and checks one change of a page: its records, and the position after it. None at the end.
@@ -380,19 +380,19 @@ impl Store {
         page: &Id,
         from: Cursor,
     ) -> Result<Option<(Vec<Record>, Cursor)>, StoreError> {
-        let mut scan = self.scan(page, CHUNK_POINT)?;
+        let mut scan = self.open_scan(page, POINT_READ_BYTES)?;
         scan.seek(from.0)?;
-        let Step::Frame { frame, .. } = scan.step()? else { return Ok(None) };
-        let records = Records::of(frame).collect::<Result<Vec<Record>, _>>();
-        let records = records.map_err(|_| scan.fault(FaultKind::Record))?;
-        Ok(Some((records, Cursor(scan.place().offset))))
+        let ScanStep::Frame { frame, .. } = scan.next_frame()? else { return Ok(None) };
+        let records = FrameRecords::from_frame(frame).collect::<Result<Vec<Record>, _>>();
+        let records = records.map_err(|_| scan.fault_at_position(FaultKind::Record))?;
+        Ok(Some((records, Cursor(scan.position().offset))))
     }
 
     /// The first record of a page's log without a check of its checksum. It holds the genesis, which callers
     /// can verify on their own.
     pub fn first_unchecked(&self, page: &Id) -> Option<Record> {
         let path = self.log_path(page);
-        Scan::open(&*self.disk, &path, page, CHUNK_STREAM).ok()?.first_unchecked()
+        LogScanner::open(&*self.disk, &path, page, SEQUENTIAL_READ_BYTES).ok()?.read_first_record_unchecked()
     }
 
     /// Reads a page and checks every byte of it.
@@ -400,10 +400,10 @@ impl Store {
     /// # Errors
     /// [`StoreError::Damaged`] with the first fault, or [`StoreError::NoSuchPage`].
     pub fn verify(&self, page: &Id) -> Result<Verified, StoreError> {
-        let mut scan = self.scan(page, CHUNK_STREAM)?;
+        let mut scan = self.open_scan(page, SEQUENTIAL_READ_BYTES)?;
         let mut records = 0;
         read_records(&mut scan, |_, _| records += 1)?;
-        let place = scan.place();
+        let place = scan.position();
         Ok(Verified { changes: place.sequence, records, bytes: place.offset })
     }
 
@@ -416,7 +416,7 @@ impl Store {
         if *id == Id::ZERO {
             return Ok(None);
         }
-        let Some(spots) = self.indexed(|index| index.find(id)) else {
+        let Some(spots) = self.query_index(|index| index.find(id)) else {
             return self.find_in_logs(id);
         };
         for (page, spot) in &spots {
@@ -432,7 +432,7 @@ impl Store {
     /// # Errors
     /// [`StoreError::NoSuchPage`], or [`StoreError::Damaged`].
     pub fn find_in(&self, page: &Id, id: &Id) -> Result<Option<Record>, StoreError> {
-        let spots = self.indexed(|index| index.find(id));
+        let spots = self.query_index(|index| index.find(id));
         let found = spots.as_ref().map(|spots| {
             let mut here = spots.iter().filter(|(of, _)| of == page);
             here.find_map(|(_, spot)| self.record_at(page, *spot, id))
@@ -458,7 +458,7 @@ impl Store {
     /// # Errors
     /// [`StoreError::Damaged`] if the logs have to be read and one is damaged.
     pub fn ids_with_prefix(&self, prefix: &str) -> Result<Vec<Id>, StoreError> {
-        if let Some(ids) = self.indexed(|index| index.ids_with_prefix(prefix)) {
+        if let Some(ids) = self.query_index(|index| index.ids_with_prefix(prefix)) {
             return Ok(ids);
         }
         let mut ids = BTreeSet::new();
@@ -473,20 +473,20 @@ impl Store {
     /// Size of a page's log in bytes, or `None` if the page is missing or damaged.
     pub fn bytes(&self, page: &Id) -> Option<u64> {
         let found = self.owner.as_ref()?.page(page).ok()?;
-        let bytes = found.acknowledged().ok()?.load(Ordering::Acquire);
+        let bytes = found.acknowledged_bytes().ok()?.load(Ordering::Acquire);
         Some(bytes)
     }
 
     /// The bytes of a page's log, image and checkpoint.
     pub(crate) fn disk_bytes(&self, page: &Id) -> u64 {
         let length = |name| self.disk.open(&self.page_dir(page).join(name), Access::Read)?.length();
-        let caches = [IMAGE, checkpoint::CHECKPOINT].map(|name| length(name).unwrap_or(0));
+        let caches = [IMAGE_FILE, checkpoint::CHECKPOINT_FILE].map(|name| length(name).unwrap_or(0));
         self.bytes(page).unwrap_or(0) + caches.iter().sum::<u64>()
     }
 
     /// The space that the index takes on the disk.
     pub(crate) fn index_bytes(&self) -> u64 {
-        self.indexed(|index| Ok(index.disk_bytes())).unwrap_or(0)
+        self.query_index(|index| Ok(index.disk_bytes())).unwrap_or(0)
     }
 
     /// Removes a page durably, even if it is damaged.
@@ -494,24 +494,24 @@ impl Store {
     /// # Errors
     /// [`StoreError::NoSuchPage`], or a disk error.
     pub fn forget(&self, page: &Id) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let _one_at_a_time = lock(&owner.structure);
         // Windows does not rename the directory while an image is written in it.
         let _no_image = lock(&owner.images);
         let found = owner.page(page)?;
         // Waits for a running append. Later ones find the page removed.
-        let _writing = found.log().ok();
-        let pages = self.dir.join(PAGES);
+        let _writing = found.lock_log().ok();
+        let pages = self.dir.join(PAGES_DIR);
         let path = self.page_dir(page);
         let old = pages.join(format!("{OLD_PREFIX}{page}"));
-        atomic_file::remove_if_there(&*self.disk, &old)?;
-        self.disk.rename(&path, &old).map_err(failed("rename", &path))?;
+        atomic_file::remove_if_exists(&*self.disk, &old)?;
+        self.disk.rename(&path, &old).map_err(io_error_context("rename", &path))?;
         owner.remove(page);
-        owner.with_index(|index| index.forget(page));
-        self.disk.sync_dir(&pages).map_err(failed("sync", &pages))?;
-        atomic_file::unless_busy(self.disk.remove(&old).map_err(failed("remove", &old)))?;
+        owner.with_index(|index| index.remove_page(page));
+        self.disk.sync_dir(&pages).map_err(io_error_context("sync", &pages))?;
+        atomic_file::ignore_busy_error(self.disk.remove(&old).map_err(io_error_context("remove", &old)))?;
         owner.is_full.store(false, Ordering::Relaxed);
-        self.disk.sync_dir(&pages).map_err(failed("sync", &pages))
+        self.disk.sync_dir(&pages).map_err(io_error_context("sync", &pages))
     }
 
     /// Whether the last change of a page or of the anchors failed because the disk was full.
@@ -524,93 +524,93 @@ impl Store {
         self.disk.free(&self.dir).is_ok_and(|free| free < crate::limits::DISK_FREE_BYTES_MIN)
     }
 
-    fn note_disk_space<T>(&self, done: Result<T, StoreError>) -> Result<T, StoreError> {
+    fn record_disk_full_status<T>(&self, done: Result<T, StoreError>) -> Result<T, StoreError> {
         if let Some(owner) = &self.owner {
             match &done {
                 Ok(_) => owner.is_full.store(false, Ordering::Relaxed),
                 Err(StoreError::DiskFull { .. }) => owner.is_full.store(true, Ordering::Relaxed),
-                Err(error) if read_only::is_refusal(error) => return Err(StoreError::ReadOnly),
+                Err(error) if read_only::is_read_only_error(error) => return Err(StoreError::ReadOnly),
                 Err(_) => {}
             }
         }
         done
     }
 
-    pub(crate) fn owner(&self) -> Result<&Owner, StoreError> {
+    pub(crate) fn require_writer(&self) -> Result<&WriterState, StoreError> {
         self.owner.as_ref().ok_or(StoreError::ReadOnly)
     }
 
     /// Frees the space of a failed write, for a full disk. Leftovers are removed at the next opening.
-    fn discard(&self, path: &Path) {
+    fn discard_failed_write(&self, path: &Path) {
         let _ = self.disk.remove(path);
     }
 
     /// Makes a log that was renamed into place the log of its page. Returns its end.
-    fn publish(&self, owner: &Owner, page: &Id, log: Log) -> LogPosition {
-        let log = log.moved_to(self.log_path(page));
+    fn activate_log(&self, owner: &WriterState, page: &Id, log: WriteAheadLog) -> LogPosition {
+        let log = log.with_path(self.log_path(page));
         let end = log.end();
-        owner.insert(*page, Page::sound(log));
+        owner.insert(*page, PageLogState::from_intact_log(log));
         end
     }
 
-    fn found_aside(
+    fn create_temporary_log(
         &self,
         new: &Path,
         head: FileHead,
         records: impl IntoIterator<Item = Record>,
-    ) -> Result<(Log, Vec<(Id, Spot)>), StoreError> {
-        atomic_file::remove_if_there(&*self.disk, new)?;
-        self.disk.create_dir(new).map_err(failed("create", new))?;
-        let (log, named) = Log::found(&*self.disk, &new.join(LOG), head, records)?;
+    ) -> Result<(WriteAheadLog, Vec<(Id, RecordLocation)>), StoreError> {
+        atomic_file::remove_if_exists(&*self.disk, new)?;
+        self.disk.create_dir(new).map_err(io_error_context("create", new))?;
+        let (log, named) = WriteAheadLog::create(&*self.disk, &new.join(LOG_FILE), head, records)?;
         log.save_verified(&*self.disk, new);
-        self.disk.sync_dir(new).map_err(failed("sync", new))?;
+        self.disk.sync_dir(new).map_err(io_error_context("sync", new))?;
         Ok((log, named))
     }
 
     /// Opens the log of a page at its start. The owner of the lock reads only acknowledged bytes.
-    fn scan(&self, page: &Id, chunk: usize) -> Result<Scan, StoreError> {
+    fn open_scan(&self, page: &Id, chunk: usize) -> Result<LogScanner, StoreError> {
         let path = self.log_path(page);
         let Some(owner) = &self.owner else {
-            if !self.disk.exists(&path).map_err(failed("look for", &path))? {
+            if !self.disk.exists(&path).map_err(io_error_context("look for", &path))? {
                 return Err(StoreError::NoSuchPage(*page));
             }
-            return Ok(Scan::open(&*self.disk, &path, page, chunk)?);
+            return Ok(LogScanner::open(&*self.disk, &path, page, chunk)?);
         };
         let _same_log = owner.swapping.read().unwrap_or_else(PoisonError::into_inner);
         let found = owner.page(page)?;
-        let end = found.acknowledged()?.load(Ordering::Acquire);
-        let mut scan = Scan::open(&*self.disk, &path, page, chunk)?;
-        scan.limit(end)?;
+        let end = found.acknowledged_bytes()?.load(Ordering::Acquire);
+        let mut scan = LogScanner::open(&*self.disk, &path, page, chunk)?;
+        scan.set_end(end)?;
         Ok(scan)
     }
 
     /// Runs a lookup in the index. Returns `None` if there is no working index.
-    fn indexed<T>(&self, call: impl FnOnce(&Index) -> Result<T, IndexFault>) -> Option<T> {
+    fn query_index<T>(&self, call: impl FnOnce(&RecordIndex) -> Result<T, IndexFault>) -> Option<T> {
         let owner = self.owner.as_ref()?;
         let _same_logs = owner.swapping.read().unwrap_or_else(PoisonError::into_inner);
         owner.with_index(call)
     }
 
     /// Reads the record at an index entry, if it has this id.
-    fn record_at(&self, page: &Id, spot: Spot, id: &Id) -> Option<Record> {
+    fn record_at(&self, page: &Id, spot: RecordLocation, id: &Id) -> Option<Record> {
         let owner = self.owner.as_ref()?;
         let is_meant = |record: &Record| record.id == *id;
         let extent = lock(&owner.extents).get(page, spot);
         if let Some(extent) = extent {
-            owner.page(page).ok()?.acknowledged().ok()?;
+            owner.page(page).ok()?.acknowledged_bytes().ok()?;
             let log = self.disk.open(&self.log_path(page), Access::Read).ok()?;
-            if let Some(record) = extent.read(&*log, spot.offset).filter(is_meant) {
+            if let Some(record) = extent.read_record(&*log, spot.offset).filter(is_meant) {
                 return Some(record);
             }
         }
-        let mut scan = self.scan(page, CHUNK_POINT).ok()?;
+        let mut scan = self.open_scan(page, POINT_READ_BYTES).ok()?;
         scan.seek(spot.offset).ok()?;
-        let Step::Frame { frame, .. } = scan.step().ok()? else { return None };
-        if frame.len() > CHUNK_POINT {
-            let extents = Extent::all(frame);
+        let ScanStep::Frame { frame, .. } = scan.next_frame().ok()? else { return None };
+        if frame.len() > POINT_READ_BYTES {
+            let extents = RecordExtent::from_frame(frame);
             lock(&owner.extents).insert(page, spot.offset, extents);
         }
-        Records::of(frame).nth(spot.position as usize)?.ok().filter(is_meant)
+        FrameRecords::from_frame(frame).nth(spot.position as usize)?.ok().filter(is_meant)
     }
 
     fn find_in_logs(&self, id: &Id) -> Result<Option<Record>, StoreError> {
@@ -626,7 +626,7 @@ impl Store {
     /// Reads all pages that are not marked as damaged.
     fn read_all(&self, mut visit: impl FnMut(Record)) -> Result<(), StoreError> {
         for page in self.pages()? {
-            let damaged = |found: Arc<Page>| matches!(*found, Page::Damaged(_));
+            let damaged = |found: Arc<PageLogState>| matches!(*found, PageLogState::Damaged(_));
             if self.owner.as_ref().is_some_and(|owner| owner.page(&page).is_ok_and(damaged)) {
                 continue;
             }
@@ -640,24 +640,24 @@ impl Store {
     }
 
     fn page_dir(&self, page: &Id) -> PathBuf {
-        self.dir.join(PAGES).join(page.to_string())
+        self.dir.join(PAGES_DIR).join(page.to_string())
     }
 
     pub(crate) fn log_path(&self, page: &Id) -> PathBuf {
-        self.page_dir(page).join(LOG)
+        self.page_dir(page).join(LOG_FILE)
     }
 }
 
-impl Owner {
-    fn pages(&self) -> std::sync::RwLockReadGuard<'_, BTreeMap<Id, Arc<Page>>> {
+impl WriterState {
+    fn pages(&self) -> std::sync::RwLockReadGuard<'_, BTreeMap<Id, Arc<PageLogState>>> {
         self.pages.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn page(&self, page: &Id) -> Result<Arc<Page>, StoreError> {
+    fn page(&self, page: &Id) -> Result<Arc<PageLogState>, StoreError> {
         self.pages().get(page).cloned().ok_or(StoreError::NoSuchPage(*page))
     }
 
-    fn insert(&self, id: Id, page: Page) {
+    fn insert(&self, id: Id, page: PageLogState) {
         self.pages.write().unwrap_or_else(PoisonError::into_inner).insert(id, Arc::new(page));
     }
 
@@ -667,7 +667,7 @@ impl Owner {
 
     /// Runs a call to the index. After an error the index is disabled until the next opening, which rebuilds
     /// it. Acknowledged data does not depend on it.
-    fn with_index<T>(&self, call: impl FnOnce(&Index) -> Result<T, IndexFault>) -> Option<T> {
+    fn with_index<T>(&self, call: impl FnOnce(&RecordIndex) -> Result<T, IndexFault>) -> Option<T> {
         let result = {
             let index = self.index.read().unwrap_or_else(PoisonError::into_inner);
             call(index.as_ref()?)
@@ -685,68 +685,68 @@ impl Owner {
     }
 }
 
-impl Page {
-    fn sound(log: Log) -> Page {
+impl PageLogState {
+    fn from_intact_log(log: WriteAheadLog) -> PageLogState {
         let acknowledged = AtomicU64::new(log.end().offset);
-        Page::Sound { log: Mutex::new(log), acknowledged }
+        PageLogState::Sound { log: Mutex::new(log), acknowledged }
     }
 
     /// The log and its acknowledged bytes, if the page is usable.
-    fn usable(&self) -> Result<(&Mutex<Log>, &AtomicU64), StoreError> {
+    fn require_usable(&self) -> Result<(&Mutex<WriteAheadLog>, &AtomicU64), StoreError> {
         match self {
-            Page::Sound { log, acknowledged } => Ok((log, acknowledged)),
-            Page::Damaged(fault) => Err(fault.clone().into()),
-            Page::Later(_) => Err(StoreError::NotRead),
+            PageLogState::Sound { log, acknowledged } => Ok((log, acknowledged)),
+            PageLogState::Damaged(fault) => Err(fault.clone().into()),
+            PageLogState::Later(_) => Err(StoreError::NotRead),
         }
     }
 
     /// Locks the log for a change.
-    fn log(&self) -> Result<MutexGuard<'_, Log>, StoreError> {
-        Ok(lock(self.usable()?.0))
+    fn lock_log(&self) -> Result<MutexGuard<'_, WriteAheadLog>, StoreError> {
+        Ok(lock(self.require_usable()?.0))
     }
 
     /// Acknowledged bytes of the log.
-    fn acknowledged(&self) -> Result<&AtomicU64, StoreError> {
-        Ok(self.usable()?.1)
+    fn acknowledged_bytes(&self) -> Result<&AtomicU64, StoreError> {
+        Ok(self.require_usable()?.1)
     }
 }
 
 /// The pages below `dir`, with `None` for names that are not page ids.
 fn list_pages(disk: &dyn Disk, dir: &Path) -> Result<Vec<Option<Id>>, StoreError> {
-    let pages = dir.join(PAGES);
-    let names = disk.list(&pages).map_err(failed("list", &pages))?;
-    Ok(names.iter().map(|name| page_of(name)).collect())
+    let pages = dir.join(PAGES_DIR);
+    let names = disk.list(&pages).map_err(io_error_context("list", &pages))?;
+    Ok(names.iter().map(|name| parse_page_id(name)).collect())
 }
 
-fn page_of(name: &str) -> Option<Id> {
+fn parse_page_id(name: &str) -> Option<Id> {
     Id::from_hex(name).filter(|id| id.to_string() == name)
 }
 
 /// Reads records up to the end of the scan, with the offsets of their frames.
 pub(crate) fn read_records(
-    scan: &mut Scan,
+    scan: &mut LogScanner,
     mut visit: impl FnMut(u64, Record),
 ) -> Result<(), LogFault> {
     loop {
-        let before = scan.place();
-        let Step::Frame { offset, frame } = scan.step()? else {
+        let before = scan.position();
+        let ScanStep::Frame { offset, frame } = scan.next_frame()? else {
             return Ok(());
         };
-        for record in Records::of(frame) {
+        for record in FrameRecords::from_frame(frame) {
             let Ok(record) = record else {
                 let what = FaultKind::Record;
-                return Err(LogFault { sequence: before.sequence, offset, ..scan.fault(what) });
+                return Err(LogFault { sequence: before.sequence, offset, ..scan.fault_at_position(what) });
             };
             visit(offset, record);
         }
     }
 }
 
-const PAGES: &str = "pages";
-const LOG: &str = "log";
-const IMAGE: &str = "image";
-const INDEX: &str = "index";
-const LOCK: &str = "lock";
+const PAGES_DIR: &str = "pages";
+const LOG_FILE: &str = "log";
+const IMAGE_FILE: &str = "image";
+const INDEX_DIR: &str = "index";
+const LOCK_FILE: &str = "lock";
 /// Prefix of a page that is being created.
 const NEW_PREFIX: &str = ".new-";
 /// Prefix of a page that is being removed.

@@ -105,7 +105,7 @@ impl PageReplacement {
 
     /// The name that a name of the old page has in the new page.
     pub(crate) fn map_to_new_name(&self, name: &Name) -> Option<Name> {
-        crate::page::renaming::rename_name(name, &self.old.name, &self.new.name)
+        crate::page::renaming::rebase_name(name, &self.old.name, &self.new.name)
     }
 }
 

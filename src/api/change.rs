@@ -56,7 +56,7 @@ pub struct ChangeDetails {
     pub remarks: Vec<VoterWarning>,
     /// The served records that an open change leaves without a target.
     #[serde(default)]
-    pub dead_targets: Vec<crate::page::relations::Reference>,
+    pub dead_targets: Vec<crate::page::relations::NameReference>,
     /// The work of other people that an open change undoes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) undoes: Vec<UndoneWork>,

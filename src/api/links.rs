@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     id::Id,
     page::{
-        entry::{RecordSet, data},
+        entry::{RecordSet, rdata_for_type},
         name::{Name, Owner},
         record::{PageLink, RecordType},
     },
@@ -38,7 +38,7 @@ impl NewLink {
     /// The link among the records of one name in the page `parent`.
     pub fn in_records(parent: &Name, owner: &Owner, sets: &[RecordSet]) -> Option<NewLink> {
         let PageLink { page, beacons } =
-            PageLink::from_rdata(data(sets, RecordType::PAGE).next()?)?;
+            PageLink::from_rdata(rdata_for_type(sets, RecordType::PAGE).next()?)?;
 
         Some(NewLink { name: owner.at(parent).ok()?, page, beacons })
     }

@@ -7,11 +7,11 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{
-        delta::Delta,
+        delta::EntryDelta,
         entry::RecordSet,
         name::{Name, Owner},
         record::RecordType,
-        relations::Reference,
+        relations::NameReference,
     },
 };
 
@@ -40,7 +40,7 @@ pub enum PlanRequest {
     /// The served records of a page that point to these names.
     References(Id, Vec<Owner>),
     /// Changes entries with the page's name key (U2).
-    Write(Id, Vec<(Owner, Delta)>),
+    Write(Id, Vec<(Owner, EntryDelta)>),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -50,7 +50,7 @@ pub enum PlanAnswer {
     Entries(Vec<EntryDraft>),
     Ids(Vec<Id>),
     NextSeal(NextSealEffects),
-    References(Vec<Reference>),
+    References(Vec<NameReference>),
     Rest(Vec<RetainedOperation>),
     EqualGrants(Vec<DuplicateProposal>),
     AddedTypes(Vec<RecordType>),
@@ -111,7 +111,7 @@ pub struct EntryDraft {
     /// The included operation that has exactly the pending records, and builds on `version`.
     pub complete: Option<Id>,
     /// The author's approved operations that are defeated, or have lost to a rival.
-    pub failed: Vec<(Id, Delta)>,
+    pub failed: Vec<(Id, EntryDelta)>,
     /// Whether one of the included or failed operations comes from a zone file.
     #[serde(default)]
     pub is_imported: bool,

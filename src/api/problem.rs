@@ -44,7 +44,7 @@ use crate::{
     key::PublicKey,
     os::confinement::Gap,
     page::name::Name,
-    store::files::Loss,
+    store::files::FileLossKind,
     time::Timestamp,
 };
 
@@ -105,7 +105,7 @@ pub enum ProblemKind {
     /// The disk of the data directory is full.
     DiskFull,
     /// A stored file is damaged or missing.
-    FileLost { file: String, loss: Loss, is_repair_waiting: bool },
+    FileLost { file: String, loss: FileLossKind, is_repair_waiting: bool },
     /// A changed file could not be written yet.
     FileNotSaved { file: String },
     /// Something else was found in the data directory.

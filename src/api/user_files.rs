@@ -2,7 +2,7 @@
 
 use crate::{
     limits::TEXT_FILE_BYTES_MAX,
-    store::files::{Class, Declared, Saved, beside_keys},
+    store::files::{FileClass, FileSpec, BackupPolicy, beside_keys},
 };
 
 /// The folder of the watcher's files.
@@ -64,7 +64,7 @@ impl UserFile {
     ];
 
     /// Its row in the store's table.
-    pub(crate) fn file_spec(self) -> &'static Declared {
+    pub(crate) fn file_spec(self) -> &'static FileSpec {
         let row = UserFile::FIXED.iter().position(|file| *file == self);
         &beside_keys::FILES[row.unwrap_or(UserFile::FIXED.len())]
     }
@@ -98,12 +98,12 @@ impl UserFile {
 
     /// Whether a loss only repeats notices or a merge. A damaged cache is overwritten, and other damaged files are kept.
     pub(crate) fn is_cache(self) -> bool {
-        self.file_spec().class == Class::Cache
+        self.file_spec().class == FileClass::Cache
     }
 
     /// Whether backups have the file. Another machine has not lost the keys of this machine.
     pub(crate) fn is_backed_up(self) -> bool {
-        self.file_spec().saved != Saved::Never
+        self.file_spec().saved != BackupPolicy::Never
     }
 
     /// Whether its loss is listed by a repair, which can take it from a backup.
@@ -113,6 +113,6 @@ impl UserFile {
 
     /// Whether only a backup with keys has the file. Anyone who knows the address of an ntfy topic can read its notices.
     pub(crate) fn is_secret(self) -> bool {
-        self.file_spec().saved == Saved::WithKeys
+        self.file_spec().saved == BackupPolicy::WithKeys
     }
 }

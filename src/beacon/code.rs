@@ -32,7 +32,7 @@ pub enum Code {
 /// Why a text is not a beacon.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CodeRefusal {
-    #[error("not a beacon: a beacon begins with `{HEAD}`, as in DMCT:0.5428:31415:a3f2c8b9")]
+    #[error("not a beacon: a beacon begins with `{CODE_PREFIX}`, as in DMCT:0.5428:31415:a3f2c8b9")]
     Foreign,
     #[error("the text has {0} characters, but a beacon has at most {PRESENCE_BEACON_BYTES_MAX}")]
     TooLong(usize),
@@ -64,7 +64,7 @@ pub enum CodeRefusal {
 }
 
 /// The beginning of every code.
-const HEAD: &str = "DMCT:";
+const CODE_PREFIX: &str = "DMCT:";
 
 impl Short {
     /// The short form for a node at a UDP port: the id is the first four octets of SHA-256 over its
@@ -102,12 +102,12 @@ impl Code {
     ///
     /// # Errors
     /// Why the longest candidate is no code; [`CodeRefusal::Foreign`] if there is none.
-    pub(crate) fn find(text: &str) -> Result<Code, CodeRefusal> {
+    pub(crate) fn find_in_text(text: &str) -> Result<Code, CodeRefusal> {
         let mut short = None;
         let mut damaged = None;
         let mut refusal = CodeRefusal::Foreign;
-        for rest in pasted::candidates(text, HEAD, PRESENCE_BEACON_BYTES_MAX) {
-            let line = format!("{HEAD}{rest}");
+        for rest in pasted::candidates(text, CODE_PREFIX, PRESENCE_BEACON_BYTES_MAX) {
+            let line = format!("{CODE_PREFIX}{rest}");
             match line.parse() {
                 Ok(long @ Code::Long(_)) => return Ok(long),
                 Ok(code) => short = short.or(Some(code)),
@@ -124,14 +124,14 @@ impl Code {
 fn has_signed_part(line: &str) -> bool {
     let before = line.split_once('/').map(|(before, _)| before);
     before.is_some_and(|short| {
-        parts(short.trim_end_matches(|c: char| !c.is_ascii_alphanumeric())).is_ok()
+        split_code(short.trim_end_matches(|c: char| !c.is_ascii_alphanumeric())).is_ok()
     })
 }
 
 impl fmt::Display for Short {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Short { phase, port, id } = self;
-        write!(f, "{HEAD}0.{phase:04}:{port}:{:08x}", u32::from_be_bytes(*id))
+        write!(f, "{CODE_PREFIX}0.{phase:04}:{port}:{:08x}", u32::from_be_bytes(*id))
     }
 }
 
@@ -156,7 +156,7 @@ impl FromStr for Short {
 
     /// Reads a short code, in capitals or not.
     fn from_str(text: &str) -> Result<Short, CodeRefusal> {
-        match parts(text)? {
+        match split_code(text)? {
             (short, None) => Ok(short),
             (_, Some(_)) => Err(CodeRefusal::NotShort),
         }
@@ -168,24 +168,24 @@ impl FromStr for Code {
 
     /// Reads a code of either form, in capitals or not.
     fn from_str(text: &str) -> Result<Code, CodeRefusal> {
-        let (short, signed) = parts(text)?;
+        let (short, signed) = split_code(text)?;
         let Some(signed) = signed else { return Ok(Code::Short(short)) };
-        let beacon = Beacon::admit(&bytes(signed)?)?;
+        let beacon = Beacon::admit(&decode_bytes(signed)?)?;
         if beacon.short() == short { Ok(Code::Long(beacon)) } else { Err(CodeRefusal::Apart) }
     }
 }
 
 /// The short form, and the text after the `/`.
-fn parts(text: &str) -> Result<(Short, Option<&str>), CodeRefusal> {
+fn split_code(text: &str) -> Result<(Short, Option<&str>), CodeRefusal> {
     let text = text.trim();
-    let head = text.get(..HEAD.len()).filter(|head| head.eq_ignore_ascii_case(HEAD));
+    let head = text.get(..CODE_PREFIX.len()).filter(|head| head.eq_ignore_ascii_case(CODE_PREFIX));
     head.ok_or(CodeRefusal::Foreign)?;
     if text.len() > PRESENCE_BEACON_BYTES_MAX {
         return Err(CodeRefusal::TooLong(text.len()));
     }
-    let (short, signed) = match text[HEAD.len()..].split_once('/') {
+    let (short, signed) = match text[CODE_PREFIX.len()..].split_once('/') {
         Some((short, signed)) => (short, Some(signed)),
-        None => (&text[HEAD.len()..], None),
+        None => (&text[CODE_PREFIX.len()..], None),
     };
     let fields: Vec<&str> = short.split(':').collect();
     let [phase, port, id] = fields[..] else { return Err(CodeRefusal::Parts) };
@@ -210,7 +210,7 @@ fn read_id(text: &str) -> Option<[u8; 4]> {
     HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok()?.try_into().ok()
 }
 
-fn bytes(text: &str) -> Result<Vec<u8>, CodeRefusal> {
+fn decode_bytes(text: &str) -> Result<Vec<u8>, CodeRefusal> {
     let upper = text.to_ascii_uppercase();
     BASE32_NOPAD.decode(upper.as_bytes()).map_err(|error| match error.kind {
         DecodeKind::Symbol => CodeRefusal::Letter(error.position + 1),
@@ -233,17 +233,17 @@ mod tests {
         for code in [Code::Short(short), Code::Long(beacon)] {
             let sentence = format!("run djdns connect {code}, and/or call me");
             for text in pasted::tests::forms(&code.to_string()).into_iter().chain([sentence]) {
-                assert_eq!(Code::find(&text).as_ref(), Ok(&code), "{text}");
+                assert_eq!(Code::find_in_text(&text).as_ref(), Ok(&code), "{text}");
             }
         }
         let cut = long[..long.len() - 8].replace('/', "\n/");
-        assert!(matches!(Code::find(&format!("{short} or {long}")), Ok(Code::Long(_))));
+        assert!(matches!(Code::find_in_text(&format!("{short} or {long}")), Ok(Code::Long(_))));
         let both = format!("{cut} or {short}");
         let broken = long.replace('/', "=\n/");
         let other_digit = short.to_string().replace("31415", "314\u{ff11}5");
         for damaged in [cut, both, broken, other_digit, format!("{short}/"), "192.0.2.7".to_owned()]
         {
-            assert!(Code::find(&damaged).is_err(), "{damaged}");
+            assert!(Code::find_in_text(&damaged).is_err(), "{damaged}");
         }
     }
 }

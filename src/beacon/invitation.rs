@@ -42,28 +42,28 @@ impl From<BeaconRefusal> for InvitationRefusal {
 }
 
 /// The beginning of every invitation.
-pub(crate) const HEAD: &str = "DJDNS:";
+pub(crate) const INVITATION_PREFIX: &str = "DJDNS:";
 
 impl Invitation {
-    fn rest(&self) -> Vec<u8> {
+    fn encode_payload(&self) -> Vec<u8> {
         let beacon = self.beacon.as_ref().map(Beacon::bytes).unwrap_or_default();
         [self.page.as_bytes(), beacon].concat()
     }
 }
 
 /// The octets by which a damaged line is noticed.
-fn check(name: &Name, rest: &[u8]) -> [u8; 4] {
+fn compute_checksum(name: &Name, rest: &[u8]) -> [u8; 4] {
     let hash = Id::hash(&[name.wire(), rest]);
     std::array::from_fn(|n| hash.as_bytes()[n])
 }
 
 impl fmt::Display for Invitation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let rest = self.rest();
-        let code = BASE32_NOPAD.encode(&[&check(&self.name, &rest)[..], &rest].concat());
+        let rest = self.encode_payload();
+        let code = BASE32_NOPAD.encode(&[&compute_checksum(&self.name, &rest)[..], &rest].concat());
         let name = self.name.to_string();
         let name = if name.len() > 1 { name.trim_end_matches('.') } else { &name };
-        write!(f, "{HEAD}{}/{code}", name.to_ascii_uppercase())
+        write!(f, "{INVITATION_PREFIX}{}/{code}", name.to_ascii_uppercase())
     }
 }
 
@@ -74,8 +74,8 @@ impl FromStr for Invitation {
     fn from_str(text: &str) -> Result<Invitation, InvitationRefusal> {
         let mut refusal = InvitationRefusal::Foreign;
         // The checksum tells where the invitation ends.
-        for line in pasted::candidates(text, HEAD, INVITATION_BYTES_MAX) {
-            match read(&line) {
+        for line in pasted::candidates(text, INVITATION_PREFIX, INVITATION_BYTES_MAX) {
+            match parse_invitation(&line) {
                 Ok(invitation) => return Ok(invitation),
                 Err(other) => refusal = other,
             }
@@ -84,8 +84,8 @@ impl FromStr for Invitation {
     }
 }
 
-/// Reads what follows [`HEAD`].
-fn read(line: &str) -> Result<Invitation, InvitationRefusal> {
+/// Reads what follows [`INVITATION_PREFIX`].
+fn parse_invitation(line: &str) -> Result<Invitation, InvitationRefusal> {
     use InvitationRefusal::Damaged;
     let (name, code) =
         line.rsplit_once('/').filter(|_| line.len() <= INVITATION_BYTES_MAX).ok_or(Damaged)?;
@@ -94,7 +94,7 @@ fn read(line: &str) -> Result<Invitation, InvitationRefusal> {
     let bytes = BASE32_NOPAD.decode(code.to_ascii_uppercase().as_bytes()).map_err(|_| Damaged)?;
     let (sum, rest) = bytes.split_first_chunk::<4>().ok_or(Damaged)?;
     let (page, beacon) = rest.split_first_chunk::<32>().ok_or(Damaged)?;
-    if *sum != check(&name, rest) {
+    if *sum != compute_checksum(&name, rest) {
         return Err(Damaged);
     }
     let beacon = (!beacon.is_empty()).then(|| Beacon::admit(beacon)).transpose()?;
@@ -156,7 +156,7 @@ mod tests {
         };
         check("", InvitationRefusal::Foreign);
         check("DMCT:0.5428:31415:a3f2c8b9", InvitationRefusal::Foreign);
-        (HEAD.len()..line.len() - 1).for_each(|end| {
+        (INVITATION_PREFIX.len()..line.len() - 1).for_each(|end| {
             assert!(line[..end].parse::<Invitation>().is_err(), "{end}");
         });
         check(&line.replace("OURCLUB", "OURCLUP"), InvitationRefusal::Damaged);

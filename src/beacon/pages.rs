@@ -27,43 +27,43 @@ use crate::{
 pub fn beacons_of(page: &Governance, verified: &mut Verified) -> Vec<Beacon> {
     let presences = page.presences().filter_map(Statement::as_presence);
     let of_presences = presences.flat_map(|presence| presence.beacons.clone());
-    let of_apex = texts_at(&page.ratified(&Owner::default()).0);
+    let of_apex = extract_beacon_texts(&page.ratified(&Owner::default()).0);
     let soft = page.soft_owners().map(|owner| page.ratified(owner).0);
     let sealed = page.page().entries().map(|entry| entry.sets);
     let of_entries =
-        soft.chain(sealed).take(BEACON_ENTRIES_READ_MAX).flat_map(|sets| texts_at(&sets));
+        soft.chain(sealed).take(BEACON_ENTRIES_READ_MAX).flat_map(|sets| extract_beacon_texts(&sets));
     beacons_among(of_presences.chain(of_apex).chain(of_entries), verified)
 }
 
 /// The beacons at one name of a page, as ratified: they allow to connect to a node by name.
 pub fn beacons_at(page: &Governance, owner: &Owner, verified: &mut Verified) -> Vec<Beacon> {
-    beacons_among(texts_at(&page.ratified(owner).0), verified)
+    beacons_among(extract_beacon_texts(&page.ratified(owner).0), verified)
 }
 
 /// The beacons of a link, which name hosts of the linked page.
 pub fn beacons_of_link(link: &PageLink, verified: &mut Verified) -> Vec<Beacon> {
-    beacons_among(joined_strings(&link.beacons), verified)
+    beacons_among(join_link_strings(&link.beacons), verified)
 }
 
 /// Marks a string of a PAGE record that continues the string before it. A beacon can be longer than one string.
-const CONTINUATION: char = '+';
+const CONTINUATION_MARK: char = '+';
 
 /// The one or two strings of a PAGE record that hold a beacon.
-pub(crate) fn link_strings(beacon: &Beacon) -> Vec<String> {
+pub(crate) fn split_into_link_strings(beacon: &Beacon) -> Vec<String> {
     let text = beacon.to_string();
     match text.split_at_checked(BEACON_RECORD_LETTERS) {
         Some((first, rest)) if !rest.is_empty() => {
-            vec![first.to_owned(), format!("{CONTINUATION}{rest}")]
+            vec![first.to_owned(), format!("{CONTINUATION_MARK}{rest}")]
         }
         _ => vec![text],
     }
 }
 
-/// Reverses [`link_strings`] for all strings of a PAGE record.
-pub(crate) fn joined_strings(strings: &[String]) -> Vec<String> {
+/// Reverses [`split_into_link_strings`] for all strings of a PAGE record.
+pub(crate) fn join_link_strings(strings: &[String]) -> Vec<String> {
     let mut texts: Vec<String> = Vec::new();
     for string in strings {
-        match string.strip_prefix(CONTINUATION).zip(texts.last_mut()) {
+        match string.strip_prefix(CONTINUATION_MARK).zip(texts.last_mut()) {
             Some((rest, text)) => text.push_str(rest),
             None => texts.push(string.clone()),
         }
@@ -85,7 +85,7 @@ pub fn beacons_among(
     for text in long.take(BEACON_TEXTS_READ_MAX) {
         let Some(beacon) = verified.read(&text) else { continue };
         match places.get(&beacon.key()) {
-            Some(&at) if verified.rank(&beacon) > verified.rank(&found[at]) => found[at] = beacon,
+            Some(&at) if verified.rank_beacon(&beacon) > verified.rank_beacon(&found[at]) => found[at] = beacon,
             None if found.len() < BEACONS_OF_PAGE_MAX => {
                 places.insert(beacon.key(), found.len());
                 found.push(beacon);
@@ -105,7 +105,7 @@ pub fn beacons_of_node(
 ) -> BTreeMap<Owner, Beacon> {
     let mut found: BTreeMap<Owner, Beacon> = BTreeMap::new();
     for owner in owners_with_beacons(page) {
-        for text in texts_at(&page.ratified(&owner).0) {
+        for text in extract_beacon_texts(&page.ratified(&owner).0) {
             // Only beacons of this node cost a signature check.
             let short: Option<Short> = text.split('/').next().and_then(|short| short.parse().ok());
             if !short.is_some_and(|short| short.matches(key)) {
@@ -113,7 +113,7 @@ pub fn beacons_of_node(
             }
             let Some(beacon) = verified.read(&text) else { continue };
             let older =
-                found.get(&owner).is_none_or(|best| verified.rank(best) < verified.rank(&beacon));
+                found.get(&owner).is_none_or(|best| verified.rank_beacon(best) < verified.rank_beacon(&beacon));
             if beacon.key() == *key && older {
                 found.insert(owner.clone(), beacon);
             }
@@ -133,7 +133,7 @@ fn owners_with_beacons(page: &Governance) -> impl Iterator<Item = Owner> {
 }
 
 /// The first web addresses in the BEACON records and presences of a page (N17).
-pub(crate) fn web_addresses_of(page: &Governance) -> Vec<WebAddress> {
+pub(crate) fn find_web_addresses(page: &Governance) -> Vec<WebAddress> {
     let mut found = Vec::new();
     for owner in owners_with_beacons(page) {
         let (sets, _) = page.ratified(&owner);
@@ -146,7 +146,7 @@ pub(crate) fn web_addresses_of(page: &Governance) -> Vec<WebAddress> {
 
     let entries =
         page.presences().filter_map(Statement::as_presence).flat_map(|presence| &presence.beacons);
-    let urls = entries.take(BEACON_ENTRIES_READ_MAX).filter(|entry| WebAddress::is_meant(entry));
+    let urls = entries.take(BEACON_ENTRIES_READ_MAX).filter(|entry| WebAddress::looks_like_url(entry));
     found.extend(urls.filter_map(|url| url.parse::<WebAddress>().ok()));
 
     found.dedup();
@@ -155,7 +155,7 @@ pub(crate) fn web_addresses_of(page: &Governance) -> Vec<WebAddress> {
 }
 
 /// The first host names in the presences of a page, each with its node and port.
-pub(crate) fn host_names_of(page: &Governance) -> Vec<(PublicKey, Name, u16)> {
+pub(crate) fn find_host_names(page: &Governance) -> Vec<(PublicKey, Name, u16)> {
     let host_name = |statement: &Statement| {
         let presence = statement.as_presence()?;
         let (name, port) = presence
@@ -175,9 +175,9 @@ pub(crate) fn host_names_of(page: &Governance) -> Vec<(PublicKey, Name, u16)> {
 }
 
 /// Texts in the records of one name that may be beacons.
-fn texts_at(sets: &RecordSets) -> Vec<String> {
+fn extract_beacon_texts(sets: &RecordSets) -> Vec<String> {
     let set = sets.get(RecordType::BEACON).into_iter().flat_map(|set| &set.rdata);
-    let link = sets.page_link().map(|link| joined_strings(&link.beacons)).unwrap_or_default();
+    let link = sets.page_link().map(|link| join_link_strings(&link.beacons)).unwrap_or_default();
     set.flat_map(|rdata| texts_of_record(&rdata.0)).chain(link).collect()
 }
 
@@ -204,10 +204,10 @@ mod tests {
         let addresses = [1, 2, 3].map(|n| format!("[2001:db8::{n}]:31415").parse().unwrap());
         let beacon = Beacon::sign(&SecretKey::from_seed(&[1; 32]), &addresses, 1000).unwrap();
 
-        let link = PageLink { page: Id::ZERO, beacons: link_strings(&beacon) };
+        let link = PageLink { page: Id::ZERO, beacons: split_into_link_strings(&beacon) };
 
         assert_eq!(link.beacons.len(), 2);
         assert!(link.to_rdata().is_some());
-        assert_eq!(joined_strings(&link.beacons), [beacon.to_string()]);
+        assert_eq!(join_link_strings(&link.beacons), [beacon.to_string()]);
     }
 }

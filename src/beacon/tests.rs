@@ -153,7 +153,7 @@ fn raw(addresses: &[Vec<u8>]) -> Vec<u8> {
     let body =
         codec::encode(&RawBeacon { key: key(1).public().raw(), addresses, expires: EXPIRES });
     let signature = key(1).sign(Kind::Beacon, &Id::ZERO, &body);
-    codec::encode(&Signed { body: Rdata(body.into()), signature })
+    codec::encode(&SignedBeacon { body: Rdata(body.into()), signature })
 }
 
 /// D1 refuses: addresses of a wrong length, and a signature of another kind or page.
@@ -164,9 +164,9 @@ fn what_is_signed_is_read_strictly() {
         assert_eq!(refusal, Err(BeaconRefusal::AddressLength(length)));
     }
     let of_kind = |kind: Kind, page: &Id| {
-        let Signed { body, .. } = codec::decode(beacon(1, EXPIRES).bytes(), 300).unwrap();
+        let SignedBeacon { body, .. } = codec::decode(beacon(1, EXPIRES).bytes(), 300).unwrap();
         let signature = key(1).sign(kind, page, &body.0);
-        Beacon::admit(&codec::encode(&Signed { body, signature }))
+        Beacon::admit(&codec::encode(&SignedBeacon { body, signature }))
     };
     assert!(of_kind(Kind::Beacon, &Id::ZERO).is_ok());
     let wrong = Err(BeaconRefusal::Signature(WrongSignature));

@@ -14,60 +14,60 @@ use crate::{
 const DAY_SECONDS: u64 = 24 * 3600;
 
 /// A ticket or a proof as octets: its last day since 1970, and a hash.
-pub(crate) type Octets = [u8; 18];
+pub(crate) type TicketBytes = [u8; 18];
 
 /// The inviting node derives a ticket from its key, so it stores nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Ticket(pub Octets);
+pub(crate) struct InvitationTicket(pub TicketBytes);
 
 /// Shows that one node holds a ticket. It is of no use to another node, so it can be published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Proof(pub Octets);
+pub(crate) struct TicketProof(pub TicketBytes);
 
-impl Ticket {
+impl InvitationTicket {
     /// A ticket to a page, which lasts as long as a beacon.
-    pub(crate) fn issue(inviter: &SecretKey, page: &Id, now: Timestamp) -> Ticket {
+    pub(crate) fn issue(inviter: &SecretKey, page: &Id, now: Timestamp) -> InvitationTicket {
         let day = u16::try_from((now + BEACON_LIFE).0 / DAY_SECONDS).unwrap_or(u16::MAX);
-        Ticket::until(day.to_be_bytes(), inviter, page)
+        InvitationTicket::derive_with_expiry(day.to_be_bytes(), inviter, page)
     }
 
-    fn until(day: [u8; 2], inviter: &SecretKey, page: &Id) -> Ticket {
+    fn derive_with_expiry(day: [u8; 2], inviter: &SecretKey, page: &Id) -> InvitationTicket {
         let seed = Zeroizing::new(inviter.seed());
-        Ticket(join(day, Id::hash(&[b"djdns/1/ticket/", &*seed, page.as_bytes(), &day])))
+        InvitationTicket(pack_day_and_hash(day, Id::hash(&[b"djdns/1/ticket/", &*seed, page.as_bytes(), &day])))
     }
 
     /// Only the inviter can verify the last day. So a ticket that outlasts a new ticket by more than a day is not valid either.
     pub(crate) fn is_valid(&self, now: Timestamp) -> bool {
         let days = now.0 / DAY_SECONDS..=(now + BEACON_LIFE).0 / DAY_SECONDS + 1;
-        days.contains(&u64::from(u16::from_be_bytes(day(&self.0))))
+        days.contains(&u64::from(u16::from_be_bytes(read_expiry_day(&self.0))))
     }
 
-    pub(crate) fn proof_for(&self, holder: &PublicKey) -> Proof {
-        Proof(join(day(&self.0), Id::hash(&[b"djdns/1/ticket/proof/", &self.0, holder.as_bytes()])))
+    pub(crate) fn proof_for(&self, holder: &PublicKey) -> TicketProof {
+        TicketProof(pack_day_and_hash(read_expiry_day(&self.0), Id::hash(&[b"djdns/1/ticket/proof/", &self.0, holder.as_bytes()])))
     }
 }
 
-impl Proof {
+impl TicketProof {
     /// Whether `holder` has a valid ticket of `inviter` to this page.
-    pub(crate) fn holds(
+    pub(crate) fn is_valid_for(
         &self,
         holder: &PublicKey,
         inviter: &SecretKey,
         page: &Id,
         now: Timestamp,
     ) -> bool {
-        let ticket = Ticket::until(day(&self.0), inviter, page);
+        let ticket = InvitationTicket::derive_with_expiry(read_expiry_day(&self.0), inviter, page);
         // Comparing hashes reveals nothing about the expected proof through its duration.
         let [given, expected] = [*self, ticket.proof_for(holder)].map(|proof| Id::hash(&[&proof.0]));
         given == expected && ticket.is_valid(now)
     }
 }
 
-fn day(octets: &Octets) -> [u8; 2] {
+fn read_expiry_day(octets: &TicketBytes) -> [u8; 2] {
     [octets[0], octets[1]]
 }
 
-fn join(day: [u8; 2], hash: Id) -> Octets {
+fn pack_day_and_hash(day: [u8; 2], hash: Id) -> TicketBytes {
     std::array::from_fn(|n| day.get(n).copied().unwrap_or_else(|| hash.as_bytes()[n - 2]))
 }
 
@@ -83,16 +83,16 @@ mod tests {
         let [ann, ben, eve] = [1, 2, 3].map(|n| SecretKey::from_seed(&[n; 32]));
         let page = Id::hash(&[b"page"]);
         let now = Timestamp(1_800_000_000);
-        let proof = Ticket::issue(&ann, &page, now).proof_for(&ben.public());
-        assert!(proof.holds(&ben.public(), &ann, &page, now + BEACON_LIFE));
-        assert!(!proof.holds(&eve.public(), &ann, &page, now));
-        assert!(!proof.holds(&ben.public(), &eve, &page, now));
-        assert!(!proof.holds(&ben.public(), &ann, &Id::ZERO, now));
+        let proof = InvitationTicket::issue(&ann, &page, now).proof_for(&ben.public());
+        assert!(proof.is_valid_for(&ben.public(), &ann, &page, now + BEACON_LIFE));
+        assert!(!proof.is_valid_for(&eve.public(), &ann, &page, now));
+        assert!(!proof.is_valid_for(&ben.public(), &eve, &page, now));
+        assert!(!proof.is_valid_for(&ben.public(), &ann, &Id::ZERO, now));
         let late = now + BEACON_LIFE + Duration::from_secs(DAY_SECONDS);
-        assert!(!proof.holds(&ben.public(), &ann, &page, late));
+        assert!(!proof.is_valid_for(&ben.public(), &ann, &page, late));
         let mut extended = proof;
         extended.0[0] += 1;
-        assert!(!extended.holds(&ben.public(), &ann, &page, late));
+        assert!(!extended.is_valid_for(&ben.public(), &ann, &page, late));
     }
 
     /// D10 refuses: a ticket by which an inviter would stay trusted for longer than 60 days.
@@ -101,7 +101,7 @@ mod tests {
         let ann = SecretKey::from_seed(&[1; 32]);
         let now = Timestamp(1_800_000_000);
         let issued_after = |days: u64| {
-            Ticket::issue(&ann, &Id::ZERO, now + Duration::from_secs(days * DAY_SECONDS))
+            InvitationTicket::issue(&ann, &Id::ZERO, now + Duration::from_secs(days * DAY_SECONDS))
         };
         let valid = [0, 1, 2, 10_000].map(|days| issued_after(days).is_valid(now));
         assert_eq!(valid, [true, true, false, false]);

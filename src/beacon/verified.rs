@@ -19,13 +19,13 @@ pub struct Verified {
 }
 
 impl Verified {
-    /// Sets the time by which [`Verified::rank`] judges.
+    /// Sets the time by which [`Verified::rank_beacon`] judges.
     pub(crate) fn set_time(&mut self, now: u64) {
         self.now = Some(now);
     }
 
     /// Orders the beacons of one node: the latest expiry is best, unless only a wrong clock explains it (D6).
-    pub(crate) fn rank(&self, beacon: &Beacon) -> (bool, u64) {
+    pub(crate) fn rank_beacon(&self, beacon: &Beacon) -> (bool, u64) {
         (!self.now.is_some_and(|now| beacon.is_too_far_ahead(now)), beacon.expires())
     }
 
@@ -45,11 +45,11 @@ impl Verified {
                 _ => None,
             }
         });
-        self.keep(text, known.clone());
+        self.cache_result(text, known.clone());
         known
     }
 
-    fn keep(&mut self, text: &str, known: Option<Beacon>) {
+    fn cache_result(&mut self, text: &str, known: Option<Beacon>) {
         if self.recent.len() >= BEACON_TEXTS_KEPT_MAX / 2 {
             self.earlier = std::mem::take(&mut self.recent);
         }
@@ -83,7 +83,7 @@ mod tests {
         verified.set_time(1000);
         let [expired, valid, ahead] =
             [9, 2000, 1 << 32].map(|at| verified.read(&code(at)).unwrap());
-        assert!([ahead, expired, valid].map(|beacon| verified.rank(&beacon)).is_sorted());
+        assert!([ahead, expired, valid].map(|beacon| verified.rank_beacon(&beacon)).is_sorted());
     }
 
     #[test]

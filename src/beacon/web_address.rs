@@ -10,7 +10,7 @@ use crate::limits::WEB_ADDRESS_BYTES_MAX;
 /// The path of an address that names none.
 pub(crate) const DEFAULT_PATH: &str = "/.well-known/djdns";
 /// Begins the word in an invitation. Another link in the pasted text is not taken for it.
-const HEAD: &str = "WEB:";
+const WORD_PREFIX: &str = "WEB:";
 
 /// Has no credentials, no query, and no character that a shell or a terminal interprets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,7 +19,7 @@ pub(crate) struct WebAddress(Uri);
 
 impl WebAddress {
     /// Whether a text is meant as a URL, valid or not.
-    pub(crate) fn is_meant(text: &str) -> bool {
+    pub(crate) fn looks_like_url(text: &str) -> bool {
         text.split_once("://")
             .is_some_and(|(scheme, _)| scheme.trim().bytes().all(|c| c.is_ascii_alphabetic()))
     }
@@ -44,21 +44,21 @@ impl WebAddress {
     }
 
     /// Its word in an invitation.
-    pub(crate) fn word(&self) -> String {
-        self.to_string().replacen("https://", HEAD, 1)
+    pub(crate) fn to_invitation_word(&self) -> String {
+        self.to_string().replacen("https://", WORD_PREFIX, 1)
     }
 
     /// Finds the address in a text with an invitation.
-    pub(crate) fn find(text: &str) -> Option<WebAddress> {
+    pub(crate) fn find_in_text(text: &str) -> Option<WebAddress> {
         let is_word = |word: &&str| {
-            word.get(..HEAD.len()).is_some_and(|head| head.eq_ignore_ascii_case(HEAD))
+            word.get(..WORD_PREFIX.len()).is_some_and(|head| head.eq_ignore_ascii_case(WORD_PREFIX))
         };
-        let word = text.split(|c| !is_allowed(c)).find(is_word)?;
-        format!("https://{}", word[HEAD.len()..].trim_end_matches('.')).parse().ok()
+        let word = text.split(|c| !is_allowed_char(c)).find(is_word)?;
+        format!("https://{}", word[WORD_PREFIX.len()..].trim_end_matches('.')).parse().ok()
     }
 }
 
-fn is_allowed(c: char) -> bool {
+fn is_allowed_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || "-._/:[]".contains(c)
 }
 
@@ -72,7 +72,7 @@ impl FromStr for WebAddress {
         };
         let (scheme, rest) = text.trim().split_once("://").ok_or_else(invalid)?;
         let is_secure = ["https", "wss"].contains(&scheme.to_ascii_lowercase().as_str());
-        if !is_secure || text.len() > WEB_ADDRESS_BYTES_MAX || !rest.chars().all(is_allowed) {
+        if !is_secure || text.len() > WEB_ADDRESS_BYTES_MAX || !rest.chars().all(is_allowed_char) {
             return Err(invalid());
         }
 
@@ -127,9 +127,9 @@ mod tests {
             assert_eq!(address.to_string(), text);
             let mail = format!(
                 "See https://other.example and run `djdns join DJDNS:X {}`.",
-                address.word()
+                address.to_invitation_word()
             );
-            assert_eq!(WebAddress::find(&mail), Some(address));
+            assert_eq!(WebAddress::find_in_text(&mail), Some(address));
         }
     }
 

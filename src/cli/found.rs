@@ -232,7 +232,7 @@ fn print_invitation(context: &CommandContext, founded: &FoundedPage, with_qr: bo
             counted(friends, "friend")
         ),
     };
-    if OutsideUse::of(&founded.invitation.name).is_some() {
+    if OutsideUse::for_name(&founded.invitation.name).is_some() {
         context.show_note("each person who joins has to agree that the page replaces these names. A terminal asks, and a script adds --replace");
     }
     context.show_note(format!("{name} is {already}founded. {usage}:"));

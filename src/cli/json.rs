@@ -45,7 +45,7 @@ pub(super) fn print_status(status: UserStatus, light_copies: Vec<LightCopyReport
     let UserStatus { node, superseded, removed, setbacks, connections, web, https, .. } = status;
     let report = Status { superseded, removed, ..compat::status::report(node) };
     let anchors = report.anchors.iter().map(|anchor| anchor.name.clone());
-    let replaced_names = anchors.filter(|name| OutsideUse::of_text(name).is_some()).collect();
+    let replaced_names = anchors.filter(|name| OutsideUse::for_name_text(name).is_some()).collect();
     let status = PeersJson { report, connections };
     let whole = FullStatusJson { status, web, https, light_copies, replaced_names };
     print_json(&ReportWithSetbacks::new(whole, &setbacks))

@@ -366,8 +366,8 @@ fn collect_machine_notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
     notes.extend(describe_bogus_answers(status).map(|fact| format!("validation {fact}")));
 
     for (name, _) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
-        if let Some(usage) = OutsideUse::of_text(&name.to_string()) {
-            notes.push(format!("you trust the page {} (replaces {})", display_domain(name), usage.names()));
+        if let Some(usage) = OutsideUse::for_name_text(&name.to_string()) {
+            notes.push(format!("you trust the page {} (replaces {})", display_domain(name), usage.describe_replaced_names()));
         }
     }
     notes
@@ -454,8 +454,8 @@ fn render_machine_details(
     let mark = if status.is_demonstration { " (the public demonstration)" } else { "" };
     row("root", root + mark);
     for (name, id) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
-        let usage = OutsideUse::of_text(&name.to_string());
-        let mark = usage.map_or_else(String::new, |usage| format!(" (replaces {})", usage.names()));
+        let usage = OutsideUse::for_name_text(&name.to_string());
+        let mark = usage.map_or_else(String::new, |usage| format!(" (replaces {})", usage.describe_replaced_names()));
         row("trusted", format!("{name} {id}{mark}"));
     }
     table.render(style)

@@ -42,11 +42,11 @@ use crate::{
         Store,
         backup::{
             Part, SavedFile,
-            survey::{Survey, Verdict},
+            survey::{BackupSurvey, FileVerdict},
         },
         content::{self, PinnedContent},
         disk::RealDisk,
-        files::{Class, Declared, Format, LostFile},
+        files::{FileClass, FileSpec, FileFormat, LostFile},
     },
     text::{missing_key, user_files::describe_damaged_file},
     util::plural::counted,
@@ -159,7 +159,7 @@ struct BackupSummary {
 /// The files that go into a backup.
 struct BackupSelection {
     dir: PathBuf,
-    survey: Survey,
+    survey: BackupSurvey,
     files: Vec<SavedFile>,
     /// `None` if the music is left out.
     music: Option<Vec<PinnedContent>>,
@@ -171,16 +171,16 @@ impl BackupSelection {
     fn new(client: &mut Client, options: &BackupOptions) -> Result<BackupSelection> {
         let dir = client.existing_data_dir()?;
         let mut machine = describe_machine(client, &dir);
-        let survey = Survey::of(&dir).map_err(ClientError::refused)?;
-        let files = survey.files().map_err(|(path, error)| read_error(&path, &error))?;
+        let survey = BackupSurvey::open(&dir).map_err(ClientError::refused)?;
+        let files = survey.expected_files().map_err(|(path, error)| read_error(&path, &error))?;
         let is_kept =
             |file: &SavedFile| options.keys || !matches!(file.part, Part::Secret | Part::Node);
         let (files, left_out): (Vec<SavedFile>, Vec<SavedFile>) =
             files.into_iter().partition(is_kept);
         // A new node makes the other secrets by itself.
         let is_missed = |file: &SavedFile| {
-            let declared = Declared::of(&file.name).filter(|file| file.class == Class::Secret);
-            declared.is_some_and(|file| matches!(file.format, Format::Framed(_)))
+            let declared = FileSpec::for_path(&file.name).filter(|file| file.class == FileClass::Secret);
+            declared.is_some_and(|file| matches!(file.format, FileFormat::Framed(_)))
                 && dir.join(&file.path).exists()
         };
         machine.left_out = left_out.into_iter().filter(is_missed).map(|file| file.name).collect();
@@ -227,11 +227,11 @@ impl BackupSelection {
 
     /// The parts of the data directory that the backup lacks.
     fn omitted_parts(&self) -> Vec<String> {
-        let is_left_out = |file: &&Declared| {
-            !self.keys && file.class == Class::Secret && self.dir.join(file.name).exists()
+        let is_left_out = |file: &&FileSpec| {
+            !self.keys && file.class == FileClass::Secret && self.dir.join(file.name).exists()
         };
         let mut all: Vec<String> =
-            Declared::checked().filter(is_left_out).map(|file| file.holds.to_owned()).collect();
+            FileSpec::all_checked().filter(is_left_out).map(|file| file.holds.to_owned()).collect();
         all.extend(self.music.is_none().then(|| "the music".to_owned()));
         all.extend(
             self.survey.unknown_files().iter().map(|name| format!("the unknown file {name:?}")),
@@ -418,24 +418,24 @@ impl BackupBuilder<'_> {
     }
 
     /// Verifies and adds the files of the data directory. Skips files that were removed meanwhile.
-    fn add_data_files(&mut self, survey: &Survey, dir: &Path, files: &[SavedFile]) -> Result<(), BackupError> {
+    fn add_data_files(&mut self, survey: &BackupSurvey, dir: &Path, files: &[SavedFile]) -> Result<(), BackupError> {
         let node = node::key::read_existing_public_key(dir);
         self.damage.extend(pages::describe_missing_pages(&survey.store, node));
         for saved in files {
             let path = dir.join(&saved.path);
             let name = format!("{}{}", archive::DATA_DIR, saved.name);
-            let verdict = survey.verdict(saved).map_err(|error| read_error(&path, &error))?;
+            let verdict = survey.verify_file(saved).map_err(|error| read_error(&path, &error))?;
             let recorded = survey.recorded_loss(saved).map(LostFile::title);
             let bytes = match verdict {
-                Verdict::Nothing => {
+                FileVerdict::Nothing => {
                     self.damage.extend(recorded);
                     continue;
                 }
-                Verdict::Damaged(damage) => {
+                FileVerdict::Damaged(damage) => {
                     self.damage.push(damage);
                     continue;
                 }
-                Verdict::Log(page) => {
+                FileVerdict::Log(page) => {
                     let Some((mut file, size)) = open_with_size(&path)? else {
                         let is_gone = path.parent().is_none_or(|folder| !folder.exists());
                         self.damage.extend(
@@ -449,16 +449,16 @@ impl BackupBuilder<'_> {
                     self.add_file(&name, &path, &mut file, size)?;
                     continue;
                 }
-                Verdict::Prefix(verified) => {
+                FileVerdict::Prefix(verified) => {
                     let Some((mut file, size)) = open_with_size(&path)? else { continue };
                     self.add_file(&name, &path, &mut file, size.min(verified))?;
                     None
                 }
-                Verdict::DamagedVotes(bytes, damage) => {
+                FileVerdict::DamagedVotes(bytes, damage) => {
                     self.damage.push(damage);
                     Some(bytes)
                 }
-                Verdict::Bytes(bytes) => Some(bytes),
+                FileVerdict::Bytes(bytes) => Some(bytes),
             };
             if let Some(bytes) = bytes {
                 self.done += bytes.len() as u64;
@@ -467,15 +467,15 @@ impl BackupBuilder<'_> {
             self.damage.extend(recorded);
             self.contents.node_key |= saved.name == "node.key";
             let is_listed =
-                |file: &&Declared| file.class != Class::Cache && saved.part != Part::Node;
-            let holds = Declared::of(&saved.name).filter(is_listed).map(|file| file.holds);
+                |file: &&FileSpec| file.class != FileClass::Cache && saved.part != Part::Node;
+            let holds = FileSpec::for_path(&saved.name).filter(is_listed).map(|file| file.holds);
             self.also.extend(holds.filter(|holds| !self.also.contains(holds)));
         }
         Ok(())
     }
 
     fn add_music(&mut self, dir: &Path, music: &[PinnedContent]) -> Result<(), BackupError> {
-        let missing = content::lost_pinned(dir);
+        let missing = content::count_lost_pinned(dir);
         if missing > 0 {
             self.damage
                 .push(format!("the data directory has lost {}", counted(missing, "music file")));

@@ -72,7 +72,7 @@ impl DecodedBeacon {
     /// # Errors
     /// If the text contains no beacon, or the beacon was altered.
     pub fn parse(text: &str) -> Result<DecodedBeacon> {
-        Ok(match Code::find(text).map_err(ClientError::refused)? {
+        Ok(match Code::find_in_text(text).map_err(ClientError::refused)? {
             Code::Short(short) => DecodedBeacon {
                 short: short.to_string(),
                 port: short.port(),

@@ -104,7 +104,7 @@ pub(crate) fn import_bundle(
     bytes: &[u8],
     check: impl FnOnce(&[u8]) -> Result<()>,
 ) -> Result<Carried> {
-    let parts = BundleParts::from_records(bundle::records(bytes).map_err(ClientError::refused)?)?;
+    let parts = BundleParts::from_records(bundle::verify_and_iter_records(bytes).map_err(ClientError::refused)?)?;
     check(parts.genesis)?;
     let own = |bytes: &[u8]| Rdata(bytes.into());
     let said = parts.said.into_iter().map(|(kind, bytes)| (kind, own(bytes)));
@@ -175,8 +175,8 @@ fn read_page_id(file: &[u8]) -> Result<Id> {
         return Ok(increment.map_err(ClientError::refused)?.page());
     }
 
-    let first = bundle::split_first(file).map_or(file, |(first, _)| first);
-    let mut records = bundle::records(first).map_err(ClientError::refused)?;
+    let first = bundle::split_first_bundle(file).map_or(file, |(first, _)| first);
+    let mut records = bundle::verify_and_iter_records(first).map_err(ClientError::refused)?;
     let (_, genesis) = records.find(|(kind, _)| *kind == Kind::Genesis as u8).unwrap_or_default();
     Ok(Genesis::decode(genesis).map_err(ClientError::refused)?.id())
 }

@@ -216,7 +216,7 @@ impl Client {
 pub(crate) fn remove_records(sets: &mut EntryRecordSets, grant: &AccessGrant) {
     let is_agent = matches!(grant.right, GrantedRight::Agent { .. });
     let leads_there = |data: &[u8]| {
-        let node = ServiceRecord::read(data).and_then(|record| PublicKey::admit(record.node).ok());
+        let node = ServiceRecord::from_rdata(data).and_then(|record| PublicKey::admit(record.node).ok());
         node.map(GrantHolder::Node) == Some(grant.holder)
     };
 

@@ -146,9 +146,9 @@ impl Client {
         let is_key = PublicKey::parse(&named).is_ok() || key_prefix::parse_key_prefix(&named).is_some();
         let to = match is_key {
             true => signing::resolve_public_key(self, &named)?.to_string(),
-            false => match Code::find(to) {
+            false => match Code::find_in_text(to) {
                 Ok(code) => code.to_string(),
-                Err(_) if WebAddress::is_meant(to) => {
+                Err(_) if WebAddress::looks_like_url(to) => {
                     to.parse::<WebAddress>().map_err(ClientError::invalid)?.to_string()
                 }
                 Err(_) => to.parse::<Contact>().map_err(ClientError::invalid)?.to_string(),

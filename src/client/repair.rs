@@ -22,7 +22,7 @@ use crate::{
     os::privileges,
     store::{
         backup::{hand_over, survey::stage_repair},
-        files::Declared,
+        files::FileSpec,
     },
     text::{missing_key, user_files},
 };
@@ -144,7 +144,7 @@ impl Client {
             }
             let name = member.name.strip_prefix(archive::DATA_DIR);
             let row = wanted.iter().find(|(wanted, _)| Some(wanted.as_str()) == name);
-            let Some((file, hash)) = row.and_then(|(name, hash)| Some((Declared::of(name)?, hash)))
+            let Some((file, hash)) = row.and_then(|(name, hash)| Some((FileSpec::for_path(name)?, hash)))
             else {
                 return Ok(());
             };
@@ -157,7 +157,7 @@ impl Client {
                 Ok(())
             })?;
             // The backup may be that of another node.
-            if file.is_sound(&bytes) && (hash.is_none() || file.fingerprint(&bytes) == *hash) {
+            if file.has_valid_format(&bytes) && (hash.is_none() || file.fingerprint(&bytes) == *hash) {
                 found.push((file, bytes));
             }
             Ok(())

@@ -81,7 +81,7 @@ pub(crate) fn export(
 }
 
 pub(crate) fn is_tree_file(file: &[u8]) -> bool {
-    bundle::split_first(file).is_some_and(|(_, rest)| bundle::is_bundle(rest))
+    bundle::split_first_bundle(file).is_some_and(|(_, rest)| bundle::is_bundle(rest))
 }
 
 /// Takes all of a file that is intact.
@@ -95,7 +95,7 @@ pub(crate) fn import_tree(client: &mut Client, file: &[u8]) -> Result<TreeImport
     let mut linked = HashSet::new();
     let mut rest = file;
 
-    while let Some((part, after)) = bundle::split_first(rest) {
+    while let Some((part, after)) = bundle::split_first_bundle(rest) {
         let offset = file.len() - rest.len();
         rest = after;
         let problems_before = tree.problems.len();
@@ -107,7 +107,7 @@ pub(crate) fn import_tree(client: &mut Client, file: &[u8]) -> Result<TreeImport
             Err(error) => tree.problems.push(format!("at byte {offset}: {error}")),
         }
         if tree.problems.len() > problems_before {
-            tree.is_damaged |= bundle::records(part).is_err();
+            tree.is_damaged |= bundle::verify_and_iter_records(part).is_err();
         }
     }
 
@@ -124,7 +124,7 @@ fn import_tree_bundle(
     linked: &mut HashSet<Id>,
     tree: &mut TreeImportReport,
 ) -> Result<bool> {
-    let mut records = bundle::records(part).map_err(ClientError::refused)?.peekable();
+    let mut records = bundle::verify_and_iter_records(part).map_err(ClientError::refused)?.peekable();
     if records.peek().is_some_and(|(kind, _)| *kind == ATTESTATIONS_RECORD_KIND) {
         for (_, record) in records.take(TREE_LINKS_MAX as usize) {
             let (page, signed) =

@@ -30,7 +30,7 @@ impl FromStr for Contact {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Contact, String> {
-        match Code::find(text) {
+        match Code::find_in_text(text) {
             Ok(code) if pasted::code(text).parse::<Code>().is_ok() => {
                 return Ok(Contact::Code(code));
             }

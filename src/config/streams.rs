@@ -52,7 +52,7 @@ impl TryFrom<String> for WebContact {
     type Error = String;
 
     fn try_from(text: String) -> Result<WebContact, String> {
-        WebAddress::is_meant(&text).then(|| text.parse()).transpose().map(WebContact)
+        WebAddress::looks_like_url(&text).then(|| text.parse()).transpose().map(WebContact)
     }
 }
 

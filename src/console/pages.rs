@@ -24,11 +24,11 @@ use crate::{
 /// The consent to replace a page, or the public names at `name`. Without it the command refuses, and shows who has signed
 /// the new page.
 pub(super) fn replace_box(name: &str) -> Markup {
-    let usage = OutsideUse::of_text(name);
+    let usage = OutsideUse::for_name_text(name);
     html! {
         @if let Some(usage) = usage {
             (ui::notice(Tone::Notice, "", html! {
-                p { (domain(name)) " " (usage.fact()) ". On this machine the page would replace all " (usage.names()) " below it." }
+                p { (domain(name)) " " (usage.describe_use()) ". On this machine the page would replace all " (usage.describe_replaced_names()) " below it." }
             }))
         }
         label .check {
@@ -58,7 +58,7 @@ fn offered(console: &mut Console<'_>) -> Markup {
                             p { "Another page has this name on this machine. Press “Fetch the club” to compare the two first." }
                         }))
                     }
-                    @if page.replaces.is_some() || OutsideUse::of_text(&page.page).is_some() { (replace_box(&page.page)) }
+                    @if page.replaces.is_some() || OutsideUse::for_name_text(&page.page).is_some() { (replace_box(&page.page)) }
                     (hidden("act", "trust")) (hidden("page", &page.page_id)) (hidden("name", &page.page))
                     div .buttons { button { "Fetch the club" } }
                     (command(&["page", "join", bare(&page.page), &page.page_id]))

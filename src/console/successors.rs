@@ -155,7 +155,7 @@ fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Suc
     };
     let replaces = successor.stored.as_ref().is_some_and(|stored| {
         stored.displaces.is_some()
-            || stored.name != succession.name && OutsideUse::of(&stored.name).is_some()
+            || stored.name != succession.name && OutsideUse::for_name(&stored.name).is_some()
     });
 
     html! {

@@ -15,7 +15,7 @@ const RESERVE_MIN: u64 = 256 * KIB as u64;
 
 /// Why an item is kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Priority {
+pub(crate) enum RetentionPriority {
     /// It was played or visited.
     #[default]
     Cached,
@@ -32,7 +32,7 @@ pub(crate) enum Priority {
 /// Something that takes disk space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct StoredItem {
-    pub priority: Priority,
+    pub priority: RetentionPriority,
     pub kind: ItemKind,
     /// The order of the last use among the items of its kind.
     pub used: u64,
@@ -52,49 +52,49 @@ pub(crate) enum ItemKind {
 pub(crate) struct NoSpace;
 
 /// The items to remove.
-pub(crate) struct Eviction {
+pub(crate) struct EvictionPlan {
     pub items: Vec<StoredItem>,
     /// Whether they free as much as is lacking.
     pub is_enough: bool,
 }
 
 /// The free space that downloads leave: an eighth of the space that djdns could use.
-pub(crate) fn reserve(free: u64, used: u64) -> u64 {
+pub(crate) fn compute_disk_reserve(free: u64, used: u64) -> u64 {
     (free.saturating_add(used) / 8).clamp(RESERVE_MIN, RESERVE_MAX)
 }
 
 /// Selects items up to the priority `highest` that free `lacking` bytes.
 ///
 /// Cached items free up to `extra` more bytes, so that not every small download needs a selection.
-pub(crate) fn evict(
+pub(crate) fn plan_eviction(
     mut stored: Vec<StoredItem>,
-    highest: Priority,
+    highest: RetentionPriority,
     lacking: u64,
     extra: u64,
-) -> Eviction {
-    stored.retain(|item| item.priority <= highest && item.priority != Priority::Needed);
+) -> EvictionPlan {
+    stored.retain(|item| item.priority <= highest && item.priority != RetentionPriority::Needed);
     stored.sort_unstable();
 
     let mut items = Vec::new();
     let mut freed: u64 = 0;
     for item in stored {
-        let extra = if item.priority == Priority::Cached && lacking > 0 { extra } else { 0 };
+        let extra = if item.priority == RetentionPriority::Cached && lacking > 0 { extra } else { 0 };
         if freed >= lacking.saturating_add(extra) {
             break;
         }
         freed += item.bytes;
         items.push(item);
     }
-    Eviction { items, is_enough: freed >= lacking }
+    EvictionPlan { items, is_enough: freed >= lacking }
 }
 
 #[cfg(test)]
 mod tests {
     use proptest::{collection::vec, prelude::*, sample::select};
 
-    use super::{Priority::*, *};
+    use super::{RetentionPriority::*, *};
 
-    fn priority() -> impl Strategy<Value = Priority> {
+    fn priority() -> impl Strategy<Value = RetentionPriority> {
         select(vec![Cached, Released, Spare, Previous, Needed])
     }
 
@@ -116,7 +116,7 @@ mod tests {
         fn only_the_least_valuable_items_give_way(
             stored in vec(item(), 0..30), highest in priority(), lacking in 0..900u64, extra in 0..50u64
         ) {
-            let Eviction { items, is_enough } = evict(stored.clone(), highest, lacking, extra);
+            let EvictionPlan { items, is_enough } = plan_eviction(stored.clone(), highest, lacking, extra);
             let may_go = |item: &&StoredItem| item.priority <= highest.min(Previous);
             let possible: u64 = stored.iter().filter(may_go).map(|item| item.bytes).sum();
             let freed: u64 = items.iter().map(|item| item.bytes).sum();
@@ -138,7 +138,7 @@ mod tests {
         #[test]
         fn downloads_do_not_shrink_the_reserve(free in 0..1u64 << 34, used in 0..1u64 << 34, percent in 0..100u64) {
             let bytes = free * percent / 100;
-            prop_assert_eq!(reserve(free - bytes, used + bytes), reserve(free, used));
+            prop_assert_eq!(compute_disk_reserve(free - bytes, used + bytes), compute_disk_reserve(free, used));
         }
     }
 }

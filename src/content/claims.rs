@@ -13,13 +13,13 @@ use crate::{
     page::{codec, entry::Rdata},
 };
 
-const TAG: u8 = 43;
-/// The maximum size of an encoded [`Claims`].
+const REQUEST_TAG: u8 = 43;
+/// The maximum size of an encoded [`ClaimsResponse`].
 pub(crate) const RESPONSE_BYTES_MAX: usize = CONTENT_INVENTORY_MAX + 64;
 
 /// What a node says about one file. The numbers are sent to peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Claim {
+pub(crate) enum FileClaim {
     Absent = 0,
     /// The node has the file, but may delete it at any time.
     Cached = 1,
@@ -33,32 +33,32 @@ pub(crate) enum Claim {
     Unspecified = 5,
 }
 
-impl Claim {
-    pub(crate) fn from_octet(octet: u8) -> Claim {
+impl FileClaim {
+    pub(crate) fn from_octet(octet: u8) -> FileClaim {
         match octet {
-            0 => Claim::Absent,
-            1 => Claim::Cached,
-            2 => Claim::Copy,
-            3 => Claim::Pinned,
-            4 => Claim::Declined,
-            _ => Claim::Unspecified,
+            0 => FileClaim::Absent,
+            1 => FileClaim::Cached,
+            2 => FileClaim::Copy,
+            3 => FileClaim::Pinned,
+            4 => FileClaim::Declined,
+            _ => FileClaim::Unspecified,
         }
     }
 
     /// Whether other nodes may rely on the file.
     pub(crate) fn is_promise(self) -> bool {
-        matches!(self, Claim::Copy | Claim::Pinned)
+        matches!(self, FileClaim::Copy | FileClaim::Pinned)
     }
 
     /// Whether the file can be fetched from the node.
     pub(crate) fn has_file(self) -> bool {
-        !matches!(self, Claim::Absent | Claim::Declined)
+        !matches!(self, FileClaim::Absent | FileClaim::Declined)
     }
 }
 
 /// What this node offers to keep of a page's files.
 #[derive(Default)]
-pub(crate) struct Offer {
+pub(crate) struct StorageOffer {
     /// The number of copies that it aims at. 0 if it keeps none.
     pub copies: usize,
     /// The bytes that it has free for further copies.
@@ -69,16 +69,16 @@ pub(crate) struct Offer {
     pub declined: BTreeSet<Id>,
 }
 
-impl Offer {
+impl StorageOffer {
     /// Adds the declined files to the claims about the stored files. A promise counts more than an earlier removal.
-    pub(crate) fn with_declined(
+    pub(crate) fn add_declined_claims(
         &self,
-        mut stored: HashMap<[u8; 8], Claim>,
-    ) -> HashMap<[u8; 8], Claim> {
+        mut stored: HashMap<[u8; 8], FileClaim>,
+    ) -> HashMap<[u8; 8], FileClaim> {
         for root in &self.declined {
-            let claim = stored.entry(head(root)).or_insert(Claim::Declined);
+            let claim = stored.entry(root_prefix(root)).or_insert(FileClaim::Declined);
             if !claim.is_promise() {
-                *claim = Claim::Declined;
+                *claim = FileClaim::Declined;
             }
         }
         stored
@@ -87,22 +87,22 @@ impl Offer {
 
 /// The response.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Claims {
-    /// As [`Offer::copies`].
+pub(crate) struct ClaimsResponse {
+    /// As [`StorageOffer::copies`].
     pub copies: u32,
-    /// As [`Offer::room`].
+    /// As [`StorageOffer::room`].
     pub room: u64,
-    /// A [`Claim`] for each requested root.
+    /// A [`FileClaim`] for each requested root.
     pub claims: Rdata,
 }
 
 /// The first eight octets of a root, by which requests name a file.
-pub(crate) fn head(root: &Id) -> [u8; 8] {
+pub(crate) fn root_prefix(root: &Id) -> [u8; 8] {
     root.as_bytes().first_chunk().copied().unwrap_or_default()
 }
 
 pub(crate) fn encode_request(files: InventoryOf) -> Vec<u8> {
-    codec::encode(&(TAG, files))
+    codec::encode(&(REQUEST_TAG, files))
 }
 
 /// `None` if the bytes are another request, or malformed.
@@ -110,7 +110,7 @@ pub(crate) fn decode_request(bytes: &[u8]) -> Option<InventoryOf> {
     let (tag, files): (u8, InventoryOf) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
     let length = files.roots.0.len();
     let fits = length.is_multiple_of(8) && length / 8 <= CONTENT_INVENTORY_MAX;
-    (tag == TAG && fits).then_some(files)
+    (tag == REQUEST_TAG && fits).then_some(files)
 }
 
 #[cfg(test)]
@@ -138,8 +138,8 @@ mod tests {
     #[test]
     fn an_unknown_claim_is_no_promise() {
         for octet in 0..=u8::MAX {
-            let claim = Claim::from_octet(octet);
-            assert_eq!(claim as u8, octet.min(Claim::Unspecified as u8));
+            let claim = FileClaim::from_octet(octet);
+            assert_eq!(claim as u8, octet.min(FileClaim::Unspecified as u8));
             assert_eq!(claim.is_promise(), octet == 2 || octet == 3);
         }
     }

@@ -4,11 +4,11 @@ use crate::id::{Id, sha256::Hasher};
 
 /// The hash of a content that is read in order.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Running(Hasher);
+pub(crate) struct ContentHasher(Hasher);
 
-impl Running {
+impl ContentHasher {
     /// Takes the next part of the content, and returns the hash of that part alone. Both read it while it is in the cache.
-    pub(crate) fn part(&mut self, part: &[u8]) -> Id {
+    pub(crate) fn update_and_hash_part(&mut self, part: &[u8]) -> Id {
         self.update(part);
         Id::hash(&[part])
     }
@@ -30,9 +30,9 @@ mod tests {
 
     #[test]
     fn a_content_and_its_parts_are_hashed() {
-        let mut whole = Running::default();
-        assert_eq!(whole.part(b"first"), Id::hash(&[b"first"]));
-        assert_eq!(whole.part(b"second"), Id::hash(&[b"second"]));
+        let mut whole = ContentHasher::default();
+        assert_eq!(whole.update_and_hash_part(b"first"), Id::hash(&[b"first"]));
+        assert_eq!(whole.update_and_hash_part(b"second"), Id::hash(&[b"second"]));
         assert_eq!(whole.finish(), Id::hash(&[b"firstsecond"]));
     }
 }

@@ -22,9 +22,9 @@ use crate::{
 
 /// Missing pieces that are looked through for one that a peer has (choice: a peer that lacks so many in a row is asked
 /// again later).
-const LOOKED_THROUGH: usize = 4096;
+const PIECES_SCANNED_MAX: usize = 4096;
 /// False pieces of a peer after which it is not asked any more (choice: a damaged disk may still have the others).
-const FALSE_PIECES_MAX: u32 = 8;
+const CORRUPT_PIECES_MAX: u32 = 8;
 
 /// A content that is being fetched.
 #[derive(Debug)]
@@ -36,11 +36,11 @@ pub struct Fetch {
     reader: u32,
     /// Requested pieces, with the peers and the times of the requests.
     asked: BTreeMap<u32, Vec<(PublicKey, Tick)>>,
-    peers: BTreeMap<PublicKey, Peer>,
+    peers: BTreeMap<PublicKey, PieceSource>,
 }
 
 #[derive(Debug)]
-struct Peer {
+struct PieceSource {
     has: Pieces,
     /// Requests without an answer.
     asked: usize,
@@ -104,7 +104,7 @@ impl Fetch {
                 let pace = 0;
                 let rests_until = Tick::START;
                 let false_pieces = 0;
-                self.peers.insert(peer, Peer { has, asked, pace, rests_until, false_pieces });
+                self.peers.insert(peer, PieceSource { has, asked, pace, rests_until, false_pieces });
             }
         }
     }
@@ -129,12 +129,12 @@ impl Fetch {
         order.sort_unstable();
         for _ in 0..CONTENT_ASKED_PER_PEER {
             for (_, key) in &order {
-                let Some(peer) = self.peers.get(key).filter(|peer| peer.is_free(now)) else {
+                let Some(peer) = self.peers.get(key).filter(|peer| peer.can_take_request(now)) else {
                     continue;
                 };
-                if let Some((piece, count)) = self.choose(key, peer, now) {
+                if let Some((piece, count)) = self.choose_pieces(key, peer, now) {
                     let ask = Ask { peer: *key, piece, count };
-                    self.note(ask, now);
+                    self.record_request(ask, now);
                     asks.push(ask);
                 }
             }
@@ -185,7 +185,7 @@ impl Fetch {
 
     /// The pieces to request from a peer: one that is late, or else the next that no other peer sends. A fast peer sends
     /// several at once.
-    fn choose(&self, key: &PublicKey, peer: &Peer, now: Tick) -> Option<(u32, u32)> {
+    fn choose_pieces(&self, key: &PublicKey, peer: &PieceSource, now: Tick) -> Option<(u32, u32)> {
         let late = |asked: &Vec<(PublicKey, Tick)>| match asked[..] {
             [(other, at)] => {
                 let pace = self.peers.get(&other).map_or(0, |peer| peer.pace);
@@ -205,7 +205,7 @@ impl Fetch {
             return Some((*piece, 1));
         }
         let ahead = self.open.range(self.reader..).chain(self.open.range(..self.reader));
-        let first = *ahead.take(LOOKED_THROUGH).find(|piece| peer.has.has(**piece))?;
+        let first = *ahead.take(PIECES_SCANNED_MAX).find(|piece| peer.has.has(**piece))?;
         let is_fast = (1..millis(CONTENT_FAST)).contains(&peer.pace);
         let most = if is_fast { CONTENT_RUN_MAX } else { 1 };
         let next = |piece: &u32| self.open.contains(piece) && peer.has.has(*piece);
@@ -213,7 +213,7 @@ impl Fetch {
         Some((first, count as u32))
     }
 
-    fn note(&mut self, ask: Ask, now: Tick) {
+    fn record_request(&mut self, ask: Ask, now: Tick) {
         for piece in ask.piece..ask.piece + ask.count {
             self.open.remove(&piece);
             self.asked.entry(piece).or_default().push((ask.peer, now));
@@ -224,11 +224,11 @@ impl Fetch {
     }
 }
 
-impl Peer {
-    fn is_free(&self, now: Tick) -> bool {
+impl PieceSource {
+    fn can_take_request(&self, now: Tick) -> bool {
         self.asked < CONTENT_ASKED_PER_PEER
             && now >= self.rests_until
-            && self.false_pieces < FALSE_PIECES_MAX
+            && self.false_pieces < CORRUPT_PIECES_MAX
     }
 }
 

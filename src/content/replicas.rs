@@ -7,8 +7,8 @@ pub(crate) mod share;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::share::{Capacity, File, Keeper};
-use super::claims::Claim;
+use self::share::{ReplicaCapacity, ListedFile, ReplicaHolder};
+use super::claims::FileClaim;
 use crate::{id::Id, key::PublicKey};
 
 /// How many copies of a page's content there should be, and how much of it this node may hold.
@@ -37,25 +37,25 @@ pub fn missing<'i>(
     items: &'i [Item],
     keepers: &BTreeSet<PublicKey>,
 ) -> Vec<&'i Item> {
-    let mut own = Keeper::new(*me, keep.copies);
+    let mut own = ReplicaHolder::new(*me, keep.copies);
     let mut peers = BTreeMap::new();
     for key in keepers {
-        peers.insert(*key, Keeper { room: u64::MAX, ..Keeper::new(*key, keep.copies) });
+        peers.insert(*key, ReplicaHolder { room: u64::MAX, ..ReplicaHolder::new(*key, keep.copies) });
     }
 
     let mut files = Vec::new();
     for item in items {
-        files.push(File { root: item.root, size: item.size, is_cover: false, is_shared: false });
-        own.claims.extend(item.is_here.then_some((item.root, Claim::Copy)));
+        files.push(ListedFile { root: item.root, size: item.size, is_cover: false, is_shared: false });
+        own.claims.extend(item.is_here.then_some((item.root, FileClaim::Copy)));
         for key in &item.holders {
-            let peer = peers.entry(*key).or_insert_with(|| Keeper::new(*key, 0));
-            peer.claims.insert(item.root, Claim::Copy);
+            let peer = peers.entry(*key).or_insert_with(|| ReplicaHolder::new(*key, 0));
+            peer.claims.insert(item.root, FileClaim::Copy);
         }
     }
 
-    let capacity = Capacity { limit: keep.bytes_max, disk: u64::MAX, disk_for_rare: u64::MAX };
-    let peers: Vec<Keeper> = peers.into_values().collect();
-    let taken = BTreeSet::from_iter(share::compute(&own, capacity, &files, &peers).take);
+    let capacity = ReplicaCapacity { limit: keep.bytes_max, disk: u64::MAX, disk_for_rare: u64::MAX };
+    let peers: Vec<ReplicaHolder> = peers.into_values().collect();
+    let taken = BTreeSet::from_iter(share::plan_replication(&own, capacity, &files, &peers).take);
     items.iter().filter(|item| taken.contains(&item.root)).collect()
 }
 

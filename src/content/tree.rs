@@ -2,14 +2,14 @@
 //!
 //! Missing leaves of the last piece are zeroes, and so are those that fill the tree up to a power of two.
 
-use super::digest::Running;
+use super::digest::ContentHasher;
 use crate::{
-    id::{Id, sha256::Engine},
+    id::{Id, sha256::HashEngine},
     limits::{CONTENT_BLOCK_BYTES, CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
 };
 
 /// Blocks of a whole piece.
-const BLOCKS: usize = CONTENT_PIECE_BYTES / CONTENT_BLOCK_BYTES;
+const BLOCKS_PER_PIECE: usize = CONTENT_PIECE_BYTES / CONTENT_BLOCK_BYTES;
 
 /// The hashes of a content: one for each piece, and those above them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub struct Digested {
 /// Hashes content that arrives in order.
 #[derive(Default)]
 pub struct Digester {
-    content: Running,
+    content: ContentHasher,
     pieces: Vec<Id>,
     /// The hashes of the blocks of the next piece.
     leaves: Vec<Id>,
@@ -44,7 +44,7 @@ impl Tree {
     /// more than [`CONTENT_BYTES_MAX`].
     pub fn new(size: u64, pieces: Vec<Id>) -> Option<Tree> {
         let fits = (1..=CONTENT_BYTES_MAX).contains(&size) && pieces.len() == count(size) as usize;
-        fits.then(|| Tree { size, root: root(&pieces), pieces })
+        fits.then(|| Tree { size, root: root_from_pieces(&pieces), pieces })
     }
 
     /// Bytes of the content.
@@ -64,19 +64,19 @@ impl Tree {
 
     /// Whether these are the bytes of a piece.
     pub fn proves(&self, piece: u32, bytes: &[u8]) -> bool {
-        self.proves_with(piece, bytes, None)
+        self.verify_piece_and_digest(piece, bytes, None)
     }
 
     /// As [`Tree::proves`], and goes on with the hash of the whole content, if that has come to this piece.
-    pub(crate) fn proves_with(
+    pub(crate) fn verify_piece_and_digest(
         &self,
         piece: u32,
         bytes: &[u8],
-        content: Option<&mut Running>,
+        content: Option<&mut ContentHasher>,
     ) -> bool {
         let is_single = self.pieces.len() == 1;
         bytes.len() == length(self.size, piece)
-            && self.pieces.get(piece as usize) == Some(&hash(bytes, is_single, content))
+            && self.pieces.get(piece as usize) == Some(&hash_piece(bytes, is_single, content))
     }
 }
 
@@ -104,15 +104,15 @@ impl Digester {
         if !block.is_empty() {
             self.add(&block);
         }
-        self.pieces.push(top(self.leaves, self.pieces.is_empty()));
+        self.pieces.push(piece_root_from_blocks(self.leaves, self.pieces.is_empty()));
         let content = self.content.finish();
         Some(Digested { content, tree: Tree::new(self.size, self.pieces)? })
     }
 
     fn add(&mut self, blocks: &[u8]) {
-        for leaf in leaves(blocks, Some(&mut self.content)) {
-            if self.leaves.len() == BLOCKS {
-                self.pieces.push(top(std::mem::take(&mut self.leaves), false));
+        for leaf in hash_blocks(blocks, Some(&mut self.content)) {
+            if self.leaves.len() == BLOCKS_PER_PIECE {
+                self.pieces.push(piece_root_from_blocks(std::mem::take(&mut self.leaves), false));
             }
             self.leaves.push(leaf);
         }
@@ -131,21 +131,21 @@ pub fn length(size: u64, piece: u32) -> usize {
 }
 
 /// The root of a content that has one piece.
-pub(crate) fn single_root(bytes: &[u8]) -> Id {
-    hash(bytes, true, None)
+pub(crate) fn single_piece_root(bytes: &[u8]) -> Id {
+    hash_piece(bytes, true, None)
 }
 
 /// The hash of a piece. Goes on with the hash of the whole content as well, if that is given.
-fn hash(bytes: &[u8], single: bool, content: Option<&mut Running>) -> Id {
-    top(leaves(bytes, content), single)
+fn hash_piece(bytes: &[u8], single: bool, content: Option<&mut ContentHasher>) -> Id {
+    piece_root_from_blocks(hash_blocks(bytes, content), single)
 }
 
 /// The hash of each block. Continues the hash of the whole content as well, if that is given.
-fn leaves(bytes: &[u8], content: Option<&mut Running>) -> Vec<Id> {
-    let engine = Engine::fastest();
+fn hash_blocks(bytes: &[u8], content: Option<&mut ContentHasher>) -> Vec<Id> {
+    let engine = HashEngine::fastest();
     match content {
         Some(content) if !engine.has_lanes() => {
-            return bytes.chunks(CONTENT_BLOCK_BYTES).map(|block| content.part(block)).collect();
+            return bytes.chunks(CONTENT_BLOCK_BYTES).map(|block| content.update_and_hash_part(block)).collect();
         }
         Some(content) => content.update(bytes),
         None => {}
@@ -154,19 +154,19 @@ fn leaves(bytes: &[u8], content: Option<&mut Running>) -> Vec<Id> {
 }
 
 /// The hash above the blocks of a piece. The tree of a content with a `single` piece is no larger than it needs to be.
-fn top(mut leaves: Vec<Id>, single: bool) -> Id {
-    let width = if single { leaves.len().next_power_of_two() } else { BLOCKS };
+fn piece_root_from_blocks(mut leaves: Vec<Id>, single: bool) -> Id {
+    let width = if single { leaves.len().next_power_of_two() } else { BLOCKS_PER_PIECE };
     leaves.resize(width, Id::ZERO);
-    above(leaves, Id::ZERO)
+    padded_merkle_root(leaves, Id::ZERO)
 }
 
-fn root(pieces: &[Id]) -> Id {
-    let empty = above(vec![Id::ZERO; BLOCKS], Id::ZERO);
-    above(pieces.to_vec(), empty)
+fn root_from_pieces(pieces: &[Id]) -> Id {
+    let empty = padded_merkle_root(vec![Id::ZERO; BLOCKS_PER_PIECE], Id::ZERO);
+    padded_merkle_root(pieces.to_vec(), empty)
 }
 
 /// The hash above a row, which `filler` completes to a power of two.
-fn above(mut row: Vec<Id>, mut filler: Id) -> Id {
+fn padded_merkle_root(mut row: Vec<Id>, mut filler: Id) -> Id {
     let both = |left: &Id, right: &Id| Id::hash(&[left.as_bytes(), right.as_bytes()]);
     while row.len() > 1 {
         row = row.chunks(2).map(|pair| both(&pair[0], pair.get(1).unwrap_or(&filler))).collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::{key::PublicKey, limits::CONTENT_PIECE_BYTES};
 
 /// Milliseconds for which a refused peer counts as waiting (choice: it comes back at the time in the refusal).
-const WAITING: u64 = 5_000;
+const REFUSED_PEER_WAIT_MS: u64 = 5_000;
 
 /// The bytes that may be sent per second, and the turns of the peers.
 ///
@@ -18,11 +18,11 @@ pub struct Uploads {
     left: i64,
     /// When that was computed, in milliseconds of a monotonic clock.
     at: u64,
-    turns: BTreeMap<PublicKey, Turn>,
+    turns: BTreeMap<PublicKey, PeerUploadTimes>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Turn {
+struct PeerUploadTimes {
     /// When it got its last piece.
     served: u64,
     /// When it was refused after that.
@@ -45,17 +45,17 @@ impl Uploads {
         let full = rate.max(CONTENT_PIECE_BYTES as u64) as i64 * 1000;
         self.left = self.left.saturating_add(passed.saturating_mul(rate as i64)).min(full);
         self.at = self.at.max(now);
-        self.turns.retain(|_, turn| now < turn.served.max(turn.refused.unwrap_or(0)) + WAITING);
+        self.turns.retain(|_, turn| now < turn.served.max(turn.refused.unwrap_or(0)) + REFUSED_PEER_WAIT_MS);
         let mine = self.turns.get(peer).copied().unwrap_or_default();
         let is_first = self.turns.iter().all(|(other, turn)| {
             other == peer || turn.refused.is_none() || turn.served >= mine.served
         });
         if self.left > 0 && is_first {
             self.left -= bytes as i64 * 1000;
-            self.turns.insert(*peer, Turn { served: now, refused: None });
+            self.turns.insert(*peer, PeerUploadTimes { served: now, refused: None });
             return Ok(());
         }
-        self.turns.insert(*peer, Turn { refused: Some(now), ..mine });
+        self.turns.insert(*peer, PeerUploadTimes { refused: Some(now), ..mine });
         let wait = (-self.left).max(0) as u64 / rate;
         Err(u32::try_from(wait.clamp(50, 2_000)).unwrap_or(2_000))
     }

@@ -26,7 +26,7 @@ use crate::{
     store::{
         Store, atomic_file,
         disk::RealDisk,
-        files::{Declared, Format, PORTS},
+        files::{FileSpec, FileFormat, PORTS},
     },
 };
 
@@ -240,14 +240,14 @@ impl FallbackPorts {
 }
 
 /// The content of a file, or the default if the file is missing or damaged.
-fn read_json<T: DeserializeOwned + Default>(data_dir: &Path, file: &Declared) -> T {
-    let Format::Framed(magic) = file.format else { return T::default() };
+fn read_json<T: DeserializeOwned + Default>(data_dir: &Path, file: &FileSpec) -> T {
+    let FileFormat::Framed(magic) = file.format else { return T::default() };
     let stored = atomic_file::read(&RealDisk, &data_dir.join(file.name), &magic).ok().flatten();
 
     stored.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
 }
 
-fn save_json(store: &Store, file: &'static Declared, content: &impl Serialize) {
+fn save_json(store: &Store, file: &'static FileSpec, content: &impl Serialize) {
     let content = serde_json::to_vec(content).unwrap_or_default();
     if let Err(error) = store.save(file, &content) {
         tracing::warn!("cannot save the ports: {:#}", anyhow::Error::from(error));
@@ -309,8 +309,8 @@ mod tests {
     fn a_damaged_file_has_no_ports() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join(PORTS.name);
-        let Format::Framed(magic) = PORTS.format else { panic!("the file is framed") };
-        let bytes = atomic_file::framed(&magic, br#"{"http":8153}"#);
+        let FileFormat::Framed(magic) = PORTS.format else { panic!("the file is framed") };
+        let bytes = atomic_file::add_header(&magic, br#"{"http":8153}"#);
 
         fs::write(&file, &bytes).unwrap();
         assert_eq!(FallbackPorts::load(dir.path()).get(HTTP_LISTENER), Some(8153));

@@ -18,7 +18,7 @@ use self::note::{Nonce, Note, Place, Signed};
 use crate::{
     beacon::{
         scope::is_public,
-        ticket::{Proof, Ticket},
+        ticket::{TicketProof, InvitationTicket},
     },
     id::Id,
     key::{PublicKey, SecretKey},
@@ -38,7 +38,7 @@ pub(crate) struct Ties {
     /// Whether the other node is a participant's machine in one of these pages.
     pub has_seat: bool,
     /// The ticket of the other node's invitation, if the user has accepted one.
-    pub ticket: Option<Ticket>,
+    pub ticket: Option<InvitationTicket>,
 }
 
 /// This node at one moment.
@@ -96,7 +96,7 @@ struct Spent {
 struct Search {
     place: Place,
     nonce: Nonce,
-    proof: Option<Proof>,
+    proof: Option<TicketProof>,
     /// `None` while this node has only offered the search.
     other: Option<Other>,
     must_publish: bool,
@@ -117,7 +117,7 @@ struct Other {
 }
 
 impl Ties {
-    fn valid_ticket(&self, date: Timestamp) -> Option<Ticket> {
+    fn valid_ticket(&self, date: Timestamp) -> Option<InvitationTicket> {
         self.ticket.filter(|ticket| ticket.is_valid(date))
     }
 
@@ -143,8 +143,8 @@ impl Searches {
     /// Takes in a note. True: a search has begun, and [`Searches::step`] has to drive it.
     pub(crate) fn hear(&mut self, Signed { sender, note }: Signed, ties: &Ties, own: Own<'_>) -> bool {
         let is_guest = !ties.is_chosen(own.date);
-        let is_invited = |proof: Proof| {
-            ties.pages.iter().any(|page| proof.holds(&sender, own.key, page, own.date))
+        let is_invited = |proof: TicketProof| {
+            ties.pages.iter().any(|page| proof.is_valid_for(&sender, own.key, page, own.date))
         };
         let search = self.running.get(&sender);
         let is_answer = search.is_some_and(|search| note.echo == Some(search.nonce));

@@ -50,7 +50,7 @@ use crate::{
         name::{Name, Owner},
         owner_key,
         record::RecordType,
-        trie::partial::Buckets,
+        trie::partial::StoredBuckets,
     },
 };
 
@@ -151,7 +151,7 @@ pub struct PageView {
     /// Whether a query used this page since the flag was last cleared. All versions of a page share it.
     asked: Arc<AtomicBool>,
     /// The buckets of a light copy, whose names are `nodes` (N12). None for a whole page.
-    buckets: Option<Arc<Buckets>>,
+    buckets: Option<Arc<StoredBuckets>>,
     trust: PageTrustState,
 }
 
@@ -349,7 +349,7 @@ impl View {
     pub(crate) fn with_light_copy(
         &self,
         meta: PageMeta,
-        buckets: Arc<Buckets>,
+        buckets: Arc<StoredBuckets>,
         entries: &[(Owner, RecordSets)],
     ) -> View {
         let mut page = match self.page(&meta.id).filter(|page| page.is_light_copy()) {
@@ -658,7 +658,7 @@ impl PageView {
 
     /// The buckets of a light copy; none for a whole page.
     #[inline]
-    pub(crate) fn buckets(&self) -> Option<&Buckets> {
+    pub(crate) fn buckets(&self) -> Option<&StoredBuckets> {
         self.buckets.as_deref()
     }
 

@@ -44,7 +44,7 @@ use std::{borrow::Cow, collections::HashMap, ops::Range};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    content::tree::single_root,
+    content::tree::single_piece_root,
     features::sites::limits::{
         SITE_BYTES_MAX, SITE_FILES_MAX, SITE_INDEX_BYTES_MAX, SITE_MANIFEST_BYTES_MAX,
         SITE_PART_BYTES_MAX, SITE_PATH_BYTES_MAX,
@@ -108,7 +108,7 @@ impl Part {
     /// The part with these bytes. `None` if there are no bytes, or more than a piece has.
     pub(crate) fn of(bytes: &[u8]) -> Option<Part> {
         let fits = (1..=SITE_MANIFEST_BYTES_MAX).contains(&bytes.len());
-        fits.then(|| Part { root: single_root(bytes), size: bytes.len() as u32 })
+        fits.then(|| Part { root: single_piece_root(bytes), size: bytes.len() as u32 })
     }
 
     /// The manifest of a version.

@@ -6,7 +6,7 @@ use std::{future::Future, pin::Pin, sync::Arc};
 
 use crate::page::{
     Page,
-    change::Change,
+    change::RecordUpdate,
     credential::Credential,
     entry::{EntryRefusal, RecordSets},
     name::{Name, Owner},
@@ -41,7 +41,7 @@ pub(crate) struct Update {
     pub zone: Name,
     pub prerequisites: Vec<Prerequisite>,
     /// In the order of the message.
-    pub changes: Vec<Change>,
+    pub changes: Vec<RecordUpdate>,
 }
 
 /// A record of the prerequisite or update section, as it is in the message.
@@ -184,7 +184,7 @@ impl Update {
                 .into_iter()
                 .map(Prerequisite::read)
                 .collect::<Result<_, _>>()?,
-            changes: changes.into_iter().map(Change::read).collect::<Result<_, _>>()?,
+            changes: changes.into_iter().map(RecordUpdate::read).collect::<Result<_, _>>()?,
         })
     }
 
@@ -202,7 +202,7 @@ impl Update {
             return Ok(&self.zone);
         }
         let required = self.prerequisites.iter().map(Prerequisite::name);
-        let mut names = required.chain(self.changes.iter().map(Change::name));
+        let mut names = required.chain(self.changes.iter().map(RecordUpdate::name));
         names.find(|name| !name.is_at_or_below(page)).map_or(Ok(page), |name| {
             Err(UpdateRefusal::OutsideGrant {
                 name: name.clone(),
@@ -243,8 +243,8 @@ impl Prerequisite {
     }
 }
 
-impl Change {
-    fn read(record: WireRecord) -> Result<Change, UpdateRefusal> {
+impl RecordUpdate {
+    fn read(record: WireRecord) -> Result<RecordUpdate, UpdateRefusal> {
         let WireRecord { name, class, rtype, ttl, rdata } = record;
         match class {
             CLASS_ANY | CLASS_NONE if ttl != 0 => {
@@ -253,11 +253,11 @@ impl Change {
             CLASS_ANY if !rdata.is_empty() => {
                 Err(UpdateRefusal::Malformed("the deletion of a record set has data"))
             }
-            CLASS_ANY if rtype == RecordType::ANY => Ok(Change::DeleteName(name)),
+            CLASS_ANY if rtype == RecordType::ANY => Ok(RecordUpdate::DeleteName(name)),
             _ if !rtype.is_data() => Err(UpdateRefusal::Malformed("a change has a query type")),
-            CLASS_IN => Ok(Change::Add { name, rtype, ttl, rdata }),
-            CLASS_ANY => Ok(Change::DeleteSet(name, rtype)),
-            CLASS_NONE => Ok(Change::DeleteRecord(name, rtype, rdata)),
+            CLASS_IN => Ok(RecordUpdate::Add { name, rtype, ttl, rdata }),
+            CLASS_ANY => Ok(RecordUpdate::DeleteSet(name, rtype)),
+            CLASS_NONE => Ok(RecordUpdate::DeleteRecord(name, rtype, rdata)),
             _ => Err(UpdateRefusal::Malformed("a change has an unknown class")),
         }
     }

@@ -26,7 +26,7 @@ impl Governance {
         let mut sealed_presences = self.sealed_presences.clone();
         let mut seating = self.seating.clone();
 
-        let changed = before.differences(self.page.roster());
+        let changed = before.differing_keys(self.page.roster());
         for key in changed.iter().chain(self.presences.keys()) {
             if self.page.roster().power(key).is_none() {
                 sealed_presences.remove(key);

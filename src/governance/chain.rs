@@ -144,9 +144,9 @@ impl ChainProof {
         let Certificate { commits, presences, .. } = &self.certificate;
         let seats: usize = commits.iter().map(|commit| commit.seats.len()).sum();
         let enclosed: usize = presences.iter().map(|presence| presence.0.len()).sum();
-        let below: usize = self.below.iter().map(|(_, excerpt)| excerpt.bytes()).sum();
+        let below: usize = self.below.iter().map(|(_, excerpt)| excerpt.approximate_encoded_size()).sum();
 
-        seats * LISTED_ID_BYTES + enclosed + self.known.bytes() + below
+        seats * LISTED_ID_BYTES + enclosed + self.known.approximate_encoded_size() + below
     }
 
     /// Reads a proof in its one encoding, of at most [`CHAIN_PROOF_BYTES_MAX`]. This proves nothing

@@ -4,7 +4,7 @@
 //! again. The writer tries that, and writes nothing if the result differs in any way.
 
 use super::*;
-use crate::page::codec::fields::{Reader, Writer};
+use crate::page::codec::fields::{FieldReader, FieldWriter};
 
 impl Governance {
     /// The open statements, in an order in which they are admitted.
@@ -16,7 +16,7 @@ impl Governance {
     }
 
     /// Writes everything but the sealed page. Returns `None` if it could not be read back exactly.
-    pub(crate) fn write_checkpoint(&self, to: &mut Writer) -> Option<()> {
+    pub(crate) fn write_checkpoint(&self, to: &mut FieldWriter) -> Option<()> {
         let open = self.open_statements();
         if !self.has_same_derived_state(&Governance::with_open_statements(self.page.clone(), &self.past, &open)) {
             return None;
@@ -31,7 +31,7 @@ impl Governance {
     }
 
     /// Reads what [`Governance::write_checkpoint`] wrote for this sealed page.
-    pub(crate) fn read_checkpoint(page: Page, from: &mut Reader) -> Option<Governance> {
+    pub(crate) fn read_checkpoint(page: Page, from: &mut FieldReader) -> Option<Governance> {
         let past = Past::read_checkpoint(from)?;
         let mut page = Governance::with_open_statements(page, &past, &read_statements(from)?);
         for ballot in read_statements(from)? {
@@ -112,19 +112,19 @@ impl Governance {
 }
 
 /// Writes a list of statements.
-pub(crate) fn write_statements(to: &mut Writer, statements: &mut dyn Iterator<Item = &Statement>) {
+pub(crate) fn write_statements(to: &mut FieldWriter, statements: &mut dyn Iterator<Item = &Statement>) {
     for statement in statements {
-        to.flag(true);
-        to.bytes(statement.bytes());
+        to.write_bool(true);
+        to.write_bytes(statement.bytes());
     }
-    to.flag(false);
+    to.write_bool(false);
 }
 
 /// Reads a list of statements whose signatures were checked before they were written.
-pub(crate) fn read_statements(from: &mut Reader) -> Option<Vec<Statement>> {
+pub(crate) fn read_statements(from: &mut FieldReader) -> Option<Vec<Statement>> {
     let mut statements = Vec::new();
-    while from.flag()? {
-        statements.push(Statement::reopen(from.bytes()?).ok()?);
+    while from.read_bool()? {
+        statements.push(Statement::reopen(from.read_bytes()?).ok()?);
     }
     Some(statements)
 }

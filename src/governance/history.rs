@@ -15,7 +15,7 @@ use crate::{
     limits::{CLOSED_KEPT_MAX, OPERATION_LIFE, USED_SLOTS_KEPT_MAX},
     page::{
         Head, Page,
-        codec::fields::{Reader, Writer},
+        codec::fields::{FieldReader, FieldWriter},
     },
 };
 
@@ -97,7 +97,7 @@ impl Past {
     /// Remembers how a seal changed the participants and parameters.
     pub fn note_order(&mut self, before: &Page, after: &Page) {
         let time = after.head().time;
-        let mut new = before.roster().differences(after.roster());
+        let mut new = before.roster().differing_keys(after.roster());
         new.retain(|key| before.roster().power(key).is_none());
         let known = self.joined.iter().filter(|(_, joined)| !has_expired(**joined, time));
         self.joined = known.map(|(key, joined)| (*key, *joined)).collect();
@@ -251,68 +251,68 @@ impl Past {
 
 impl Past {
     /// Writes the past into a checkpoint.
-    pub(super) fn write_checkpoint(&self, to: &mut Writer) {
+    pub(super) fn write_checkpoint(&self, to: &mut FieldWriter) {
         let Past { seals, by_time: _, joined, slots_until, used: _, used_order, closed, order } =
             self;
-        to.count(seals.len());
+        to.write_list_len(seals.len());
         for head in seals.values() {
-            to.number(head.height);
-            to.id(&head.seal);
-            to.number(head.time);
+            to.write_u64(head.height);
+            to.write_id(&head.seal);
+            to.write_u64(head.time);
         }
-        to.count(joined.len());
+        to.write_list_len(joined.len());
         for (key, time) in joined {
-            to.key(key);
-            to.number(*time);
+            to.write_key(key);
+            to.write_u64(*time);
         }
-        to.count(slots_until.len());
+        to.write_list_len(slots_until.len());
         for (until, max) in slots_until {
-            to.number(*until);
-            to.number((*max).into());
+            to.write_u64(*until);
+            to.write_u64((*max).into());
         }
-        to.count(used_order.len());
+        to.write_list_len(used_order.len());
         for (base, author, kind, slot) in used_order {
-            to.id(base);
-            to.key(author);
-            to.byte(*kind as u8);
-            to.number((*slot).into());
+            to.write_id(base);
+            to.write_key(author);
+            to.write_byte(*kind as u8);
+            to.write_u64((*slot).into());
         }
-        to.count(order.len());
+        to.write_list_len(order.len());
         for (id, ended) in order.iter().filter_map(|id| closed.get_key_value(id)) {
-            to.id(id);
+            to.write_id(id);
             ended.write_checkpoint(to);
         }
     }
 
     /// Reads what [`Past::write_checkpoint`] wrote.
-    pub(super) fn read_checkpoint(from: &mut Reader) -> Option<Past> {
+    pub(super) fn read_checkpoint(from: &mut FieldReader) -> Option<Past> {
         let mut past = Past::default();
-        for _ in 0..from.number()? {
-            let head = Head { height: from.number()?, seal: from.id()?, time: from.number()? };
+        for _ in 0..from.read_u64()? {
+            let head = Head { height: from.read_u64()?, seal: from.read_id()?, time: from.read_u64()? };
             past.seals.insert(head.seal, head);
             past.by_time.insert((head.time, head.seal));
         }
-        for _ in 0..from.number()? {
-            past.note_joined(from.key()?, from.number()?);
+        for _ in 0..from.read_u64()? {
+            past.note_joined(from.read_key()?, from.read_u64()?);
         }
-        for _ in 0..from.number()? {
-            past.note_slots(from.number()?, from.small_number()?);
+        for _ in 0..from.read_u64()? {
+            past.note_slots(from.read_u64()?, from.read_u32()?);
         }
-        for _ in 0..from.number()? {
-            let base = from.id()?;
-            let author = from.key()?;
-            let kind = Kind::from_tag(from.byte()?)?;
-            past.note_used(base, author, kind, from.small_number()?);
+        for _ in 0..from.read_u64()? {
+            let base = from.read_id()?;
+            let author = from.read_key()?;
+            let kind = Kind::from_tag(from.read_byte()?)?;
+            past.note_used(base, author, kind, from.read_u32()?);
         }
-        for _ in 0..from.number()? {
-            past.note(from.id()?, Ended::read_checkpoint(from)?);
+        for _ in 0..from.read_u64()? {
+            past.note(from.read_id()?, Ended::read_checkpoint(from)?);
         }
         Some(past)
     }
 }
 
 impl Ended {
-    fn write_checkpoint(&self, to: &mut Writer) {
+    fn write_checkpoint(&self, to: &mut FieldWriter) {
         let (tag, height, by) = match &self.outcome {
             Outcome::Sealed(height) => (0, height, None),
             Outcome::Superseded { height, by } => (1, height, Some(by)),
@@ -320,23 +320,23 @@ impl Ended {
             Outcome::AuthorGone(height) => (3, height, None),
             Outcome::Impossible(height) => (4, height, None),
         };
-        to.byte(tag);
-        to.number(*height);
-        to.optional_id(by);
-        to.flag(self.author.is_some());
-        self.author.iter().for_each(|author| to.key(author));
-        to.flag(self.tally.is_some());
+        to.write_byte(tag);
+        to.write_u64(*height);
+        to.write_optional_id(by);
+        to.write_bool(self.author.is_some());
+        self.author.iter().for_each(|author| to.write_key(author));
+        to.write_bool(self.tally.is_some());
         if let Some(Tally { approve, reject, total, approvers }) = self.tally {
             for sum in [approve, reject, total] {
-                to.number(sum as u64);
-                to.number((sum >> 64) as u64);
+                to.write_u64(sum as u64);
+                to.write_u64((sum >> 64) as u64);
             }
-            to.number(approvers.into());
+            to.write_u64(approvers.into());
         }
     }
 
-    fn read_checkpoint(from: &mut Reader) -> Option<Ended> {
-        let outcome = match (from.byte()?, from.number()?, from.optional_id()?) {
+    fn read_checkpoint(from: &mut FieldReader) -> Option<Ended> {
+        let outcome = match (from.read_byte()?, from.read_u64()?, from.read_optional_id()?) {
             (0, height, None) => Outcome::Sealed(height),
             (1, height, Some(by)) => Outcome::Superseded { height, by },
             (2, height, None) => Outcome::Expired(height),
@@ -344,15 +344,15 @@ impl Ended {
             (4, height, None) => Outcome::Impossible(height),
             _ => return None,
         };
-        let author = if from.flag()? { Some(from.key()?) } else { None };
-        if !from.flag()? {
+        let author = if from.read_bool()? { Some(from.read_key()?) } else { None };
+        if !from.read_bool()? {
             return Some(Ended { outcome, author, tally: None });
         }
-        let mut sum = || Some(u128::from(from.number()?) | u128::from(from.number()?) << 64);
+        let mut sum = || Some(u128::from(from.read_u64()?) | u128::from(from.read_u64()?) << 64);
         let approve = sum()?;
         let reject = sum()?;
         let total = sum()?;
-        let tally = Some(Tally { approve, reject, total, approvers: from.small_number()? });
+        let tally = Some(Tally { approve, reject, total, approvers: from.read_u32()? });
         Some(Ended { outcome, author, tally })
     }
 }

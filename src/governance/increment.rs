@@ -79,12 +79,12 @@ pub(crate) enum IncrementRefusal {
 impl IncrementalBundle {
     /// Whether a file claims to be an incremental bundle.
     pub(crate) fn matches_file_header(file: &[u8]) -> bool {
-        bundle::first_kind(file) == Some(RECORD_KIND)
+        bundle::first_record_kind(file) == Some(RECORD_KIND)
     }
 
     /// Reads a file.
     pub(crate) fn decode(file: &[u8]) -> Result<IncrementalBundle, IncrementRefusal> {
-        let mut records = bundle::records(file)?;
+        let mut records = bundle::verify_and_iter_records(file)?;
         match (records.next(), records.next()) {
             (Some((RECORD_KIND, record)), None) => Ok(codec::decode(record, INCREMENT_BYTES_MAX)?),
             _ => Err(IncrementRefusal::OtherRecords),

@@ -306,7 +306,7 @@ mod tests {
     /// Whether a link needs a newer seal after the powers of the first members have changed like this.
     fn is_outdated(before: &[u32], after: &[u32]) -> bool {
         let members = members(before.len().max(after.len()));
-        let roll = Roll::of_genesis(page(&members, before).page().genesis());
+        let roll = Roll::from_genesis(page(&members, before).page().genesis());
         has_former_quorum(&roll, &page(&members, after))
     }
 
@@ -331,7 +331,7 @@ mod tests {
 
     #[test]
     fn growth_from_20_to_3000_asks_four_times() {
-        let founded = Roll::of_genesis(page(&members(20), &[1; 20]).page().genesis());
+        let founded = Roll::from_genesis(page(&members(20), &[1; 20]).page().genesis());
         let mut linked = Roll { seats: std::collections::BTreeMap::new(), ..founded };
 
         let mut asked_at = Vec::new();
@@ -349,7 +349,7 @@ mod tests {
     #[test]
     fn the_seats_that_a_roll_omits_lose_shares_too() {
         let members = members(67);
-        let mut roll = Roll::of_genesis(page(&members, &[1; 20]).page().genesis());
+        let mut roll = Roll::from_genesis(page(&members, &[1; 20]).page().genesis());
         roll.seats.clear();
 
         assert!(!has_former_quorum(&roll, &page(&members, &[1; 66])));

@@ -261,14 +261,14 @@ impl LightSealState {
             return Vec::new();
         }
         let keys = signers.iter().map(|seat| &seat.key).chain(&self.others).take(LIGHT_SEATS_MAX);
-        let leaves = keys.map(|key| participant_key(&PublicKey::admitted_before(*key)));
+        let leaves = keys.map(|key| participant_key(&PublicKey::from_prevalidated(*key)));
         leaves.chain([parameters_key()]).collect()
     }
 
     /// The participants that have signed seals or founded the page, the most recent signers first. Some may have left.
     pub(crate) fn known_participants(&self) -> impl Iterator<Item = PublicKey> {
         let keys = self.signers.seats.iter().map(|seat| &seat.key).chain(&self.others);
-        keys.map(|key| PublicKey::admitted_before(*key))
+        keys.map(|key| PublicKey::from_prevalidated(*key))
     }
 
     /// The nodes that have signed the seal.
@@ -278,7 +278,7 @@ impl LightSealState {
 
     /// The seal with the seats in these verified leaves of its own state. None if the state is malformed.
     pub fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSealState> {
-        let roster = KnownRoster::from_roll(&Roll::of_leaves(leaves).ok()?);
+        let roster = KnownRoster::from_roll(&Roll::from_leaves(leaves).ok()?);
         let others = self.others.iter().copied().filter(|key| roster.seat(key).is_some()).collect();
         Some(LightSealState { fetched: vec![roster], others, ..self.clone() })
     }

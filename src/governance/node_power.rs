@@ -67,7 +67,7 @@ impl Seating {
         let rows = self
             .by_machine
             .range((node.raw(), RawKey([0; 32]))..=(node.raw(), RawKey([u8::MAX; 32])));
-        rows.map(|(_, participant)| PublicKey::admitted_before(*participant))
+        rows.map(|(_, participant)| PublicKey::from_prevalidated(*participant))
     }
 
     /// The further machines of all participants, sorted. A machine comes once for each participant that lists it.

@@ -162,7 +162,7 @@ impl Governance {
 
     /// Operations and batches, open or ended, whose id starts with these hexadecimal digits.
     pub fn with_prefix(&self, prefix: &str) -> Vec<Id> {
-        let Some(range) = Id::with_hex_prefix(prefix) else { return Vec::new() };
+        let Some(range) = Id::range_for_hex_prefix(prefix) else { return Vec::new() };
         let operations = self.operations.range(range.clone()).map(|(id, _)| id);
         let batches = self.batches.range(range.clone()).map(|(id, _)| id);
         operations.chain(batches).chain(self.past.ended_in_id_range(range)).copied().collect()

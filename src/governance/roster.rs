@@ -34,7 +34,7 @@ pub(crate) fn apply_change(
     change: &RosterChange,
 ) -> Result<(Roster, Parameters), RosterChangeRefusal> {
     let (edit, parameters) = plan_roster_edit(roster, parameters, change)?;
-    Ok((roster.edited(edit)?, parameters.clone()))
+    Ok((roster.with_edit(edit)?, parameters.clone()))
 }
 
 /// Refuses what [`apply_change`] refuses. Its cost does not grow with the roster.
@@ -44,7 +44,7 @@ pub(super) fn check_change(
     change: &RosterChange,
 ) -> Result<(), RosterChangeRefusal> {
     let (edit, _) = plan_roster_edit(roster, parameters, change)?;
-    roster.total_after(edit)?;
+    roster.total_power_after(edit)?;
     Ok(())
 }
 

@@ -309,7 +309,7 @@ impl Certificate {
     /// [`Certificate::seats`] of a certificate that was checked. It does not decompress each key again.
     pub(super) fn checked_seats(&self) -> Vec<PublicKey> {
         let seats = self.commits.iter().flat_map(|commit| &commit.seats);
-        let mut seats: Vec<PublicKey> = seats.copied().map(PublicKey::admitted_before).collect();
+        let mut seats: Vec<PublicKey> = seats.copied().map(PublicKey::from_prevalidated).collect();
         seats.sort_unstable();
         seats
     }
@@ -446,7 +446,7 @@ impl Certificate {
             }
             unlisted.into_iter().try_for_each(&mut count)?;
             for seat in &commit.seats {
-                let participant = PublicKey::admitted_before(*seat);
+                let participant = PublicKey::from_prevalidated(*seat);
                 let Some(position) = roster.position(&participant) else {
                     return Err(CertificateRefusal::NoSeat(PublicKey::admit(*seat)?));
                 };
@@ -511,7 +511,7 @@ impl Presence {
     /// The node that seals for this seat. Its key was checked with the presence: decompressing it
     /// again for each of a hundred thousand seats would take a second.
     pub fn node(&self) -> Option<PublicKey> {
-        Some(PublicKey::admitted_before(*self.node.first()?))
+        Some(PublicKey::from_prevalidated(*self.node.first()?))
     }
 }
 

@@ -94,7 +94,7 @@ impl Governance {
             return speaking;
         }
 
-        for key in sealed.differences(roster) {
+        for key in sealed.differing_keys(roster) {
             let Some(speaker) = self.speaker(&key) else { continue };
             let power = speaking.entry(speaker.node).or_default();
             *power += roster.power(&key).map_or(0, u64::from);
@@ -177,7 +177,7 @@ impl SeatTable {
         }
         self.delegates.extend(newest.into_iter().flat_map(|presence| &presence.away).map(|(to, _)| *to));
 
-        let further = further.iter().copied().map(PublicKey::admitted_before);
+        let further = further.iter().copied().map(PublicKey::from_prevalidated);
         let machines = chosen.and_then(own).into_iter().chain(further).collect();
         let name = newest.and_then(Presence::name).map(Box::from);
         self.rows.push(SeatRow { member, power, speaker, chosen, name, signed_at, machines });

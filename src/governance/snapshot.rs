@@ -395,7 +395,7 @@ impl Snapshot {
 
         let (heads, Rdata(excerpts), window): (Vec<ProofHead>, Rdata, Window) =
             codec::decode(passage, PASSAGE_BYTES_MAX)?;
-        let proofs = excerpt_parts::read_all(&excerpts)
+        let proofs = excerpt_parts::decode_excerpts(&excerpts)
             .and_then(|excerpts| ExcerptsByDigest::new(excerpts).expand_proofs(&heads))
             .ok_or_else(|| {
                 CodecRefusal::Shape("the seats of the proofs are malformed".to_owned())

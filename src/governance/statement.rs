@@ -159,7 +159,7 @@ impl Statement {
         static SIGNED_PRESENCES: Memo = Memo::new();
 
         let (body, envelope) = Statement::parse_unverified(bytes)?;
-        let author = PublicKey::admitted_before(body.author());
+        let author = PublicKey::from_prevalidated(body.author());
         let statement = Statement::new(author, body, &envelope, bytes);
 
         let verify = || statement.verify(known, &envelope);
@@ -207,7 +207,7 @@ impl Statement {
     /// Any [`StatementRefusal`] but those about keys and signatures.
     pub fn reopen(bytes: &[u8]) -> Result<Statement, StatementRefusal> {
         let (body, envelope) = Statement::parse_unverified(bytes)?;
-        let author = PublicKey::admitted_before(body.author());
+        let author = PublicKey::from_prevalidated(body.author());
         Ok(Statement::new(author, body, &envelope, bytes))
     }
 

@@ -17,31 +17,31 @@ use crate::util::octets;
 
 mod lanes;
 
-use lanes::{LANES, States, Vectors};
+use lanes::{LANES, LaneStates, SimdSupport};
 
 /// The unit in which SHA-256 reads a message.
 pub(crate) type Block = [u8; 64];
 
 /// Blocks of the longest message that is padded in place (choice: a node of a trie fits).
-const SHORT_BLOCKS: usize = 9;
+const SHORT_MESSAGE_BLOCKS_MAX: usize = 9;
 /// Octets that padding adds at least.
-const PADDING_BYTES: usize = 9;
+const PADDING_BYTES_MIN: usize = 9;
 
 /// The code that computes hashes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Engine {
+pub(crate) struct HashEngine {
     uses_ring: bool,
-    vectors: Option<Vectors>,
+    vectors: Option<SimdSupport>,
 }
 
-static FASTEST: LazyLock<Engine> = LazyLock::new(|| {
+static FASTEST_ENGINE: LazyLock<HashEngine> = LazyLock::new(|| {
     if has_sha_instructions() {
-        return Engine { uses_ring: false, vectors: None };
+        return HashEngine { uses_ring: false, vectors: None };
     }
-    Engine {
+    HashEngine {
         // ring has no assembly for other architectures.
         uses_ring: cfg!(any(target_arch = "x86_64", target_arch = "aarch64", target_arch = "arm")),
-        vectors: Vectors::detect().next().filter(|_| !cfg!(unoptimised)),
+        vectors: SimdSupport::detect().next().filter(|_| !cfg!(unoptimised)),
     }
 });
 
@@ -56,27 +56,27 @@ fn has_sha_instructions() -> bool {
 impl Id {
     /// SHA-256 over the concatenation of `parts`. The caller separates domains.
     pub fn hash(parts: &[&[u8]]) -> Id {
-        Engine::fastest().hash(parts)
+        HashEngine::fastest().hash(parts)
     }
 }
 
-impl Engine {
+impl HashEngine {
     /// The fastest engine for this processor.
     #[inline(always)]
-    pub(crate) fn fastest() -> Engine {
-        *FASTEST
+    pub(crate) fn fastest() -> HashEngine {
+        *FASTEST_ENGINE
     }
 
     /// Every engine that this processor can run.
     #[cfg(test)]
-    pub(crate) fn all() -> Vec<Engine> {
-        let vectors = Vectors::detect().map(Some).chain([None]);
+    pub(crate) fn all() -> Vec<HashEngine> {
+        let vectors = SimdSupport::detect().map(Some).chain([None]);
         vectors
-            .flat_map(|vectors| [false, true].map(|uses_ring| Engine { uses_ring, vectors }))
+            .flat_map(|vectors| [false, true].map(|uses_ring| HashEngine { uses_ring, vectors }))
             .collect()
     }
 
-    /// Whether a [`Batch`] is faster than hashing its messages one by one.
+    /// Whether a [`BatchHasher`] is faster than hashing its messages one by one.
     pub(crate) fn has_lanes(self) -> bool {
         self.vectors.is_some()
     }
@@ -88,7 +88,7 @@ impl Engine {
             match parts.iter().map(|part| part.len()).sum::<usize>() {
                 0..=119 => return Midstate::INITIAL.finish(pad(&mut [[0; 64]; 2], parts)),
                 120..=567 => {
-                    return Midstate::INITIAL.finish(pad(&mut [[0; 64]; SHORT_BLOCKS], parts));
+                    return Midstate::INITIAL.finish(pad(&mut [[0; 64]; SHORT_MESSAGE_BLOCKS_MAX], parts));
                 }
                 _ => {}
             }
@@ -97,7 +97,7 @@ impl Engine {
     }
 
     fn hash_streaming(self, parts: &[&[u8]]) -> Id {
-        let mut hasher = self.hasher();
+        let mut hasher = self.new_hasher();
         for part in parts {
             hasher.update(part);
         }
@@ -128,10 +128,10 @@ impl Engine {
         {
             let count = LANES.min(rest.len() / size);
             let (chunks, after) = rest.split_at(count * size);
-            let mut states = States::new();
-            states.update(vectors, &in_lanes(chunks.as_chunks().0, count));
+            let mut states = LaneStates::new();
+            states.update(vectors, &split_into_lanes(chunks.as_chunks().0, count));
             states.update(vectors, &[&padding[..]; LANES]);
-            hashes.extend((0..count).map(|lane| states.lane(lane).id()));
+            hashes.extend((0..count).map(|lane| states.lane_state(lane).id()));
             rest = after;
         }
 
@@ -139,21 +139,21 @@ impl Engine {
         hashes
     }
 
-    fn hasher(self) -> Hasher {
+    fn new_hasher(self) -> Hasher {
         match self.uses_ring {
-            true => Hasher(Stream::Ring(Context::new(&SHA256))),
-            false => Hasher(Stream::Sha2(Sha256::new())),
+            true => Hasher(HasherBackend::Ring(Context::new(&SHA256))),
+            false => Hasher(HasherBackend::Sha2(Sha256::new())),
         }
     }
 
     /// An empty batch.
-    pub(crate) fn batch(self) -> Batch {
-        Batch { engine: self, hashes: Vec::new(), groups: Default::default() }
+    pub(crate) fn new_batch(self) -> BatchHasher {
+        BatchHasher { engine: self, hashes: Vec::new(), groups: Default::default() }
     }
 }
 
 /// Splits blocks into `count` messages of one length. Unused lanes repeat the first message.
-fn in_lanes(blocks: &[Block], count: usize) -> [&[Block]; LANES] {
+fn split_into_lanes(blocks: &[Block], count: usize) -> [&[Block]; LANES] {
     let len = blocks.len() / count;
     let mut messages = [&blocks[..len]; LANES];
     for (lane, message) in messages[..count].iter_mut().enumerate() {
@@ -164,17 +164,17 @@ fn in_lanes(blocks: &[Block], count: usize) -> [&[Block]; LANES] {
 
 /// Hashes one message that arrives in parts.
 #[derive(Clone)]
-pub(crate) struct Hasher(Stream);
+pub(crate) struct Hasher(HasherBackend);
 
 #[derive(Clone)]
-enum Stream {
+enum HasherBackend {
     Sha2(Sha256),
     Ring(Context),
 }
 
 impl Default for Hasher {
     fn default() -> Hasher {
-        Engine::fastest().hasher()
+        HashEngine::fastest().new_hasher()
     }
 }
 
@@ -187,15 +187,15 @@ impl fmt::Debug for Hasher {
 impl Hasher {
     pub(crate) fn update(&mut self, part: &[u8]) {
         match &mut self.0 {
-            Stream::Sha2(hasher) => hasher.update(part),
-            Stream::Ring(context) => context.update(part),
+            HasherBackend::Sha2(hasher) => hasher.update(part),
+            HasherBackend::Ring(context) => context.update(part),
         }
     }
 
     pub(crate) fn finish(self) -> Id {
         match self.0 {
-            Stream::Sha2(hasher) => Id(hasher.finalize().into()),
-            Stream::Ring(context) => {
+            HasherBackend::Sha2(hasher) => Id(hasher.finalize().into()),
+            HasherBackend::Ring(context) => {
                 let mut hash = [0; 32];
                 hash.copy_from_slice(context.finish().as_ref());
                 Id(hash)
@@ -205,30 +205,30 @@ impl Hasher {
 }
 
 /// Hashes independent messages, several at once if the engine has lanes.
-pub(crate) struct Batch {
-    engine: Engine,
+pub(crate) struct BatchHasher {
+    engine: HashEngine,
     /// A hash for each message, or zeros while the message waits in its group.
     hashes: Vec<Id>,
     /// The waiting messages, by their number of blocks.
-    groups: [Group; SHORT_BLOCKS],
+    groups: [EqualLengthMessages; SHORT_MESSAGE_BLOCKS_MAX],
 }
 
 /// At most [`LANES`] padded messages with the same number of blocks.
 #[derive(Default)]
-struct Group {
+struct EqualLengthMessages {
     /// Space for all lanes, with zeros after the messages. Empty until the first message.
     blocks: Vec<Block>,
     /// The index of each message in its batch, and its octets without padding.
     messages: Vec<(usize, usize)>,
 }
 
-impl Default for Batch {
-    fn default() -> Batch {
-        Engine::fastest().batch()
+impl Default for BatchHasher {
+    fn default() -> BatchHasher {
+        HashEngine::fastest().new_batch()
     }
 }
 
-impl Batch {
+impl BatchHasher {
     /// Adds the concatenation of `parts` as one message.
     #[inline(always)]
     pub(crate) fn push(&mut self, parts: &[&[u8]]) {
@@ -236,7 +236,7 @@ impl Batch {
             return self.hashes.push(self.engine.hash(parts));
         };
         let len: usize = parts.iter().map(|part| part.len()).sum();
-        let blocks = (len + PADDING_BYTES).div_ceil(64);
+        let blocks = (len + PADDING_BYTES_MIN).div_ceil(64);
         let Some(group) = self.groups.get_mut(blocks - 1) else {
             return self.hashes.push(self.engine.hash_streaming(parts));
         };
@@ -265,17 +265,17 @@ impl Batch {
     }
 }
 
-impl Group {
+impl EqualLengthMessages {
     /// Hashes and removes the messages. There is at least one.
-    fn hash(&mut self, engine: Engine, vectors: Vectors, hashes: &mut [Id]) {
+    fn hash(&mut self, engine: HashEngine, vectors: SimdSupport, hashes: &mut [Id]) {
         let count = self.messages.len();
         let used = count * self.blocks.len() / LANES;
-        let padded = in_lanes(&self.blocks[..used], count);
+        let padded = split_into_lanes(&self.blocks[..used], count);
         if count >= vectors.messages_min() {
-            let mut states = States::new();
+            let mut states = LaneStates::new();
             states.update(vectors, &padded);
             for (lane, (index, _)) in self.messages.iter().enumerate() {
-                hashes[*index] = states.lane(lane).id();
+                hashes[*index] = states.lane_state(lane).id();
             }
         } else {
             for ((index, len), blocks) in self.messages.iter().zip(padded) {
@@ -308,7 +308,7 @@ impl Midstate {
 
     /// The state after these further blocks.
     #[inline(always)]
-    pub(crate) fn after(mut self, blocks: &[Block]) -> Midstate {
+    pub(crate) fn absorb_blocks(mut self, blocks: &[Block]) -> Midstate {
         compress256(&mut self.0, blocks);
         self
     }
@@ -316,7 +316,7 @@ impl Midstate {
     /// The hash of a message that ends with these blocks, the last of which is padded.
     #[inline(always)]
     fn finish(self, blocks: &[Block]) -> Id {
-        self.after(blocks).id()
+        self.absorb_blocks(blocks).id()
     }
 
     /// The hash, if this is the state after the padding.
@@ -340,7 +340,7 @@ pub(crate) fn pad<'b>(blocks: &'b mut [Block], parts: &[&[u8]]) -> &'b [Block] {
         len += part.len();
     }
     octets[len] = 0x80;
-    let end = (len + PADDING_BYTES).next_multiple_of(64);
+    let end = (len + PADDING_BYTES_MIN).next_multiple_of(64);
     octets::copy(&mut octets[end - 8..end], &(8 * len as u64).to_be_bytes());
     &blocks[..end / 64]
 }
@@ -364,7 +364,7 @@ mod tests {
         for len in 0..700 {
             let message = sample(len, len);
             let (first, second) = message.split_at(len / 3);
-            for engine in Engine::all() {
+            for engine in HashEngine::all() {
                 assert_eq!(engine.hash(&[first, second]), plain(&message), "{engine:?}, {len}");
             }
         }
@@ -375,8 +375,8 @@ mod tests {
         for len in [0, 55, 56, 64, 119, 120, 513, 567, 568] {
             let messages: Vec<Vec<u8>> = (0..=LANES).map(|seed| sample(len, seed)).collect();
             let expected: Vec<Id> = messages.iter().map(|message| plain(message)).collect();
-            for engine in Engine::all() {
-                let mut batch = engine.batch();
+            for engine in HashEngine::all() {
+                let mut batch = engine.new_batch();
                 let mut hashes = Vec::new();
                 messages.iter().for_each(|message| batch.push(&[message]));
                 batch.finish_into(&mut hashes);
@@ -393,8 +393,8 @@ mod tests {
             rounds in vec(vec(prop_oneof![4 => 0..130usize, 1 => 0..700usize], 0..80), 2),
             seed in 0..1000usize,
         ) {
-            for engine in Engine::all() {
-                let mut batch = engine.batch();
+            for engine in HashEngine::all() {
+                let mut batch = engine.new_batch();
                 let mut hashes = Vec::new();
                 for lengths in &rounds {
                     let mut expected = Vec::new();
@@ -413,7 +413,7 @@ mod tests {
         fn chunks_have_the_plain_hashes(bytes in vec(any::<u8>(), 0..5000), blocks in 1..4usize) {
             let size = 64 * blocks;
             let expected: Vec<Id> = bytes.chunks(size).map(plain).collect();
-            for engine in Engine::all() {
+            for engine in HashEngine::all() {
                 prop_assert_eq!(&engine.hash_chunks(&bytes, size), &expected, "{:?}", engine);
             }
         }

@@ -14,7 +14,7 @@ use lru::LruCache;
 
 use super::bounds::Bounds;
 use crate::{
-    beacon::scope::{Neighbourhood, neighbourhood},
+    beacon::scope::{RateLimitSubnet, rate_limit_subnet},
     limits::{
         NETWORK_ADDRESS_HANDSHAKE_BURST, NETWORK_ADDRESS_HANDSHAKE_RATE,
         NETWORK_ADDRESSES_COUNTED_MAX, NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE,
@@ -64,11 +64,11 @@ pub(super) struct ConnectionPermit {
     places: ConnectionLimits,
     outbound: bool,
     is_reserved: bool,
-    neighbourhood: Neighbourhood,
+    neighbourhood: RateLimitSubnet,
 }
 
 /// The slot of one inbound handshake, free again when dropped.
-pub(super) struct HalfOpen(ConnectionLimits, Neighbourhood);
+pub(super) struct HalfOpen(ConnectionLimits, RateLimitSubnet);
 
 const HANDSHAKES: Rate =
     Rate::per_second(NETWORK_HANDSHAKE_BURST as u64, NETWORK_HANDSHAKE_RATE as u64);
@@ -95,7 +95,7 @@ impl ConnectionLimits {
     pub(super) fn judge(&self, from: IpAddr, shown: bool, ticks: Tick) -> Verdict {
         let bounds = &self.0.bounds;
         let mut taken = self.taken();
-        let from = neighbourhood(from);
+        let from = rate_limit_subnet(from);
         // An address that may be spoofed is not counted, since that would block its real owner.
         if !shown {
             let easy = taken.half_open < bounds.half_open_easy
@@ -118,7 +118,7 @@ impl ConnectionLimits {
         let bounds = &self.0.bounds;
         let mut taken = self.taken();
         let is_allowed = taken.half_open < bounds.half_open + NETWORK_RESERVED_HALF_OPEN
-            && match neighbourhood(from) {
+            && match rate_limit_subnet(from) {
                 // This machine has no limit of its own.
                 None => taken.handshakes.take(ticks),
                 from => taken.take_handshake_of(from, bounds.per_address, ticks),
@@ -146,7 +146,7 @@ impl ConnectionLimits {
     /// Takes a slot for a connection; none: there are too many.
     pub(super) fn enter(&self, with: IpAddr, outbound: bool) -> Option<ConnectionPermit> {
         let bounds = &self.0.bounds;
-        let neighbourhood = neighbourhood(with);
+        let neighbourhood = rate_limit_subnet(with);
         let mut taken = self.taken();
         let (count, most) = if outbound {
             (taken.outbound, bounds.outbound)
@@ -166,7 +166,7 @@ impl ConnectionLimits {
 
     /// Takes a slot for a handshake. `from`: its address, if that is validated.
     pub(super) fn begin_handshake(&self, from: Option<IpAddr>) -> HalfOpen {
-        let from = from.and_then(neighbourhood);
+        let from = from.and_then(rate_limit_subnet);
         let mut taken = self.taken();
         taken.half_open += 1;
         from.into_iter().for_each(|ip| *taken.half_open_of.entry(ip).or_default() += 1);
@@ -187,12 +187,12 @@ impl ConnectionLimits {
 }
 
 impl Taken {
-    fn has_capacity_for(&self, neighbourhood: Neighbourhood, most: usize) -> bool {
+    fn has_capacity_for(&self, neighbourhood: RateLimitSubnet, most: usize) -> bool {
         neighbourhood.is_none_or(|ip| self.by_neighbourhood.get(&ip).is_none_or(|n| *n < most))
     }
 
     /// Counts a handshake of an address, unless it has `most` unfinished handshakes or exceeds its rate.
-    fn take_handshake_of(&mut self, from: Neighbourhood, most: usize, ticks: Tick) -> bool {
+    fn take_handshake_of(&mut self, from: RateLimitSubnet, most: usize, ticks: Tick) -> bool {
         let Some(from) = from else { return true };
         let fresh = || RateLimiter::new(HANDSHAKES_OF_ONE, ticks);
         self.half_open_of.get(&from).is_none_or(|count| *count < most.min(NETWORK_PER_ADDRESS_MAX))
@@ -224,7 +224,7 @@ impl Drop for HalfOpen {
     }
 }
 
-fn count_down(counts: &mut HashMap<IpAddr, usize>, of: Neighbourhood) {
+fn count_down(counts: &mut HashMap<IpAddr, usize>, of: RateLimitSubnet) {
     let Some(ip) = of else { return };
     if let Some(count) = counts.get_mut(&ip) {
         *count -= 1;
@@ -249,7 +249,7 @@ mod tests {
     #[test]
     fn an_ipv6_64_counts_as_one_address() {
         let check = |address: &str, expect: Option<&str>| {
-            assert_eq!(neighbourhood(ip(address)), expect.map(ip), "{address}");
+            assert_eq!(rate_limit_subnet(ip(address)), expect.map(ip), "{address}");
         };
         check("192.0.2.1", Some("192.0.2.1"));
         check("::ffff:192.0.2.1", Some("192.0.2.1"));

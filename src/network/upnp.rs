@@ -16,7 +16,7 @@ use tokio::{
 };
 
 use crate::{
-    beacon::scope::{is_global, is_shared},
+    beacon::scope::{is_global, is_carrier_grade_nat},
     limits::{MAPPING_FAREWELL, MAPPING_RENEWED_AFTER, MAPPING_RETRY, MAPPING_STEP_TIME},
     runtime,
 };
@@ -145,7 +145,7 @@ fn not_outside(ip: &IpAddr) -> String {
         ip if ip.is_unspecified() => "the router has no public address. It is offline, or behind \
                                       the provider's NAT or another router"
             .to_owned(),
-        IpAddr::V4(ip) if is_shared(*ip) => format!(
+        IpAddr::V4(ip) if is_carrier_grade_nat(*ip) => format!(
             "the router has the address {ip}, so it is behind the provider's NAT and shares a public address"
         ),
         ip => format!(

@@ -72,7 +72,7 @@ impl Node {
         let stored = self.load_origin();
         // The file of a lost or repaired key is new, though the directory is no copy.
         let is_key_touched = is_key_touched
-            && !self.store.is_lost(files::NODE_KEY)
+            && !self.store.is_file_lost(files::NODE_KEY)
             && !self.store.was_repaired(files::NODE_KEY);
         let origin = DirectoryOrigin::at_start(stored.clone(), key.to_string(), key_file, is_key_touched);
 

@@ -8,7 +8,7 @@ use data_encoding::HEXLOWER;
 
 use super::{Node, sentence};
 use crate::{
-    api::request::Failure, beacon::ticket::Ticket, id::Id, key::PublicKey, store::files,
+    api::request::Failure, beacon::ticket::InvitationTicket, id::Id, key::PublicKey, store::files,
     util::mutex::lock,
 };
 
@@ -37,7 +37,7 @@ pub(crate) struct DhtMemory {
 pub(crate) struct AcceptedInvitation {
     pub page: Id,
     pub inviter: PublicKey,
-    pub ticket: Ticket,
+    pub ticket: InvitationTicket,
 }
 
 impl AcceptedInvitation {
@@ -46,7 +46,7 @@ impl AcceptedInvitation {
         Some(AcceptedInvitation {
             page: Id::from_hex(words.next()?)?,
             inviter: PublicKey::parse(words.next()?).ok()?,
-            ticket: Ticket(HEXLOWER.decode(words.next()?.as_bytes()).ok()?.try_into().ok()?),
+            ticket: InvitationTicket(HEXLOWER.decode(words.next()?.as_bytes()).ok()?.try_into().ok()?),
         })
     }
 }
@@ -131,7 +131,7 @@ mod tests {
         let address = "192.0.2.9:31415".parse().ok();
         let is_reachable = Some(false);
         let inviter = crate::key::SecretKey::from_seed(&[1; 32]).public();
-        let invitations = vec![AcceptedInvitation { page: Id::ZERO, inviter, ticket: Ticket([7; 18]) }];
+        let invitations = vec![AcceptedInvitation { page: Id::ZERO, inviter, ticket: InvitationTicket([7; 18]) }];
         let memory = DhtMemory {
             permission: PublicDhtPermission::Given,
             address,

@@ -59,7 +59,7 @@ impl FollowPolicies {
         let (rows, warning) = match parse_policies(&store.load(files::FOLLOW_POLICIES)) {
             Ok(rows) => (rows, None),
             Err(line) => {
-                store.give_up_file(files::FOLLOW_POLICIES)?;
+                store.quarantine_file(files::FOLLOW_POLICIES)?;
                 (BTreeMap::new(), Some(StorageProblem::FollowSettingsDamaged { line }))
             }
         };

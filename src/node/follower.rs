@@ -25,7 +25,7 @@ use crate::{
     api::{names::Scope, problem::NameProblem},
     hooks::Features,
     limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
-    page::{change::Change, entry::RecordSets, name::Name, record::RecordType},
+    page::{change::RecordUpdate, entry::RecordSets, name::Name, record::RecordType},
     time::Tick,
     util::{mutex::lock, octets},
 };
@@ -157,7 +157,7 @@ fn publish_addresses(
 }
 
 /// The changes that give an entry these addresses. Empty if it has them.
-fn address_changes(name: &Name, present: &RecordSets, readings: [AddressReading; 2]) -> Vec<Change> {
+fn address_changes(name: &Name, present: &RecordSets, readings: [AddressReading; 2]) -> Vec<RecordUpdate> {
     let mut changes = Vec::new();
     for (rtype, reading) in ADDRESS_TYPES.into_iter().zip(readings) {
         let rdata = match reading {
@@ -173,9 +173,9 @@ fn address_changes(name: &Name, present: &RecordSets, readings: [AddressReading;
             (set, rdata) => set.is_none() && rdata.is_none(),
         };
         if !is_right {
-            changes.push(Change::DeleteSet(name.clone(), rtype));
+            changes.push(RecordUpdate::DeleteSet(name.clone(), rtype));
             let add =
-                |rdata| Change::Add { name: name.clone(), rtype, ttl: FOLLOW_TTL_SECONDS, rdata };
+                |rdata| RecordUpdate::Add { name: name.clone(), rtype, ttl: FOLLOW_TTL_SECONDS, rdata };
             changes.extend(rdata.map(add));
         }
     }

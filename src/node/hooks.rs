@@ -9,7 +9,7 @@ use crate::{
     hooks::{Extensions, Features},
     id::Id,
     node::state::NodeState,
-    page::change::Change,
+    page::change::RecordUpdate,
     store::Store,
 };
 
@@ -45,7 +45,7 @@ pub(crate) trait NodeHooks {
     fn on_clock_jumped(node: &Node);
 
     /// Signs and applies the daemon's own changes to the page of a name key (U2). Waits for the disk.
-    fn apply_own_changes(node: &Node, page: &Id, changes: Vec<Change>) -> Result<(), String>;
+    fn apply_own_changes(node: &Node, page: &Id, changes: Vec<RecordUpdate>) -> Result<(), String>;
 }
 
 pub(crate) type Settings = <Features as NodeHooks>::Settings;

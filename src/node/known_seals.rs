@@ -233,7 +233,7 @@ pub(crate) fn raise_repair_floor(node: &Node, id: &Id) -> Result<(), Failure> {
     }
 
     let floor = node.lock_state().known_seals.row(id).repair_floor().map_or(0, |known| known.height);
-    let founders = (floor == 0).then(|| Roll::of_genesis(page.page().genesis()));
+    let founders = (floor == 0).then(|| Roll::from_genesis(page.page().genesis()));
     let mut rolls = founders.into_iter().chain(ladder.outdated_rolls(floor, page.page()));
     let is_too_low = rolls.any(|roll| has_former_quorum(&roll, &page));
 

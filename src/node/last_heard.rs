@@ -82,7 +82,7 @@ impl Node {
     fn load_last_seen<'s>(&self, state: &'s mut NodeState, id: &Id) -> Option<&'s LastSeenTable> {
         let held = state.pages.get_mut(id).filter(|held| held.governance.is_some())?;
         if held.heard.is_none() {
-            let stored = self.store.page_file(id, PageFile::Heard);
+            let stored = self.store.read_page_file(id, PageFile::Heard);
             held.heard = stored.and_then(|stored| LastSeenTable::decode(&stored));
             // The time of the first use has to survive a restart.
             held.is_heard_unsaved = held.heard.is_none();

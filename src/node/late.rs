@@ -66,7 +66,7 @@ impl Node {
 
     /// Applies the stored operations to a page that was replayed from its log.
     pub(super) fn restore_late_operations(&self, state: &mut NodeState, id: &Id) {
-        let Some(stored) = self.store.page_file(id, PageFile::Late) else { return };
+        let Some(stored) = self.store.read_page_file(id, PageFile::Late) else { return };
         let Some(mut page) = state.page(id).cloned() else { return };
         let rows: Vec<Rdata> = codec::reader::from_slice(&stored).unwrap_or_default();
         let mut late: VecDeque<Statement> =

@@ -40,7 +40,7 @@ use crate::{
         entry_key,
         name::{Name, Owner},
         participant_key,
-        trie::{Trie, partial::Prefix},
+        trie::{Trie, partial::KeyPrefix},
     },
     store::{StoreError, files},
     sync::light_copy::{CopyPolicy, LightCopy, LightSeats, LightStore, APEX_WILDCARD},
@@ -68,7 +68,7 @@ struct LightCopyFiles {
     /// The seal in its main file. None if that file has to be written.
     seal: Option<Id>,
     /// The digest of each bucket that has a file.
-    buckets: BTreeMap<Prefix, Id>,
+    buckets: BTreeMap<KeyPrefix, Id>,
     seats: LightSeats,
     /// Whether the last write failed.
     has_failed: bool,
@@ -80,20 +80,20 @@ impl Node {
         let store = &self.store;
         let choices = state::read_choices(&store.load(files::COPIES));
         if choices.is_none()
-            && let Err(error) = store.give_up_file(files::COPIES)
+            && let Err(error) = store.quarantine_file(files::COPIES)
         {
             self.add_problem(StorageProblem::CopiesDamaged { cause: sentence(error).message });
         }
-        let mut strays: BTreeSet<String> = store.light_files().into_iter().collect_tree();
+        let mut strays: BTreeSet<String> = store.list_light_files().into_iter().collect_tree();
         let mut saved = lock(&self.light.saved);
         let mut copies = BTreeMap::new();
         for id in strays.iter().filter_map(|name| Id::from_hex(name)).collect::<Vec<Id>>() {
-            let read = |prefix| store.light_file(&bucket_file(&id, prefix));
-            let copy = store.light_file(&id.to_string());
+            let read = |prefix| store.read_light_file(&bucket_file(&id, prefix));
+            let copy = store.read_light_file(&id.to_string());
             let copy = copy.and_then(|bytes| LightCopy::decode(&bytes, &read));
             let Some(mut copy) = copy.filter(|copy| copy.id() == id) else { continue };
             if strays.contains(&seats_file(&id))
-                && let Some(seats) = store.light_file(&seats_file(&id))
+                && let Some(seats) = store.read_light_file(&seats_file(&id))
                 && let Some(seats) = LightSeats::decode(&seats)
             {
                 strays.remove(&seats_file(&id));
@@ -108,7 +108,7 @@ impl Node {
             copies.insert(id, copy);
         }
         strays.remove(OWN_KEYS_FILE);
-        let keys = store.light_file(OWN_KEYS_FILE).unwrap_or_default();
+        let keys = store.read_light_file(OWN_KEYS_FILE).unwrap_or_default();
         let keys = keys.as_chunks().0.iter().filter_map(|key| PublicKey::admit(RawKey(*key)).ok());
         // On a read-only disk the files stay, and do no harm.
         let _ = store.remove_light_files(&strays.into_iter().collect::<Vec<_>>());
@@ -235,7 +235,7 @@ impl Node {
         let names = page.state().len() as u64;
         copy.sampled = Some(names);
         for owner in pinned_owners(&self.lock_state(), &copy.name) {
-            let prefix = Prefix::among(&entry_key(&owner), names);
+            let prefix = KeyPrefix::among(&entry_key(&owner), names);
             Arc::make_mut(&mut copy.buckets).copy(prefix, page.state(), now);
         }
         let before = self.light_choice(&page.id());
@@ -522,7 +522,7 @@ fn pinned_owners(state: &NodeState, name: &Name) -> Vec<Owner> {
 }
 
 /// The least recently used bucket with its copy, if the copies are over a limit.
-fn find_bucket_to_evict(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, Prefix)> {
+fn find_bucket_to_evict(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, KeyPrefix)> {
     let count: usize = copies.values().map(|copy| copy.buckets.iter().len()).sum();
     let bytes: usize = copies.values().map(|copy| copy.buckets.bytes()).sum();
     if count <= LIGHT_BUCKETS_MAX && bytes <= LIGHT_BYTES_MAX {
@@ -548,11 +548,11 @@ fn seats_file(page: &Id) -> String {
     format!("{page}.seats")
 }
 
-fn bucket_digests(copy: &LightCopy) -> BTreeMap<Prefix, Id> {
+fn bucket_digests(copy: &LightCopy) -> BTreeMap<KeyPrefix, Id> {
     copy.buckets.iter().map(|(prefix, bucket)| (*prefix, bucket.digest)).collect_tree()
 }
 
-fn bucket_file(page: &Id, prefix: Prefix) -> String {
+fn bucket_file(page: &Id, prefix: KeyPrefix) -> String {
     format!("{page}.{prefix}")
 }
 

@@ -64,7 +64,7 @@ impl Node {
     }
 
     fn listened_days(&self, page: &Id) -> ListeningDays {
-        let stored = self.store.page_file(page, PageFile::Listened).unwrap_or_default();
+        let stored = self.store.read_page_file(page, PageFile::Listened).unwrap_or_default();
         ListeningDays(codec::reader::from_slice(&stored).unwrap_or_default())
     }
 }

@@ -49,7 +49,7 @@ pub(super) fn estimate_for_genesis(genesis: &[u8]) -> u64 {
 }
 
 pub(super) fn estimate_for_fetched(fetched: &Fetched) -> u64 {
-    estimate_for_leaves(fetched.leaves(), fetched.bytes())
+    estimate_for_leaves(fetched.leaf_count(), fetched.bytes())
 }
 
 /// The memory for the state that a record of a log brings. [`estimate_for_log`] has the record itself.

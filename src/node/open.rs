@@ -184,7 +184,7 @@ impl Node {
             let mut free = free?;
             let read = lock(&self.checkpoints).remove(id);
             let after = read.or_else(|| {
-                let (mark, bytes) = store.checkpoint(id, bytes_max)?;
+                let (mark, bytes) = store.read_checkpoint(id, bytes_max)?;
                 free -= bytes.len() as u64;
                 Some((mark, ReplayCheckpoint::decode(&bytes, &mut free)?))
             })?;

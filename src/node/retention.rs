@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     api::{report::Kept, request::Failure},
-    content::budget::Priority,
+    content::budget::RetentionPriority,
     governance::Governance,
     id::Id,
     limits::*,
@@ -184,7 +184,7 @@ impl Node {
 
     /// Whether [`Node::record_imported_with_tree`] holds for a page.
     pub(crate) fn was_imported_with_tree(&self, id: &Id) -> bool {
-        self.store.page_file(id, PageFile::InTree).is_some()
+        self.store.read_page_file(id, PageFile::InTree).is_some()
     }
 
     /// Whether a link decides which history of a page is stored (T9). Who imports a tree chooses its top page, and no history
@@ -251,7 +251,7 @@ impl Node {
     }
 
     /// The highest priority that gives way to a page's download. `None` if the page may use the reserve.
-    fn evictable_priority_for_page(&self, id: &Id) -> Option<Priority> {
+    fn evictable_priority_for_page(&self, id: &Id) -> Option<RetentionPriority> {
         let state = self.lock_state();
         if state.page(id).is_some() || state.anchors.values().any(|anchor| anchor == id) {
             return None;
@@ -260,7 +260,7 @@ impl Node {
 
         // Any query can start a download, so a page that the user did not ask to keep displaces only caches.
         let is_needed = self.is_in_followed_tree(id) || self.is_retained_subpage(id);
-        Some(if is_needed { Priority::Spare } else { Priority::Cached })
+        Some(if is_needed { RetentionPriority::Spare } else { RetentionPriority::Cached })
     }
 
     /// Writes the times of the last queries, if that is due or `at_once`.

@@ -12,7 +12,7 @@ use crate::{
     page::{
         codec,
         name::Name,
-        reverse_name::{self, Network},
+        reverse_name::{self, AddressPrefix},
     },
     store::files::REVERSE_NAMES,
 };
@@ -43,12 +43,12 @@ pub(crate) fn publish_to_dns_view(node: &Node) {
 }
 
 /// The networks of this machine's interfaces.
-pub(crate) fn local_networks() -> Vec<Network> {
+pub(crate) fn local_networks() -> Vec<AddressPrefix> {
     let mut networks = Vec::new();
     for interface in if_addrs::get_if_addrs().unwrap_or_default() {
         networks.push(match interface.addr {
-            IfAddr::V4(address) => Network::new(address.ip.into(), address.prefixlen),
-            IfAddr::V6(address) => Network::new(address.ip.into(), address.prefixlen),
+            IfAddr::V4(address) => AddressPrefix::new(address.ip.into(), address.prefixlen),
+            IfAddr::V6(address) => AddressPrefix::new(address.ip.into(), address.prefixlen),
         });
     }
     networks

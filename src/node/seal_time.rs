@@ -72,7 +72,7 @@ fn wall_clock_offset(wall: u64, ticks: Tick) -> i64 {
 pub(super) fn load_seal_clock(store: &Store, env: &Environment) -> (SealClock, Option<StorageProblem>) {
     let wall = env.now();
     let ticks = (env.ticks)() / 1000;
-    if store.is_lost(files::CLOCK) {
+    if store.is_file_lost(files::CLOCK) {
         return (SealClock::new(wall, ticks), None);
     }
     match SealClock::restore(&store.load(files::CLOCK), wall, ticks) {

@@ -176,7 +176,7 @@ pub(crate) fn parent_page(node: &Node, name: &Name) -> ParentPage {
 fn find_matching_pages(state: &NodeState, selector: &PageSelector) -> Vec<Governance> {
     let name = Name::parse(selector).ok();
     let named = name.iter().flat_map(|name| state.directory.pages_named(name));
-    let range = Id::with_hex_prefix(selector).filter(|_| may_be_id_prefix(selector));
+    let range = Id::range_for_hex_prefix(selector).filter(|_| may_be_id_prefix(selector));
     let prefixed = range.into_iter().flat_map(|range| state.pages.range(range)).map(|(id, _)| id);
     let ids: BTreeSet<&Id> = named.chain(prefixed).collect_tree();
     ids.into_iter().filter_map(|id| state.page(id)).cloned().collect()

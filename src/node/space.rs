@@ -5,7 +5,7 @@ use std::sync::MutexGuard;
 use super::{Node, hooks::NodeHooks};
 use crate::{
     api::space::{DiskUse, SpaceReport},
-    content::budget::{self, ItemKind, NoSpace, Priority, RESERVE_MAX, StoredItem},
+    content::budget::{self, ItemKind, NoSpace, RetentionPriority, RESERVE_MAX, StoredItem},
     hooks::Features,
     os::file_system,
     store::content::ContentStore,
@@ -34,7 +34,7 @@ impl Node {
         let music = self.content().map_or(0, ContentStore::disk_bytes);
         let sites = Features::stored_bytes(self);
         let free = self.free_bytes();
-        DiskUse { pages, music, sites, free, reserve: budget::reserve(free, pages + music + sites) }
+        DiskUse { pages, music, sites, free, reserve: budget::compute_disk_reserve(free, pages + music + sites) }
     }
 
     /// Makes space for a download. Items up to the priority `highest` give way, but only if that is enough.
@@ -43,7 +43,7 @@ impl Node {
     pub(crate) fn make_space(
         &self,
         bytes: u64,
-        highest: Priority,
+        highest: RetentionPriority,
     ) -> Result<Option<MutexGuard<'_, ()>>, NoSpace> {
         if self.has_ample_space(bytes) {
             return Ok(None);
@@ -53,7 +53,7 @@ impl Node {
         let DiskUse { free, reserve, .. } = self.disk_use();
         let lacking = reserve.saturating_add(bytes).saturating_sub(free);
         if lacking > 0 {
-            let eviction = budget::evict(self.stored_items(), highest, lacking, reserve / 16);
+            let eviction = budget::plan_eviction(self.stored_items(), highest, lacking, reserve / 16);
             if !eviction.is_enough {
                 return Err(NoSpace);
             }
@@ -63,7 +63,7 @@ impl Node {
     }
 
     /// The bytes for which [`Node::make_space`] would succeed. On a large disk it counts only the free space.
-    pub(crate) fn space_for_download(&self, highest: Priority) -> u64 {
+    pub(crate) fn space_for_download(&self, highest: RetentionPriority) -> u64 {
         if self.has_ample_space(RESERVE_MAX) {
             return self.free_bytes().saturating_sub(RESERVE_MAX);
         }
@@ -84,7 +84,7 @@ impl Node {
         let DiskUse { free, reserve, .. } = self.disk_use();
         if free < reserve {
             let eviction =
-                budget::evict(self.stored_items(), Priority::Cached, reserve - free, reserve / 16);
+                budget::plan_eviction(self.stored_items(), RetentionPriority::Cached, reserve - free, reserve / 16);
             self.remove_items(&eviction.items);
         }
     }
@@ -97,19 +97,19 @@ impl Node {
     /// The space for a page's copies, which take `kept` bytes now, if items up to the priority `highest` give way.
     ///
     /// Copies leave a second reserve for the songs, sites and pages in use.
-    pub(crate) fn space_for_copies(&self, highest: Priority, kept: u64) -> u64 {
+    pub(crate) fn space_for_copies(&self, highest: RetentionPriority, kept: u64) -> u64 {
         let DiskUse { free, reserve, .. } = self.disk_use();
         let evictable = self.evictable_bytes(highest);
         free.saturating_add(evictable).saturating_add(kept).saturating_sub(2 * reserve)
     }
 
-    fn evictable_bytes(&self, highest: Priority) -> u64 {
+    fn evictable_bytes(&self, highest: RetentionPriority) -> u64 {
         let evictable = self.stored_items().into_iter().filter(|item| item.priority <= highest);
         evictable.map(|item| item.bytes).sum()
     }
 
     fn stored_items(&self) -> Vec<StoredItem> {
-        let mut items = self.content().map(ContentStore::items).unwrap_or_default();
+        let mut items = self.content().map(ContentStore::stored_items).unwrap_or_default();
         items.extend(Features::stored_items(self));
         items
     }

@@ -8,7 +8,7 @@ use crate::{
         problem::{Problem, ProblemKind, Remedy, StorageProblem},
         request::Failure,
     },
-    store::files::{self, Declared},
+    store::files::{self, FileSpec},
 };
 
 impl Node {
@@ -30,7 +30,7 @@ impl Node {
             files::HISTORY,
             files::TREES,
         ];
-        !choices.iter().any(|file| self.store.is_lost(file))
+        !choices.iter().any(|file| self.store.is_file_lost(file))
     }
 
     /// The set-up of the machine of a restored backup, until all of it works here or the user dismisses it.
@@ -49,7 +49,7 @@ impl Node {
     /// The change is not stored yet. It is written when the disk allows.
     pub(crate) fn save_restrictive_change(
         &self,
-        file: &'static Declared,
+        file: &'static FileSpec,
         content: &[u8],
     ) -> Result<(), Failure> {
         self.store.save(file, content).map_err(|error| {
@@ -69,7 +69,7 @@ impl Node {
     pub(crate) fn reset_lost_file(&self, name: &str) -> Result<(), Failure> {
         let lost = self.store.lost_files().into_iter().find(|lost| lost.file.name == name);
         let lost = lost.ok_or_else(|| DaemonError::FileNotLost { name: name.to_owned() })?;
-        self.store.reset_file(lost.file).map_err(sentence)?;
+        self.store.reset_lost_file(lost.file).map_err(sentence)?;
         if lost.file == files::ANCHORS {
             let _state = self.lock_state();
             self.view.store(self.view.load().with_lost_anchors(false).into());

@@ -220,7 +220,7 @@ impl<'a> BundleVisitSession<'a> {
         let page = state.page(&id).ok_or(IncrementError::NoPage { page: id })?;
         let start_height = page.page().height();
 
-        let stored = node.store.page_file(&id, PageFile::Visits);
+        let stored = node.store.read_page_file(&id, PageFile::Visits);
         let visits = stored.as_deref().map(BundleVisitLog::decode).unwrap_or_default();
         Ok(BundleVisitSession { node, state, id, now: node.timestamp(), start_height, visits, signed: None })
     }

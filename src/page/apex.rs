@@ -14,22 +14,22 @@ pub const MADE_TTL: u32 = 3600;
 /// The name of the server in SOA and NS, in wire form (RFC 6761 section 6.3).
 pub const SERVER: &[u8] = b"\x09localhost\x00";
 /// The mailbox of a page, which accepts no mail (RFC 2606 section 2), in wire form.
-const MAILBOX: &[u8] = b"\x06nobody\x07invalid\x00";
+const SOA_MAILBOX: &[u8] = b"\x06nobody\x07invalid\x00";
 /// SOA REFRESH, RETRY and EXPIRE, seconds (choice: within RIPE-203's ranges for small zones).
-const TIMERS: [u32; 3] = [3600, 600, 604_800];
+const SOA_TIMERS: [u32; 3] = [3600, 600, 604_800];
 
 /// Octets of a page's SOA data.
-pub const SOA_BYTES: usize = SERVER.len() + MAILBOX.len() + 20;
+pub const SOA_BYTES: usize = SERVER.len() + SOA_MAILBOX.len() + 20;
 
 /// The data of a page's SOA (RFC 1035 section 3.3.13); MINIMUM is [`NEGATIVE_TTL`].
 #[inline]
 pub fn soa_rdata(serial: u32) -> [u8; SOA_BYTES] {
     let mut rdata = [0; SOA_BYTES];
-    let (names, numbers) = rdata.split_at_mut(SERVER.len() + MAILBOX.len());
+    let (names, numbers) = rdata.split_at_mut(SERVER.len() + SOA_MAILBOX.len());
     names[..SERVER.len()].copy_from_slice(SERVER);
-    names[SERVER.len()..].copy_from_slice(MAILBOX);
+    names[SERVER.len()..].copy_from_slice(SOA_MAILBOX);
     let minimum = NEGATIVE_TTL.as_secs() as u32;
-    let [refresh, retry, expire] = TIMERS;
+    let [refresh, retry, expire] = SOA_TIMERS;
     let all = [serial, refresh, retry, expire, minimum];
     for (place, number) in numbers.chunks_exact_mut(4).zip(all) {
         place.copy_from_slice(&number.to_be_bytes());
@@ -57,7 +57,7 @@ pub(crate) struct SoaFields {
 
 impl Default for SoaFields {
     fn default() -> SoaFields {
-        let [refresh, retry, expire] = TIMERS;
+        let [refresh, retry, expire] = SOA_TIMERS;
         SoaFields { mailbox: None, timers: [refresh, retry, expire, NEGATIVE_TTL.as_secs() as u32] }
     }
 }

@@ -13,7 +13,7 @@ use super::{
     codec::{self, CodecRefusal},
     entry::{
         Rdata,
-        encoded::{Cursor, write_list, write_octets},
+        encoded::{StrictCursor, write_list_len, write_octets},
     },
 };
 use crate::{
@@ -40,7 +40,7 @@ pub const PART: u8 = 0x23;
 /// The first bytes of every bundle.
 const MAGIC: &[u8] = b"djdns bundle 1\n";
 /// Marks the end, in place of a record's kind.
-const END: u8 = 0xff;
+const END_MARKER: u8 = 0xff;
 const HASH_BYTES: usize = 32;
 
 /// Why bytes are not a bundle.
@@ -97,8 +97,8 @@ impl Writer {
 
     /// Ends the bundle.
     pub fn end(mut self, out: &mut Vec<u8>) {
-        self.0.update(&[END]);
-        out.push(END);
+        self.0.update(&[END_MARKER]);
+        out.push(END_MARKER);
         out.extend_from_slice(self.0.finish().as_bytes());
     }
 }
@@ -123,7 +123,7 @@ pub fn is_bundle(bytes: &[u8]) -> bool {
 }
 
 /// The kind of a bundle's first record, without any check of the rest.
-pub(crate) fn first_kind(bytes: &[u8]) -> Option<u8> {
+pub(crate) fn first_record_kind(bytes: &[u8]) -> Option<u8> {
     bytes.strip_prefix(MAGIC)?.first().copied()
 }
 
@@ -132,14 +132,14 @@ pub(crate) fn first_kind(bytes: &[u8]) -> Option<u8> {
 /// # Errors
 /// Any [`BundleRefusal`].
 pub fn read(bytes: &[u8]) -> Result<Vec<Record<'_>>, BundleRefusal> {
-    Ok(records(bytes)?.collect())
+    Ok(verify_and_iter_records(bytes)?.collect())
 }
 
 /// Checks a whole bundle without allocating, then iterates over its records.
 ///
 /// # Errors
 /// Any [`BundleRefusal`].
-pub(crate) fn records(bytes: &[u8]) -> Result<impl Iterator<Item = Record<'_>>, BundleRefusal> {
+pub(crate) fn verify_and_iter_records(bytes: &[u8]) -> Result<impl Iterator<Item = Record<'_>>, BundleRefusal> {
     if !is_bundle(bytes) {
         return Err(BundleRefusal::NotABundle);
     }
@@ -159,7 +159,7 @@ pub(crate) fn records(bytes: &[u8]) -> Result<impl Iterator<Item = Record<'_>>, 
 }
 
 /// Splits the first bundle from a file of several bundles, without checking its hash.
-pub(crate) fn split_first(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+pub(crate) fn split_first_bundle(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let mut at = is_bundle(bytes).then_some(MAGIC.len())?;
     while next_record(bytes, &mut at).ok()?.is_some() {}
     bytes.split_at_checked(at + 1 + HASH_BYTES)
@@ -168,7 +168,7 @@ pub(crate) fn split_first(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 /// Reads the record at `at`, and moves `at` behind it. Returns `None` at the end mark.
 fn next_record<'b>(bytes: &'b [u8], at: &mut usize) -> Result<Option<Record<'b>>, BundleRefusal> {
     let truncated = || BundleRefusal::Truncated(bytes.len());
-    if *bytes.get(*at).ok_or_else(truncated)? == END {
+    if *bytes.get(*at).ok_or_else(truncated)? == END_MARKER {
         return Ok(None);
     }
     let (head, rest) = bytes[*at..].split_first_chunk::<5>().ok_or_else(truncated)?;
@@ -209,9 +209,9 @@ pub(crate) fn borrow_entries(bytes: &[u8]) -> Result<Vec<&[u8]>, CodecRefusal> {
 }
 
 fn for_each_entry<'b>(bytes: &'b [u8], mut take: impl FnMut(&'b [u8])) -> Result<(), CodecRefusal> {
-    let mut rest = Cursor(bytes);
-    let read = rest.list().and_then(|count| {
-        (0..count).try_for_each(|_| rest.octets().map(&mut take))?;
+    let mut rest = StrictCursor(bytes);
+    let read = rest.read_list_len().and_then(|count| {
+        (0..count).try_for_each(|_| rest.read_bytes().map(&mut take))?;
         rest.0.is_empty().then_some(())
     });
     // The full reader names the fault.
@@ -256,9 +256,9 @@ pub fn write_leaves(leaves: &[StateLeaf]) -> Vec<u8> {
 pub fn write_rows(rows: &[(&Id, &[u8])]) -> Vec<u8> {
     let bytes: usize = rows.iter().map(|(key, value)| 8 + key.as_bytes().len() + value.len()).sum();
     let mut out = Vec::with_capacity(8 + bytes);
-    write_list(rows.len(), &mut out);
+    write_list_len(rows.len(), &mut out);
     for (key, value) in rows {
-        write_list(2, &mut out);
+        write_list_len(2, &mut out);
         write_octets(key.as_bytes(), &mut out);
         write_octets(value, &mut out);
     }
@@ -282,7 +282,7 @@ pub fn write_landing(landing: &Landing) -> Vec<u8> {
 pub fn write_entries(entries: &[Rdata]) -> Vec<u8> {
     let octets: usize = entries.iter().map(|entry| entry.0.len() + 5).sum();
     let mut out = Vec::with_capacity(octets + 5);
-    write_list(entries.len(), &mut out);
+    write_list_len(entries.len(), &mut out);
     entries.iter().for_each(|entry| write_octets(&entry.0, &mut out));
     out
 }
@@ -296,7 +296,7 @@ mod tests {
     proptest! {
         #[test]
         fn what_was_written_is_read_back(
-            records in prop::collection::vec((0u8..END, prop::collection::vec(any::<u8>(), 0..99)), 0..9),
+            records in prop::collection::vec((0u8..END_MARKER, prop::collection::vec(any::<u8>(), 0..99)), 0..9),
         ) {
             let records: Vec<Record> = records.iter().map(|(k, b)| (*k, &b[..])).collect();
             let bytes = write(records.clone()).unwrap();

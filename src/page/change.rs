@@ -14,31 +14,31 @@ pub enum ChangeKind {
 
 /// One change of a name's records (RFC 2136 section 2.5).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Change {
+pub(crate) enum RecordUpdate {
     Add { name: Name, rtype: RecordType, ttl: u32, rdata: Vec<u8> },
     DeleteSet(Name, RecordType),
     DeleteName(Name),
     DeleteRecord(Name, RecordType, Vec<u8>),
 }
 
-impl Change {
+impl RecordUpdate {
     /// The name that it changes.
     pub(crate) fn name(&self) -> &Name {
         match self {
-            Change::Add { name, .. }
-            | Change::DeleteSet(name, _)
-            | Change::DeleteName(name)
-            | Change::DeleteRecord(name, ..) => name,
+            RecordUpdate::Add { name, .. }
+            | RecordUpdate::DeleteSet(name, _)
+            | RecordUpdate::DeleteName(name)
+            | RecordUpdate::DeleteRecord(name, ..) => name,
         }
     }
 
     /// The type that it changes. None if it deletes all types.
     pub(crate) fn rtype(&self) -> Option<RecordType> {
         match self {
-            Change::Add { rtype, .. }
-            | Change::DeleteSet(_, rtype)
-            | Change::DeleteRecord(_, rtype, _) => Some(*rtype),
-            Change::DeleteName(_) => None,
+            RecordUpdate::Add { rtype, .. }
+            | RecordUpdate::DeleteSet(_, rtype)
+            | RecordUpdate::DeleteRecord(_, rtype, _) => Some(*rtype),
+            RecordUpdate::DeleteName(_) => None,
         }
     }
 }

@@ -62,10 +62,10 @@ pub fn decode<T: Serialize + DeserializeOwned>(
     if bytes.len() > max {
         return Err(CodecRefusal::Oversize { len: bytes.len(), max });
     }
-    scan(bytes)?;
+    check_canonical_encoding(bytes)?;
     let value: T =
         reader::from_slice(bytes).map_err(|error| CodecRefusal::Shape(error.to_string()))?;
-    let mut rest = Expected(bytes);
+    let mut rest = ComparingWriter(bytes);
     match rmp_serde::encode::write(&mut rest, &value) {
         Ok(()) if rest.0.is_empty() => Ok(value),
         _ => Err(CodecRefusal::NotCanonical),
@@ -73,9 +73,9 @@ pub fn decode<T: Serialize + DeserializeOwned>(
 }
 
 /// A writer that accepts exactly these bytes: it compares a million entries without copying any.
-struct Expected<'a>(&'a [u8]);
+struct ComparingWriter<'a>(&'a [u8]);
 
-impl io::Write for Expected<'_> {
+impl io::Write for ComparingWriter<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0 = self.0.strip_prefix(bytes).ok_or(io::ErrorKind::InvalidData)?;
         Ok(bytes.len())
@@ -126,28 +126,28 @@ macro_rules! tagged {
 pub(crate) use tagged;
 
 /// Checks one value, and refuses every marker or width with a shorter encoding.
-fn scan(bytes: &[u8]) -> Result<(), CodecRefusal> {
-    let mut scanner = Scanner { bytes, at: 0 };
-    scanner.value()?;
+fn check_canonical_encoding(bytes: &[u8]) -> Result<(), CodecRefusal> {
+    let mut scanner = CanonicalScanner { bytes, at: 0 };
+    scanner.scan_value()?;
     match bytes.len() - scanner.at {
         0 => Ok(()),
         rest => Err(CodecRefusal::TrailingBytes(rest)),
     }
 }
 
-struct Scanner<'a> {
+struct CanonicalScanner<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl Scanner<'_> {
+impl CanonicalScanner<'_> {
     /// Checks one value, with an explicit stack of the elements that each open array still needs.
-    fn value(&mut self) -> Result<(), CodecRefusal> {
+    fn scan_value(&mut self) -> Result<(), CodecRefusal> {
         let mut open = [0u32; CODEC_DEPTH_MAX];
         let mut depth = 0;
         loop {
             let start = self.at;
-            let mut elements = self.element(start)?;
+            let mut elements = self.scan_element(start)?;
             if elements > 0 {
                 if depth == CODEC_DEPTH_MAX {
                     return Err(CodecRefusal::TooDeep(start));
@@ -170,53 +170,53 @@ impl Scanner<'_> {
 
     /// Consumes one marker with its payload; returns how many elements it opens (arrays only).
     #[inline]
-    fn element(&mut self, start: usize) -> Result<u32, CodecRefusal> {
-        match self.number(1)? as u8 {
+    fn scan_element(&mut self, start: usize) -> Result<u32, CodecRefusal> {
+        match self.read_number(1)? as u8 {
             0x00..=0x7f | 0xe0..=0xff | 0xc2 | 0xc3 => Ok(0),
             0x80..=0x8f | 0xde | 0xdf => Err(CodecRefusal::Map(start)),
             marker @ 0x90..=0x9f => Ok(u32::from(marker & 0x0f)),
             marker @ 0xa0..=0xbf => self.skip(u64::from(marker & 0x1f)),
-            0xc4 => self.sized(start, 1, 0),
-            0xc5 => self.sized(start, 2, 0x100),
-            0xc6 => self.sized(start, 4, 0x1_0000),
+            0xc4 => self.scan_length_prefixed(start, 1, 0),
+            0xc5 => self.scan_length_prefixed(start, 2, 0x100),
+            0xc6 => self.scan_length_prefixed(start, 4, 0x1_0000),
             0xca | 0xcb => Err(CodecRefusal::Float(start)),
-            0xcc => self.unsigned(start, 1, 0x80),
-            0xcd => self.unsigned(start, 2, 0x100),
-            0xce => self.unsigned(start, 4, 0x1_0000),
-            0xcf => self.unsigned(start, 8, 0x1_0000_0000),
-            0xd9 => self.sized(start, 1, 0x20),
-            0xda => self.sized(start, 2, 0x100),
-            0xdb => self.sized(start, 4, 0x1_0000),
-            0xdc => self.unsigned(start, 2, 0x10).map(|_| self.last(2)),
-            0xdd => self.unsigned(start, 4, 0x1_0000).map(|_| self.last(4)),
+            0xcc => self.scan_unsigned(start, 1, 0x80),
+            0xcd => self.scan_unsigned(start, 2, 0x100),
+            0xce => self.scan_unsigned(start, 4, 0x1_0000),
+            0xcf => self.scan_unsigned(start, 8, 0x1_0000_0000),
+            0xd9 => self.scan_length_prefixed(start, 1, 0x20),
+            0xda => self.scan_length_prefixed(start, 2, 0x100),
+            0xdb => self.scan_length_prefixed(start, 4, 0x1_0000),
+            0xdc => self.scan_unsigned(start, 2, 0x10).map(|_| self.last_read_number(2)),
+            0xdd => self.scan_unsigned(start, 4, 0x1_0000).map(|_| self.last_read_number(4)),
             _ => Err(CodecRefusal::ForeignMarker(start)),
         }
     }
 
     /// A big-endian number of `width` bytes that must be at least `least`, or it is too wide.
     #[inline]
-    fn unsigned(&mut self, start: usize, width: usize, least: u64) -> Result<u32, CodecRefusal> {
-        if self.number(width)? < least {
+    fn scan_unsigned(&mut self, start: usize, width: usize, least: u64) -> Result<u32, CodecRefusal> {
+        if self.read_number(width)? < least {
             return Err(CodecRefusal::WideInteger(start));
         }
         Ok(0)
     }
 
     #[inline]
-    fn sized(&mut self, start: usize, width: usize, least: u64) -> Result<u32, CodecRefusal> {
-        self.unsigned(start, width, least)?;
-        let len = self.last(width);
+    fn scan_length_prefixed(&mut self, start: usize, width: usize, least: u64) -> Result<u32, CodecRefusal> {
+        self.scan_unsigned(start, width, least)?;
+        let len = self.last_read_number(width);
         self.skip(u64::from(len))
     }
 
     /// The number of `width` bytes just consumed.
     #[inline]
-    fn last(&self, width: usize) -> u32 {
+    fn last_read_number(&self, width: usize) -> u32 {
         self.bytes[self.at - width..self.at].iter().fold(0, |n, byte| n << 8 | u32::from(*byte))
     }
 
     #[inline]
-    fn number(&mut self, width: usize) -> Result<u64, CodecRefusal> {
+    fn read_number(&mut self, width: usize) -> Result<u64, CodecRefusal> {
         let end = self.at + width;
         let field =
             self.bytes.get(self.at..end).ok_or(CodecRefusal::Truncated(self.bytes.len()))?;

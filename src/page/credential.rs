@@ -34,7 +34,7 @@ impl Credential {
     }
 
     /// Whether records of this type may be changed.
-    pub(crate) fn allows(&self, rtype: RecordType) -> bool {
+    pub(crate) fn allows_type(&self, rtype: RecordType) -> bool {
         self.types.is_empty() || self.types.contains(&rtype)
     }
 }

@@ -9,66 +9,66 @@ use super::{
 use crate::util::sort::Order as _;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Delta {
+pub struct EntryDelta {
     pub before: Vec<RecordSet>,
     pub after: Vec<RecordSet>,
 }
 
 /// The records of one type.
-pub(crate) fn set_of(sets: &[RecordSet], rtype: RecordType) -> Option<&RecordSet> {
+pub(crate) fn find_record_set(sets: &[RecordSet], rtype: RecordType) -> Option<&RecordSet> {
     sets.iter().find(|set| set.rtype == rtype)
 }
 
-impl Delta {
-    pub fn new(before: &[RecordSet], after: &[RecordSet]) -> Delta {
-        Delta { before: before.to_vec(), after: after.to_vec() }
+impl EntryDelta {
+    pub fn new(before: &[RecordSet], after: &[RecordSet]) -> EntryDelta {
+        EntryDelta { before: before.to_vec(), after: after.to_vec() }
     }
 
     /// The changed types.
     pub fn types(&self) -> Vec<RecordType> {
         let mut types = Vec::new();
         for set in self.before.iter().chain(&self.after) {
-            if self.changes(set.rtype) && !types.contains(&set.rtype) {
+            if self.changes_type(set.rtype) && !types.contains(&set.rtype) {
                 types.push(set.rtype);
             }
         }
         types
     }
 
-    fn changes(&self, rtype: RecordType) -> bool {
-        set_of(&self.before, rtype) != set_of(&self.after, rtype)
+    fn changes_type(&self, rtype: RecordType) -> bool {
+        find_record_set(&self.before, rtype) != find_record_set(&self.after, rtype)
     }
 
     /// Whether the type had records, and all of them stay.
-    fn keeps(&self, rtype: RecordType) -> bool {
-        let Some(before) = set_of(&self.before, rtype) else { return false };
-        let Some(after) = set_of(&self.after, rtype) else { return false };
+    fn keeps_all_records(&self, rtype: RecordType) -> bool {
+        let Some(before) = find_record_set(&self.before, rtype) else { return false };
+        let Some(after) = find_record_set(&self.after, rtype) else { return false };
         before.rdata.iter().all(|record| after.rdata.binary_search(record).is_ok())
     }
 
     /// Whether the type gets a new record, and does not only add it to its records. `set` and `add` make the same operation for
     /// the first records of a type, so these replace unless the type is in `added`.
-    fn replaces(&self, rtype: RecordType, added: &[RecordType]) -> bool {
-        let Some(after) = set_of(&self.after, rtype) else { return false };
-        let Some(before) = set_of(&self.before, rtype) else { return !added.contains(&rtype) };
+    fn replaces_records(&self, rtype: RecordType, added: &[RecordType]) -> bool {
+        let Some(after) = find_record_set(&self.after, rtype) else { return false };
+        let Some(before) = find_record_set(&self.before, rtype) else { return !added.contains(&rtype) };
 
         let has_new = after.rdata.iter().any(|record| before.rdata.binary_search(record).is_err());
-        has_new && !self.keeps(rtype)
+        has_new && !self.keeps_all_records(rtype)
     }
 
     /// Whether nothing of this change is left to do: each changed type is as wanted in `present`, or after a later change of the
     /// same author, or such a change has retried it, or replaced or deleted its records. The first record of a type may be an addition, so it
     /// replaces nothing.
-    pub fn is_settled(&self, present: &[RecordSet], later: &[Delta]) -> bool {
-        let settles = |later: &Delta, rtype| {
+    pub fn is_settled(&self, present: &[RecordSet], later: &[EntryDelta]) -> bool {
+        let settles = |later: &EntryDelta, rtype| {
             later.after.is_empty() && !later.before.is_empty()
-                || set_of(&later.before, rtype).is_some() && !later.keeps(rtype)
-                || self.is_applied(rtype, &later.after)
-                || later.changes(rtype) && self.is_retried(rtype, &later.before, &later.after)
+                || find_record_set(&later.before, rtype).is_some() && !later.keeps_all_records(rtype)
+                || self.is_applied_for_type(rtype, &later.after)
+                || later.changes_type(rtype) && self.could_retry_produce(rtype, &later.before, &later.after)
         };
 
         for rtype in self.types() {
-            if !self.is_applied(rtype, present) && !later.iter().any(|later| settles(later, rtype))
+            if !self.is_applied_for_type(rtype, present) && !later.iter().any(|later| settles(later, rtype))
             {
                 return false;
             }
@@ -78,9 +78,9 @@ impl Delta {
     }
 
     /// Whether a retry on the records `before` can lead to the records `after`, as an addition or as a replacement.
-    fn is_retried(&self, rtype: RecordType, before: &[RecordSet], after: &[RecordSet]) -> bool {
+    fn could_retry_produce(&self, rtype: RecordType, before: &[RecordSet], after: &[RecordSet]) -> bool {
         let leads_there = |added: &[RecordType]| {
-            self.merged(rtype, before, added).as_ref() == set_of(after, rtype)
+            self.record_set_after_merge(rtype, before, added).as_ref() == find_record_set(after, rtype)
         };
         leads_there(&[]) || leads_there(&[rtype])
     }
@@ -88,7 +88,7 @@ impl Delta {
     /// Applies the change as its author's last word on each changed type. Only a mere addition keeps the present records.
     pub fn apply(&self, present: &mut Vec<RecordSet>) {
         for rtype in self.types() {
-            let changed = self.applied(rtype, present);
+            let changed = self.record_set_after_apply(rtype, present);
             present.retain(|set| set.rtype != rtype);
             present.extend(changed);
         }
@@ -100,26 +100,26 @@ impl Delta {
     /// `added` has the types whose first records were an addition.
     pub fn merge(&self, present: &mut Vec<RecordSet>, added: &[RecordType]) {
         for rtype in self.types() {
-            let merged = self.merged(rtype, present, added);
+            let merged = self.record_set_after_merge(rtype, present, added);
             present.retain(|set| set.rtype != rtype);
             present.extend(merged);
         }
         present.order_by_key(|set| set.rtype);
     }
 
-    fn merged(
+    fn record_set_after_merge(
         &self,
         rtype: RecordType,
         present: &[RecordSet],
         added: &[RecordType],
     ) -> Option<RecordSet> {
-        let before = set_of(&self.before, rtype);
-        let after = set_of(&self.after, rtype);
-        if self.replaces(rtype, added) {
+        let before = find_record_set(&self.before, rtype);
+        let after = find_record_set(&self.after, rtype);
+        if self.replaces_records(rtype, added) {
             return after.cloned();
         }
 
-        let present = set_of(present, rtype);
+        let present = find_record_set(present, rtype);
         let has = |set: Option<&RecordSet>, record: &Rdata| {
             set.is_some_and(|set| set.rdata.binary_search(record).is_ok())
         };
@@ -142,18 +142,18 @@ impl Delta {
     }
 
     /// Whether `present` has the change of this type already.
-    fn is_applied(&self, rtype: RecordType, present: &[RecordSet]) -> bool {
-        self.applied(rtype, present).as_ref() == set_of(present, rtype)
+    fn is_applied_for_type(&self, rtype: RecordType, present: &[RecordSet]) -> bool {
+        self.record_set_after_apply(rtype, present).as_ref() == find_record_set(present, rtype)
     }
 
-    fn applied(&self, rtype: RecordType, present: &[RecordSet]) -> Option<RecordSet> {
-        let mut after = set_of(&self.after, rtype)?.clone();
-        if self.keeps(rtype)
-            && let Some(before) = set_of(&self.before, rtype)
+    fn record_set_after_apply(&self, rtype: RecordType, present: &[RecordSet]) -> Option<RecordSet> {
+        let mut after = find_record_set(&self.after, rtype)?.clone();
+        if self.keeps_all_records(rtype)
+            && let Some(before) = find_record_set(&self.before, rtype)
         {
             // A record that was deleted in the meantime does not come back.
             after.rdata.retain(|record| before.rdata.binary_search(record).is_err());
-            if let Some(present) = set_of(present, rtype) {
+            if let Some(present) = find_record_set(present, rtype) {
                 after.rdata.extend_from_slice(&present.rdata);
             }
             after.rdata.order();

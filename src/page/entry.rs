@@ -78,8 +78,8 @@ impl Serialize for Rdata {
 
 impl<'de> Deserialize<'de> for Rdata {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Bytes;
-        impl serde::de::Visitor<'_> for Bytes {
+        struct RdataBytesVisitor;
+        impl serde::de::Visitor<'_> for RdataBytesVisitor {
             type Value = Rdata;
             fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
                 f.write_str("binary")
@@ -88,7 +88,7 @@ impl<'de> Deserialize<'de> for Rdata {
                 Ok(Rdata(bytes.into()))
             }
         }
-        deserializer.deserialize_bytes(Bytes)
+        deserializer.deserialize_bytes(RdataBytesVisitor)
     }
 }
 
@@ -124,10 +124,10 @@ impl RecordSets {
         if !sets.is_sorted_by(|a, b| a.rtype < b.rtype) {
             return Err(EntryRefusal::NotSorted);
         }
-        sets.iter().try_for_each(|set| check_set(set, owner))?;
-        check_together(&sets, owner)?;
+        sets.iter().try_for_each(|set| check_record_set(set, owner))?;
+        check_sets_compatible(&sets, owner)?;
         let sets = RecordSets(sets);
-        let bytes = entry_bytes(&sets, owner);
+        let bytes = encoded_size_bound(&sets, owner);
         if bytes > ENTRY_BYTES_MAX {
             return Err(EntryRefusal::TooLarge(bytes));
         }
@@ -179,8 +179,8 @@ impl RecordSets {
     }
 
     /// The site at this name, if it has one.
-    pub(crate) fn site(&self) -> Option<SiteRecord> {
-        data(&self.0, RecordType::SITE).find_map(SiteRecord::read)
+    pub(crate) fn site_record(&self) -> Option<SiteRecord> {
+        rdata_for_type(&self.0, RecordType::SITE).find_map(SiteRecord::from_rdata)
     }
 
     /// The page link at this name, if it has one.
@@ -265,7 +265,7 @@ impl Entry {
     }
 
     /// Whether an encoded entry is unchanged since the page was founded, without reading the rest.
-    pub(crate) fn is_origin(bytes: &[u8]) -> bool {
+    pub(crate) fn is_unchanged_since_genesis(bytes: &[u8]) -> bool {
         let version = Entry::owner_wire(bytes).and_then(|owner| bytes.get(5 + owner.len()..));
         version.and_then(|rest| rest.get(..32)) == Some(Id::ZERO.as_bytes())
     }
@@ -274,8 +274,8 @@ impl Entry {
     ///
     /// # Panics
     /// When they were not checked.
-    pub(crate) fn decode_admitted(bytes: &[u8]) -> Entry {
-        let (owner, entry) = read_admitted(bytes);
+    pub(crate) fn decode_validated(bytes: &[u8]) -> Entry {
+        let (owner, entry) = read_validated(bytes);
         Entry { owner, version: entry.version(), sets: RecordSets(copy_sets(&entry)) }
     }
 
@@ -283,8 +283,8 @@ impl Entry {
     ///
     /// # Panics
     /// When it was not checked.
-    pub(crate) fn outline(bytes: &[u8]) -> (Owner, Vec<RecordType>) {
-        let (owner, entry) = read_admitted(bytes);
+    pub(crate) fn decode_owner_and_types(bytes: &[u8]) -> (Owner, Vec<RecordType>) {
+        let (owner, entry) = read_validated(bytes);
         (owner, entry.sets().map(|set| set.rtype).collect())
     }
 }
@@ -300,7 +300,7 @@ pub(crate) fn copy_sets(entry: &EntryRef<'_>) -> Vec<RecordSet> {
     sets
 }
 
-fn read_admitted(bytes: &[u8]) -> (Owner, EntryRef<'_>) {
+fn read_validated(bytes: &[u8]) -> (Owner, EntryRef<'_>) {
     let entry = EntryRef::read(bytes).expect("admitted entries decode");
     (Owner::from_wire(entry.owner).expect("admitted entries have an owner"), entry)
 }
@@ -329,7 +329,7 @@ fn check_owner(owner: &Owner, page: &Name) -> Result<(), EntryRefusal> {
     Ok(())
 }
 
-fn check_set(set: &RecordSet, owner: &Owner) -> Result<(), EntryRefusal> {
+fn check_record_set(set: &RecordSet, owner: &Owner) -> Result<(), EntryRefusal> {
     let rtype = set.rtype;
     if !rtype.is_data() {
         return Err(EntryRefusal::NotData(rtype));
@@ -356,7 +356,7 @@ fn check_set(set: &RecordSet, owner: &Owner) -> Result<(), EntryRefusal> {
     set.rdata.iter().try_for_each(data).map_err(|refusal| EntryRefusal::Rdata { rtype, refusal })
 }
 
-fn check_together(sets: &[RecordSet], owner: &Owner) -> Result<(), EntryRefusal> {
+fn check_sets_compatible(sets: &[RecordSet], owner: &Owner) -> Result<(), EntryRefusal> {
     for set in sets {
         match set.rtype {
             RecordType::CNAME if sets.len() > 1 || set.rdata.len() > 1 => {
@@ -383,7 +383,7 @@ fn check_together(sets: &[RecordSet], owner: &Owner) -> Result<(), EntryRefusal>
 
 /// The encoded size of the entry, or an upper bound within the limit: few entries come near the
 /// limit, and only those are encoded for an exact size.
-fn entry_bytes(sets: &RecordSets, owner: &Owner) -> usize {
+fn encoded_size_bound(sets: &RecordSets, owner: &Owner) -> usize {
     let record = |rdata: &Rdata| rdata.0.len() + 5;
     let set = |set: &RecordSet| 16 + set.rdata.iter().map(record).sum::<usize>();
     let bound = sets.iter().map(set).sum::<usize>() + owner.wire().len() + 40;
@@ -394,7 +394,7 @@ fn entry_bytes(sets: &RecordSets, owner: &Owner) -> usize {
 }
 
 /// The data of the records of one type.
-pub(crate) fn data(sets: &[RecordSet], rtype: RecordType) -> impl Iterator<Item = &[u8]> {
+pub(crate) fn rdata_for_type(sets: &[RecordSet], rtype: RecordType) -> impl Iterator<Item = &[u8]> {
     let sets = sets.iter().filter(move |set| set.rtype == rtype);
     sets.flat_map(|set| set.rdata.iter().map(|data| &*data.0))
 }

@@ -17,14 +17,14 @@ use crate::{
 };
 
 /// The format that this version of djdns founds and reads.
-const FORMAT: u8 = 1;
+const FORMAT_VERSION: u8 = 1;
 
 /// Why bytes are not a genesis.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GenesisRefusal {
     #[error("invalid genesis encoding: {0}")]
     Codec(#[from] CodecRefusal),
-    #[error("the genesis has format {0}, but this version reads format {FORMAT}")]
+    #[error("the genesis has format {0}, but this version reads format {FORMAT_VERSION}")]
     Format(u8),
     #[error("invalid roster: {0}")]
     Roster(#[from] RosterRefusal),
@@ -84,7 +84,7 @@ pub enum ParameterRefusal {
     OpenOperations(u32),
     #[error("`{0}` is not a parameter: the parameters are {1}")]
     Unknown(String, String),
-    #[error("`{1}` is not a valid value for {0}: expected {expected}", expected = expected(.0))]
+    #[error("`{1}` is not a valid value for {0}: expected {expected}", expected = describe_valid_values(.0))]
     NoValue(String, String),
 }
 
@@ -202,7 +202,7 @@ impl Parameters {
 }
 
 /// The values that a user may type for a parameter.
-fn expected(name: &str) -> String {
+fn describe_valid_values(name: &str) -> String {
     match name {
         "track1_bp" | "track2_bp" => "basis points, 1 to 10000 (100 are 1 %)".to_owned(),
         "seal_interval" | "soft_ttl_max" => "seconds, or units as in 1h30m".to_owned(),
@@ -234,7 +234,7 @@ pub(crate) struct RosterEdit {
 
 impl Roster {
     /// The total power after an edit. Refuses what [`Roster::admit`] would refuse, without visiting the other rows.
-    pub(crate) fn total_after(&self, edit: RosterEdit) -> Result<u64, RosterRefusal> {
+    pub(crate) fn total_power_after(&self, edit: RosterEdit) -> Result<u64, RosterRefusal> {
         let removed = edit.removed.and_then(|key| self.power(&key));
         let added = edit.added.map(|(_, power)| power);
 
@@ -245,11 +245,11 @@ impl Roster {
         if added == Some(0) {
             return Err(RosterRefusal::NoPower);
         }
-        check_total(self.total - removed.map_or(0, u64::from) + added.map_or(0, u64::from))
+        check_total_power(self.total - removed.map_or(0, u64::from) + added.map_or(0, u64::from))
     }
 
-    pub(crate) fn edited(&self, edit: RosterEdit) -> Result<Roster, RosterRefusal> {
-        let total = self.total_after(edit)?;
+    pub(crate) fn with_edit(&self, edit: RosterEdit) -> Result<Roster, RosterRefusal> {
+        let total = self.total_power_after(edit)?;
 
         let mut rows = Vec::with_capacity(self.len() + 1);
         rows.extend(self.rows.iter().filter(|(key, _)| Some(*key) != edit.removed));
@@ -261,7 +261,7 @@ impl Roster {
     }
 
     /// The keys whose power differs in another roster, or that only one of the two rosters has. Sorted.
-    pub(crate) fn differences(&self, other: &Roster) -> Vec<PublicKey> {
+    pub(crate) fn differing_keys(&self, other: &Roster) -> Vec<PublicKey> {
         let mut keys = Vec::new();
         let mut others = other.rows.iter().peekable();
         for (key, power) in &self.rows {
@@ -293,7 +293,7 @@ impl Roster {
         }
         let admit = |(key, power): &(RawKey, u32)| Ok((PublicKey::admit(*key)?, *power));
         let rows = rows.iter().map(admit).collect::<Result<Vec<_>, KeyRefusal>>()?;
-        let total = check_total(rows.iter().map(|(_, power)| u64::from(*power)).sum())?;
+        let total = check_total_power(rows.iter().map(|(_, power)| u64::from(*power)).sum())?;
         Ok(Roster { rows, total })
     }
 
@@ -338,7 +338,7 @@ impl Roster {
     }
 }
 
-fn check_total(total: u64) -> Result<u64, RosterRefusal> {
+fn check_total_power(total: u64) -> Result<u64, RosterRefusal> {
     match total {
         0 => Err(RosterRefusal::Empty),
         total if total > TOTAL_POWER_MAX => Err(RosterRefusal::TooMuchPower(total)),
@@ -384,7 +384,7 @@ impl RawGenesis {
         let demonstration = false;
         let state_root = Id::ZERO;
         RawGenesis {
-            format: FORMAT,
+            format: FORMAT_VERSION,
             demonstration,
             name,
             roster,
@@ -402,7 +402,7 @@ impl Genesis {
     /// # Errors
     /// Any [`GenesisRefusal`].
     pub fn admit(raw: RawGenesis) -> Result<Genesis, GenesisRefusal> {
-        if raw.format != FORMAT {
+        if raw.format != FORMAT_VERSION {
             return Err(GenesisRefusal::Format(raw.format));
         }
         raw.parameters.check()?;

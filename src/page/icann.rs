@@ -9,14 +9,14 @@ use foldhash::quality::RandomState;
 
 /// Whether ICANN delegates this top-level label (lower case, without its length octet).
 pub fn is_delegated(label: &[u8]) -> bool {
-    DELEGATED.contains(label)
+    DELEGATED_TLDS.contains(label)
 }
 
-static DELEGATED: LazyLock<HashSet<&[u8], RandomState>> =
-    LazyLock::new(|| listed().map(str::as_bytes).collect());
+static DELEGATED_TLDS: LazyLock<HashSet<&[u8], RandomState>> =
+    LazyLock::new(|| delegated_tlds().map(str::as_bytes).collect());
 
 /// All delegated top-level labels, sorted.
-pub(crate) fn listed() -> impl Iterator<Item = &'static str> {
+pub(crate) fn delegated_tlds() -> impl Iterator<Item = &'static str> {
     include_str!("icann.txt").lines().filter(|line| !line.starts_with('#'))
 }
 
@@ -26,13 +26,13 @@ mod tests {
 
     #[test]
     fn the_list_is_sorted_and_has_only_labels() {
-        assert!(listed().is_sorted_by(|a, b| a < b));
+        assert!(delegated_tlds().is_sorted_by(|a, b| a < b));
         let is_label = |text: &&str| {
             let fine = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-';
             (2..=63).contains(&text.len()) && text.bytes().all(fine)
         };
-        assert!(listed().all(|text| is_label(&text)));
-        assert!(DELEGATED.len() > 1400, "{}", DELEGATED.len());
+        assert!(delegated_tlds().all(|text| is_label(&text)));
+        assert!(DELEGATED_TLDS.len() > 1400, "{}", DELEGATED_TLDS.len());
     }
 
     #[test]

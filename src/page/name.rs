@@ -78,7 +78,7 @@ impl Name {
             return Err(NameRefusal::Truncated);
         };
         check_labels(labels, NAME_BYTES_MAX - 1)?;
-        Ok(Name(lower_labels(wire)))
+        Ok(Name(lowercase_labels(wire)))
     }
 
     /// The name in a host. Escapes and wildcards are no part of a host.
@@ -160,7 +160,7 @@ impl Owner {
         if text == "@" {
             return Ok(Owner::apex());
         }
-        if text == "." || (text.ends_with('.') && !ends_escaped(text)) {
+        if text == "." || (text.ends_with('.') && !has_escaped_final_dot(text)) {
             return Name::parse(text)?.relative_to(page);
         }
         Owner::from_wire(&parse_labels(text)?).and_then(|owner| owner.at(page).map(|_| owner))
@@ -172,7 +172,7 @@ impl Owner {
     /// Any [`NameRefusal`].
     pub fn from_wire(labels: &[u8]) -> Result<Owner, NameRefusal> {
         check_labels(labels, NAME_BYTES_MAX - 1)?;
-        Ok(Owner(lower_labels(labels)))
+        Ok(Owner(lowercase_labels(labels)))
     }
 
     /// The labels in wire form, no final zero octet.
@@ -298,7 +298,7 @@ pub(super) fn unescape(bytes: &mut impl Iterator<Item = u8>) -> Result<u8, NameR
 }
 
 /// Whether the final dot of `text` is escaped, so that it belongs to a label.
-fn ends_escaped(text: &str) -> bool {
+fn has_escaped_final_dot(text: &str) -> bool {
     let before = &text.as_bytes()[..text.len() - 1];
     before.iter().rev().take_while(|byte| **byte == b'\\').count() % 2 == 1
 }
@@ -319,7 +319,7 @@ fn check_labels(labels: &[u8], max: usize) -> Result<(), NameRefusal> {
 
 /// Lowers ASCII letters. Length octets are at most 63 and so are never letters.
 #[inline]
-fn lower_labels(wire: &[u8]) -> Box<[u8]> {
+fn lowercase_labels(wire: &[u8]) -> Box<[u8]> {
     wire.to_ascii_lowercase().into()
 }
 
@@ -405,20 +405,20 @@ impl Serialize for Owner {
 
 impl<'de> Deserialize<'de> for Name {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_bytes(LowerCase(Name::from_wire, Name::wire))
+        deserializer.deserialize_bytes(LowerCaseNameVisitor(Name::from_wire, Name::wire))
     }
 }
 
 impl<'de> Deserialize<'de> for Owner {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_bytes(LowerCase(Owner::from_wire, Owner::wire))
+        deserializer.deserialize_bytes(LowerCaseNameVisitor(Owner::from_wire, Owner::wire))
     }
 }
 
 /// Reads a name from `bin`, and refuses one that is not in lower case (P1).
-struct LowerCase<T>(fn(&[u8]) -> Result<T, NameRefusal>, fn(&T) -> &[u8]);
+struct LowerCaseNameVisitor<T>(fn(&[u8]) -> Result<T, NameRefusal>, fn(&T) -> &[u8]);
 
-impl<T> de::Visitor<'_> for LowerCase<T> {
+impl<T> de::Visitor<'_> for LowerCaseNameVisitor<T> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -4,7 +4,7 @@ use super::{icann, name::Name};
 
 /// Top-level labels that belong to this machine, to local networks or to other naming systems (RFC 6761, 6762, 7686,
 /// 9476, and ICANN's reservation of `internal`).
-pub(crate) const RESERVED: [&str; 12] = [
+pub(crate) const RESERVED_TLDS: [&str; 12] = [
     "alt",
     "corp",
     "example",
@@ -24,27 +24,27 @@ pub(crate) const RESERVED: [&str; 12] = [
 pub(crate) enum OutsideUse {
     /// It is at or below a top-level domain of the public DNS.
     Public,
-    /// It is at or below a label of [`RESERVED`], or `arpa.`, which has `home.arpa.` and the reverse zones.
+    /// It is at or below a label of [`RESERVED_TLDS`], or `arpa.`, which has `home.arpa.` and the reverse zones.
     Special,
 }
 
 impl OutsideUse {
     /// `None` for the root, and for a name that only pages have.
-    pub(crate) fn of(name: &Name) -> Option<OutsideUse> {
+    pub(crate) fn for_name(name: &Name) -> Option<OutsideUse> {
         let top = name.labels().next_back()?;
-        if top == b"arpa" || RESERVED.iter().any(|label| label.as_bytes() == top) {
+        if top == b"arpa" || RESERVED_TLDS.iter().any(|label| label.as_bytes() == top) {
             return Some(OutsideUse::Special);
         }
         icann::is_delegated(top).then_some(OutsideUse::Public)
     }
 
-    /// [`OutsideUse::of`] for a name in a report.
-    pub(crate) fn of_text(name: &str) -> Option<OutsideUse> {
-        OutsideUse::of(&Name::parse(name).ok()?)
+    /// [`OutsideUse::for_name`] for a name in a report.
+    pub(crate) fn for_name_text(name: &str) -> Option<OutsideUse> {
+        OutsideUse::for_name(&Name::parse(name).ok()?)
     }
 
     /// The rest of a sentence that begins with the name.
-    pub(crate) fn fact(self) -> &'static str {
+    pub(crate) fn describe_use(self) -> &'static str {
         match self {
             OutsideUse::Public => "also exists in the public DNS",
             OutsideUse::Special => "is a special name of local networks or the public DNS",
@@ -52,7 +52,7 @@ impl OutsideUse {
     }
 
     /// The names that a page replaces.
-    pub(crate) fn names(self) -> &'static str {
+    pub(crate) fn describe_replaced_names(self) -> &'static str {
         match self {
             OutsideUse::Public => "public names",
             OutsideUse::Special => "local and public names",
@@ -63,11 +63,11 @@ impl OutsideUse {
 /// Whether djdns can make certificates for the names below a name. Without them, only `djdns open` leads to a site.
 pub(crate) fn allows_https(name: &Name) -> bool {
     let Some(top) = name.labels().next_back() else { return true };
-    OutsideUse::of(name).is_none() && str::from_utf8(top).is_ok_and(is_browser_label)
+    OutsideUse::for_name(name).is_none() && str::from_utf8(top).is_ok_and(is_tld_accepted_by_browsers)
 }
 
 /// Whether browsers accept a host name that ends in this label, which is in lower case.
-pub(crate) fn is_browser_label(label: &str) -> bool {
+pub(crate) fn is_tld_accepted_by_browsers(label: &str) -> bool {
     let is_host_character = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     let is_host_label = (1..=63).contains(&label.len())
         && label.chars().all(is_host_character)
@@ -95,15 +95,15 @@ mod tests {
     #[test]
     fn public_and_special_names_are_recognized() {
         for name in ["org", "example.org", "WWW.Example.CO.UK.", "club", "xn--p1ai"] {
-            assert_eq!(OutsideUse::of_text(name), Some(OutsideUse::Public), "{name}");
+            assert_eq!(OutsideUse::for_name_text(name), Some(OutsideUse::Public), "{name}");
         }
         let reverse = ["1.168.192.in-addr.arpa", "8.8.in-addr.arpa", "d.f.ip6.arpa"];
         for name in ["lan", "nas.lan", "home.arpa", "local", "djdns.alt"].into_iter().chain(reverse)
         {
-            assert_eq!(OutsideUse::of_text(name), Some(OutsideUse::Special), "{name}");
+            assert_eq!(OutsideUse::for_name_text(name), Some(OutsideUse::Special), "{name}");
         }
         for name in [".", "ourclub", "ff.ct", "org.ct", "lan.ourclub"] {
-            assert_eq!(OutsideUse::of_text(name), None, "{name}");
+            assert_eq!(OutsideUse::for_name_text(name), None, "{name}");
         }
     }
 }

@@ -34,10 +34,10 @@ mod write;
 
 pub(crate) use doubt::{WORD_BYTES_MAX, joining_hint};
 pub(crate) use map_names::map_names;
-use schema::Kind;
+use schema::RdataFieldKind;
 pub(crate) use tags::TagsRecord;
 pub(crate) use web::{ServiceRecord, SiteRecord};
-use words::Words;
+use words::TokenCursor;
 pub use {
     agent::AgentEntry,
     album::Album,
@@ -92,16 +92,16 @@ pub fn check(rtype: RecordType, rdata: &[u8]) -> Result<(), RdataRefusal> {
     // Released nodes accept any octets for these types, and all nodes must agree on what is valid.
     let is_newer = [RecordType::ALBUM, RecordType::SITE, RecordType::SERVICE, RecordType::TAGS]
         .contains(&rtype);
-    let Some(fields) = schema::fields(rtype).filter(|_| !is_newer) else {
+    let Some(fields) = schema::fields_for_type(rtype).filter(|_| !is_newer) else {
         return Ok(());
     };
-    let mut reader = wire::Reader::new(rdata);
+    let mut reader = wire::RdataReader::new(rdata);
     for field in fields {
         reader
-            .take(&field.kind)
+            .read_field(&field.kind)
             .map_err(|fault| RdataRefusal::Field { field: field.name, fault })?;
     }
-    match reader.rest() {
+    match reader.remaining_len() {
         0 => Ok(()),
         rest => Err(RdataRefusal::TrailingOctets(rest)),
     }
@@ -113,7 +113,7 @@ pub fn check(rtype: RecordType, rdata: &[u8]) -> Result<(), RdataRefusal> {
 /// # Errors
 /// Any [`RdataRefusal`]. A bare `;` is refused: the text after it would be lost without notice.
 pub fn parse_text(rtype: RecordType, text: &str, origin: &Name) -> Result<Vec<u8>, RdataRefusal> {
-    parse_tokens(rtype, &token::one_line(text)?, origin)
+    parse_tokens(rtype, &token::tokenize_line(text)?, origin)
 }
 
 /// Reads the data of one record from arguments that a shell has already split: an argument
@@ -144,7 +144,7 @@ pub fn tokens_of<S: AsRef<str>>(words: &[S]) -> Result<Vec<Token<'_>>, RdataRefu
     let mut tokens = Vec::new();
     for word in words.iter().map(AsRef::as_ref) {
         match word.contains('"') {
-            true => tokens.extend(token::one_line(word)?),
+            true => tokens.extend(token::tokenize_line(word)?),
             // Quotes matter for `\#` alone.
             false => tokens.push(Token { raw: word.as_bytes(), quoted: false, at: 0 }),
         }
@@ -178,24 +178,24 @@ pub fn parse_into(
     out: &mut Vec<u8>,
 ) -> Result<(), (usize, RdataRefusal)> {
     let start = out.len();
-    let mut words = Words::new(tokens);
+    let mut words = TokenCursor::new(tokens);
     let generic = tokens.first().is_some_and(|token| !token.quoted && token.raw == b"\\#");
     if generic {
-        parse::generic(&mut words, out).map_err(|refusal| (words.index(), refusal))?;
-    } else if let Some(read) = rare::read(rtype, &mut words, origin, out) {
+        parse::parse_generic_rdata(&mut words, out).map_err(|refusal| (words.error_token_index(), refusal))?;
+    } else if let Some(read) = rare::parse_rare_type(rtype, &mut words, origin, out) {
         let refuse = |fault| RdataRefusal::Field { field: "the data", fault };
-        read.map_err(|fault| (words.index(), refuse(fault)))?;
+        read.map_err(|fault| (words.error_token_index(), refuse(fault)))?;
     } else {
-        let fields = schema::fields(rtype).ok_or((0, RdataRefusal::Generic))?;
+        let fields = schema::fields_for_type(rtype).ok_or((0, RdataRefusal::Generic))?;
         for field in fields {
-            words.field(&field.kind, origin, out).map_err(|fault| {
-                (words.index(), RdataRefusal::Field { field: field.name, fault })
+            words.parse_field(&field.kind, origin, out).map_err(|fault| {
+                (words.error_token_index(), RdataRefusal::Field { field: field.name, fault })
             })?;
         }
     }
     if let Some(token) = words.peek() {
         let text = String::from_utf8_lossy(token.raw).into_owned();
-        return Err((words.consumed(), RdataRefusal::TrailingText(text)));
+        return Err((words.consumed_count(), RdataRefusal::TrailingText(text)));
     }
     check(rtype, &out[start..]).map_err(|refusal| (0, refusal))
 }
@@ -205,17 +205,17 @@ pub fn parse_into(
 /// always gives the same octets.
 pub fn write_text(rtype: RecordType, rdata: &[u8], style: Style, out: &mut String) {
     let start = out.len();
-    let fields = schema::fields(rtype).filter(|_| match style {
-        Style::GenericPrivate => is_widely_known(rtype) && !params::are_recent(rtype, rdata),
+    let fields = schema::fields_for_type(rtype).filter(|_| match style {
+        Style::GenericPrivate => is_widely_known(rtype) && !params::has_post_rfc9460_params(rtype, rdata),
         Style::Mnemonic => rtype.has_mnemonic(),
     });
     let written = fields.filter(|_| !rdata.is_empty()).and_then(|fields| {
-        let mut reader = wire::Reader::new(rdata);
+        let mut reader = wire::RdataReader::new(rdata);
         for field in fields {
-            let octets = reader.take(&field.kind).ok()?;
-            write::field(&field.kind, octets, out)?;
+            let octets = reader.read_field(&field.kind).ok()?;
+            write::write_field(&field.kind, octets, out)?;
         }
-        (reader.rest() == 0).then_some(())
+        (reader.remaining_len() == 0).then_some(())
     });
     if written.is_none() {
         out.truncate(start);
@@ -232,11 +232,11 @@ pub fn is_widely_known(rtype: RecordType) -> bool {
 
 /// The wire forms of the domain names in a record's data, in the order of its fields.
 pub fn names(rtype: RecordType, rdata: &[u8]) -> Vec<&[u8]> {
-    let mut reader = wire::Reader::new(rdata);
+    let mut reader = wire::RdataReader::new(rdata);
     let mut names = Vec::new();
-    for field in schema::fields(rtype).unwrap_or_default() {
-        match reader.take(&field.kind) {
-            Ok(octets) if matches!(field.kind, Kind::Name) => names.push(octets),
+    for field in schema::fields_for_type(rtype).unwrap_or_default() {
+        match reader.read_field(&field.kind) {
+            Ok(octets) if matches!(field.kind, RdataFieldKind::Name) => names.push(octets),
             Ok(_) => {}
             Err(_) => break,
         }
@@ -269,15 +269,15 @@ pub(crate) fn has_target(rtype: RecordType) -> bool {
 }
 
 /// The fields in a text of record data. `None` if its quotes do not match, or it begins the generic form.
-pub(crate) fn fields_of(text: &str) -> Option<Vec<Token<'_>>> {
-    let tokens = token::one_line(text).ok()?;
+pub(crate) fn tokenize_fields(text: &str) -> Option<Vec<Token<'_>>> {
+    let tokens = token::tokenize_line(text).ok()?;
     tokens.first().is_none_or(|first| first.raw != b"\\#").then_some(tokens)
 }
 
 /// Whether the field at this position of a record's data is a domain name.
 pub(crate) fn is_name_field(rtype: RecordType, position: usize) -> bool {
-    let field = schema::fields(rtype).unwrap_or_default().get(position);
-    field.is_some_and(|field| matches!(field.kind, Kind::Name))
+    let field = schema::fields_for_type(rtype).unwrap_or_default().get(position);
+    field.is_some_and(|field| matches!(field.kind, RdataFieldKind::Name))
 }
 
 /// Appends the wire form of a name in presentation form to `out`: `@` is the origin, without a
@@ -286,17 +286,17 @@ pub(crate) fn is_name_field(rtype: RecordType, position: usize) -> bool {
 /// # Errors
 /// Any [`NameRefusal`] but those about a page.
 pub fn push_name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), NameRefusal> {
-    parse::name(raw, origin, out)
+    parse::parse_domain_name(raw, origin, out)
 }
 
 /// Reads seconds, or weeks, days, hours, minutes and seconds as `1w2d3h4m5s` (as BIND does).
 pub fn seconds(text: &[u8]) -> Option<u32> {
-    parse::seconds(text)
+    parse::time_span_to_seconds(text)
 }
 
 /// Appends the presentation form of a name given in wire form; nothing if it does not parse.
 pub fn write_name(wire: &[u8], out: &mut String) {
-    text::name(wire, out);
+    text::write_name(wire, out);
 }
 
 /// Appends an owner as in zone files: relative to its page, `@` for the page itself.
@@ -306,13 +306,13 @@ pub fn write_owner(owner: &Owner, out: &mut String) {
     }
     for (i, label) in owner.labels().enumerate() {
         out.push_str(if i == 0 { "" } else { "." });
-        text::label(label, out);
+        text::write_label(label, out);
     }
 }
 
 /// `\# length hex` (RFC 3597 section 5).
 fn write_generic(rdata: &[u8], out: &mut String) {
-    text::word(out, format_args!("\\# {}", rdata.len()));
+    text::write_word(out, format_args!("\\# {}", rdata.len()));
     if !rdata.is_empty() {
         out.push(' ');
         data_encoding::HEXLOWER.encode_append(rdata, out);

@@ -129,11 +129,11 @@ impl fmt::Debug for RecordType {
 
 /// Text that is not a record type.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{word}` is not a record type: {hint}", word = .0, hint = instead(.0))]
+#[error("`{word}` is not a record type: {hint}", word = .0, hint = suggest_replacement_type(.0))]
 pub struct UnknownType(pub String);
 
 /// The type to write instead of a name that providers show in place of a type.
-fn instead(word: &str) -> &'static str {
+fn suggest_replacement_type(word: &str) -> &'static str {
     match &*word.to_ascii_uppercase() {
         "ALIAS" | "ANAME" => {
             "it is a provider feature. Write A and AAAA records, or a CNAME at a name below the page"

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    delta::set_of,
+    delta::find_record_set,
     entry::RecordSet,
     name::{Name, Owner},
     rdata,
@@ -12,18 +12,18 @@ use super::{
 
 /// A record at `source` that points to another name of its page.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Reference {
+pub struct NameReference {
     pub source: Owner,
     pub rtype: RecordType,
     pub target: Owner,
 }
 
 /// The references in the records of one name.
-pub(crate) fn references(page: &Name, source: &Owner, sets: &[RecordSet]) -> Vec<Reference> {
+pub(crate) fn find_references(page: &Name, source: &Owner, sets: &[RecordSet]) -> Vec<NameReference> {
     let mut found = Vec::new();
     for set in sets {
-        for target in targets_in(page, std::slice::from_ref(set)) {
-            let reference = Reference { source: source.clone(), rtype: set.rtype, target };
+        for target in find_targets_in_page(page, std::slice::from_ref(set)) {
+            let reference = NameReference { source: source.clone(), rtype: set.rtype, target };
             if !found.contains(&reference) {
                 found.push(reference);
             }
@@ -48,14 +48,14 @@ pub(crate) fn loses_addresses(before: &[RecordSet], after: &[RecordSet]) -> bool
 }
 
 /// The type among the records `sets` of the name `at` that hides a record at `owner`. `at` is `owner` or a name above it.
-pub(crate) fn hiding_type(
+pub(crate) fn find_occluding_type(
     at: &Owner,
     sets: &[RecordSet],
     owner: &Owner,
     rtype: RecordType,
 ) -> Option<RecordType> {
     let is_below = at != owner;
-    let has = |rtype| set_of(sets, rtype).is_some();
+    let has = |rtype| find_record_set(sets, rtype).is_some();
 
     if has(RecordType::PAGE)
         && (is_below || !matches!(rtype, RecordType::PAGE | RecordType::BEACON))
@@ -73,7 +73,7 @@ pub(crate) fn hiding_type(
 }
 
 /// The names in a page to which these records point.
-pub(crate) fn targets_in(page: &Name, sets: &[RecordSet]) -> Vec<Owner> {
+pub(crate) fn find_targets_in_page(page: &Name, sets: &[RecordSet]) -> Vec<Owner> {
     let mut targets = Vec::new();
     for set in sets {
         for data in &set.rdata {

@@ -20,16 +20,16 @@ const TEXT_TYPES: [RecordType; 5] =
 
 /// The entries of a page under its new name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Renamed {
+pub(crate) struct RenamedEntries {
     /// In the order of the given entries.
     pub entries: Vec<(Owner, RecordSets)>,
     /// What a person has to do, sorted.
-    pub leftovers: Vec<(Leftover, Owner)>,
+    pub leftovers: Vec<(OldNameDependency, Owner)>,
 }
 
 /// The part of an entry that is bound to the old name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Leftover {
+pub(crate) enum OldNameDependency {
     /// A link to a subpage or claimed name, whose genesis has its full name (P6). The link and the entries below it are dropped.
     Link,
     /// A delegation. It is kept, but its servers and its DS records know only the old name.
@@ -49,17 +49,17 @@ pub(crate) struct RenameError {
 /// Moves entries from the page `from` to the page `to`, with the names at or below `from` in their data.
 ///
 /// If both names are equal, the entries stay as they are, links included.
-pub(crate) fn rename(
+pub(crate) fn rename_entries(
     entries: Vec<(Owner, Vec<RecordSet>)>,
     from: &Name,
     to: &Name,
-) -> Result<Renamed, RenameError> {
+) -> Result<RenamedEntries, RenameError> {
     let is_renaming = from != to;
     let linked = entries.iter().filter(|(_, sets)| is_renaming && has_type(sets, RecordType::PAGE));
     let links: BTreeSet<Owner> = linked.map(|(owner, _)| owner.clone()).collect();
     let host = from.to_host();
 
-    let mut renamed = Renamed::default();
+    let mut renamed = RenamedEntries::default();
     for (owner, mut sets) in entries {
         // A link hides the entries below it. They must not appear when the link goes.
         if is_at_or_below_any(&owner, &links) {
@@ -68,13 +68,13 @@ pub(crate) fn rename(
 
         if is_renaming {
             if has_type(&sets, RecordType::NS) || has_type(&sets, RecordType::DS) {
-                renamed.leftovers.push((Leftover::Delegation, owner.clone()));
+                renamed.leftovers.push((OldNameDependency::Delegation, owner.clone()));
             }
-            if sets.iter().any(|set| has_text_with(set, &host)) {
-                renamed.leftovers.push((Leftover::Text, owner.clone()));
+            if sets.iter().any(|set| has_text_mentioning_host(set, &host)) {
+                renamed.leftovers.push((OldNameDependency::Text, owner.clone()));
             }
             for set in &mut sets {
-                rename_set(set, from, to);
+                rebase_names_in_set(set, from, to);
             }
         }
 
@@ -84,32 +84,32 @@ pub(crate) fn rename(
         }
     }
 
-    renamed.leftovers.extend(links.into_iter().map(|owner| (Leftover::Link, owner)));
+    renamed.leftovers.extend(links.into_iter().map(|owner| (OldNameDependency::Link, owner)));
     renamed.leftovers.order();
     Ok(renamed)
 }
 
 /// The name below `to` that corresponds to a name below `from`. `None` for any other name, or if the result is too long.
-pub(crate) fn rename_name(name: &Name, from: &Name, to: &Name) -> Option<Name> {
+pub(crate) fn rebase_name(name: &Name, from: &Name, to: &Name) -> Option<Name> {
     name.relative_to(from).ok()?.at(to).ok()
 }
 
-fn rename_set(set: &mut RecordSet, from: &Name, to: &Name) {
+fn rebase_names_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
     // The labels in front keep their case. A name that gets too long is refused with its entry.
     let map = |wire: &[u8]| {
         let owner = Name::from_wire(wire).ok()?.relative_to(from).ok()?;
         Some([&wire[..owner.wire().len()], to.wire()].concat())
     };
 
-    map_set(set, &map);
+    map_names_in_set(set, &map);
 }
 
 /// Replaces exactly the name `from` in the data of a record set.
-pub(crate) fn replace_name(set: &mut RecordSet, from: &Name, to: &Name) {
-    map_set(set, &|wire| wire.eq_ignore_ascii_case(from.wire()).then(|| to.wire().to_vec()));
+pub(crate) fn replace_name_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
+    map_names_in_set(set, &|wire| wire.eq_ignore_ascii_case(from.wire()).then(|| to.wire().to_vec()));
 }
 
-fn map_set(set: &mut RecordSet, map: &dyn Fn(&[u8]) -> Option<Vec<u8>>) {
+fn map_names_in_set(set: &mut RecordSet, map: &dyn Fn(&[u8]) -> Option<Vec<u8>>) {
     for data in &mut set.rdata {
         *data = Rdata(rdata::map_names(set.rtype, &data.0, map).into());
     }
@@ -127,7 +127,7 @@ fn is_at_or_below_any(owner: &Owner, tops: &BTreeSet<Owner>) -> bool {
 }
 
 /// Whether a set has text with a host name at or below `host`, as in a web or mail address.
-fn has_text_with(set: &RecordSet, host: &str) -> bool {
+fn has_text_mentioning_host(set: &RecordSet, host: &str) -> bool {
     let has_host = |data: &Rdata| {
         let text = String::from_utf8_lossy(&data.0).to_ascii_lowercase();
         text.match_indices(host).any(|(at, _)| {
@@ -164,14 +164,14 @@ mod tests {
         rows.chunk_by(|row, other| row.0 == other.0).map(entry).collect()
     }
 
-    fn plain(renamed: Renamed) -> Vec<(Owner, Vec<RecordSet>)> {
+    fn plain(renamed: RenamedEntries) -> Vec<(Owner, Vec<RecordSet>)> {
         renamed.entries.into_iter().map(|(owner, sets)| (owner, sets.into_vec())).collect()
     }
 
     #[test]
     fn names_of_the_page_move_and_other_names_stay() {
         let check = |rtype, before: &str, after: &str| {
-            let renamed = rename(entries(&[("a", rtype, before)]), &name("ff"), &name("ff.ct"));
+            let renamed = rename_entries(entries(&[("a", rtype, before)]), &name("ff"), &name("ff.ct"));
             assert_eq!(plain(renamed.unwrap()), entries(&[("a", rtype, after)]), "{before}");
         };
 
@@ -189,7 +189,7 @@ mod tests {
     #[test]
     fn records_that_become_equal_are_merged() {
         let before = [("@", RecordType::MX, "1 mail.ff."), ("@", RecordType::MX, "1 mail.ff.ct.")];
-        let renamed = rename(entries(&before), &name("ff"), &name("ff.ct")).unwrap();
+        let renamed = rename_entries(entries(&before), &name("ff"), &name("ff.ct")).unwrap();
 
         assert_eq!(plain(renamed), entries(&before[1..]));
     }
@@ -206,16 +206,16 @@ mod tests {
         ];
         let owner = |text| Owner::parse(text, &name("ff")).unwrap();
 
-        let renamed = rename(entries(&rows), &name("ff"), &name("ff.ct")).unwrap();
+        let renamed = rename_entries(entries(&rows), &name("ff"), &name("ff.ct")).unwrap();
         let leftovers = [
-            (Leftover::Link, owner("nas")),
-            (Leftover::Delegation, owner("lab")),
-            (Leftover::Text, owner("note")),
+            (OldNameDependency::Link, owner("nas")),
+            (OldNameDependency::Delegation, owner("lab")),
+            (OldNameDependency::Text, owner("note")),
         ];
         assert_eq!(renamed.leftovers, leftovers);
         assert_eq!(plain(renamed), entries(&rows[..3]));
 
-        let renewed = rename(entries(&rows), &name("ff"), &name("ff")).unwrap();
+        let renewed = rename_entries(entries(&rows), &name("ff"), &name("ff")).unwrap();
         assert!(renewed.leftovers.is_empty());
         assert_eq!(plain(renewed), entries(&rows));
     }
@@ -225,7 +225,7 @@ mod tests {
         let long = format!("{0}.{0}.{0}.{1}", "x".repeat(63), "y".repeat(56));
 
         for row in [(long.as_str(), RecordType::A, "192.0.2.1"), ("a", RecordType::CNAME, &long)] {
-            assert!(rename(entries(&[row]), &name("ff"), &name("ff.ct")).is_err());
+            assert!(rename_entries(entries(&[row]), &name("ff"), &name("ff.ct")).is_err());
         }
     }
 }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 /// An address prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Network {
+pub(crate) struct AddressPrefix {
     is_ipv6: bool,
     /// The address, in the highest bits.
     bits: u128,
@@ -12,31 +12,31 @@ pub(crate) struct Network {
 }
 
 /// RFC 1918, RFC 6598 and RFC 4193.
-const PRIVATE: [Network; 5] = [
-    Network::ipv4([10, 0], 8),
-    Network::ipv4([172, 16], 12),
-    Network::ipv4([192, 168], 16),
-    Network::ipv4([100, 64], 10),
-    Network { is_ipv6: true, bits: 0xfd << 120, length: 8 },
+const PRIVATE_PREFIXES: [AddressPrefix; 5] = [
+    AddressPrefix::ipv4([10, 0], 8),
+    AddressPrefix::ipv4([172, 16], 12),
+    AddressPrefix::ipv4([192, 168], 16),
+    AddressPrefix::ipv4([100, 64], 10),
+    AddressPrefix { is_ipv6: true, bits: 0xfd << 120, length: 8 },
 ];
-const LOOPBACK: [Network; 2] =
-    [Network::ipv4([127, 0], 8), Network { is_ipv6: true, bits: 1, length: 128 }];
+const LOOPBACK_PREFIXES: [AddressPrefix; 2] =
+    [AddressPrefix::ipv4([127, 0], 8), AddressPrefix { is_ipv6: true, bits: 1, length: 128 }];
 
-impl Network {
-    const fn ipv4(first: [u8; 2], length: u32) -> Network {
-        Network { is_ipv6: false, bits: (u16::from_be_bytes(first) as u128) << 112, length }
+impl AddressPrefix {
+    const fn ipv4(first: [u8; 2], length: u32) -> AddressPrefix {
+        AddressPrefix { is_ipv6: false, bits: (u16::from_be_bytes(first) as u128) << 112, length }
     }
 
-    pub(crate) fn new(address: IpAddr, length: u8) -> Network {
+    pub(crate) fn new(address: IpAddr, length: u8) -> AddressPrefix {
         let bits = match address {
             IpAddr::V4(address) => u128::from(address.to_bits()) << 96,
             IpAddr::V6(address) => address.to_bits(),
         };
-        Network { is_ipv6: address.is_ipv6(), bits, length: length.into() }
+        AddressPrefix { is_ipv6: address.is_ipv6(), bits, length: length.into() }
     }
 
     /// The network of a name in wire form. It ends before a label that is no part of an address, such as `0/25` (RFC 2317).
-    pub(crate) fn of_name(wire: &[u8]) -> Option<Network> {
+    pub(crate) fn from_reverse_name(wire: &[u8]) -> Option<AddressPrefix> {
         let mut rest = wire.strip_suffix(b"\x04arpa\0")?;
         let mut labels = Vec::new();
         while let Some((length, tail)) = rest.split_first() {
@@ -50,7 +50,7 @@ impl Network {
             b"ip6" => (true, 16, 4, 32),
             _ => return None,
         };
-        let mut network = Network { is_ipv6, bits: 0, length: 0 };
+        let mut network = AddressPrefix { is_ipv6, bits: 0, length: 0 };
         for label in labels.iter().rev().take(count) {
             let is_canonical = label.len() == 1 || !is_ipv6 && matches!(label, [b'1'..=b'9', ..]);
             let number =
@@ -62,7 +62,7 @@ impl Network {
         Some(network)
     }
 
-    pub(crate) fn is_within(self, networks: &[Network]) -> bool {
+    pub(crate) fn is_within(self, networks: &[AddressPrefix]) -> bool {
         networks.iter().any(|outer| {
             let shared = (outer.bits ^ self.bits).leading_zeros().min(self.length);
             outer.is_ipv6 == self.is_ipv6 && shared >= outer.length
@@ -72,11 +72,11 @@ impl Network {
 
 /// Whether a name in wire form is in a reverse zone of private addresses.
 pub(crate) fn is_private(wire: &[u8]) -> bool {
-    Network::of_name(wire).is_some_and(|network| network.is_within(&PRIVATE))
+    AddressPrefix::from_reverse_name(wire).is_some_and(|network| network.is_within(&PRIVATE_PREFIXES))
 }
 
 pub(crate) fn is_loopback(wire: &[u8]) -> bool {
-    Network::of_name(wire).is_some_and(|network| network.is_within(&LOOPBACK))
+    AddressPrefix::from_reverse_name(wire).is_some_and(|network| network.is_within(&LOOPBACK_PREFIXES))
 }
 
 #[cfg(test)]

@@ -6,16 +6,16 @@
 use std::sync::Arc;
 
 use super::{
-    Head, KEYS_AT_ONCE, Leaf, Page, RawParameters, RollRefusal, check_initial,
+    Head, KEY_HASH_BATCH_SIZE, LeafKind, Page, RawParameters, RollRefusal, check_initial_entry,
     entry::{Entry, EntryError, EntryRef},
     entry_key,
     genesis::{Genesis, ParameterRefusal, Roster, RosterRefusal},
-    initial_state, owner_key, parameters_key, parameters_leaf, participant_key, participant_leaf,
+    initial_state, owner_key, parameters_key, encode_parameters_leaf, participant_key, encode_participant_leaf,
     push_owner_key, read_leaf, read_seat,
     trie::Trie,
 };
 use crate::{
-    id::{Id, sha256::Batch},
+    id::{Id, sha256::BatchHasher},
     key::{KeyRefusal, PublicKey},
     limits::FOUNDING_ENTRIES_MAX,
 };
@@ -77,7 +77,7 @@ impl Page {
     /// # Errors
     /// Any [`LeafRefusal`].
     pub fn check_leaf(genesis: &Genesis, key: &Id, value: &[u8]) -> Result<(), LeafRefusal> {
-        read_checked(genesis, key, value, &owner_key(owner_in(value))).map(drop)
+        read_checked_leaf(genesis, key, value, &owner_key(leaf_owner(value))).map(drop)
     }
 
     /// The page as of a seal, after checking every leaf of its state.
@@ -90,7 +90,7 @@ impl Page {
         state_root: &Id,
         state: Trie,
     ) -> Result<Page, StateRefusal> {
-        Page::from_leaves(genesis, head, state_root, state, Some(&read_checked))
+        Page::from_leaves(genesis, head, state_root, state, Some(&read_checked_leaf))
     }
 
     /// The page as it was founded, from the state that its genesis names, after checking every leaf
@@ -102,7 +102,7 @@ impl Page {
         let root = genesis.raw().state_root;
         let head = Head { height: 0, seal: genesis.id(), time: genesis.raw().created };
         let founders = initial_state(&genesis, &[]).unwrap_or_default();
-        let check = |genesis: &Genesis, key: &Id, value: &[u8], owner_key: &Id| match read_checked(
+        let check = |genesis: &Genesis, key: &Id, value: &[u8], owner_key: &Id| match read_checked_leaf(
             genesis, key, value, owner_key,
         )? {
             content @ LeafContent::Entry { is_deleted: false, is_origin: true } => Ok(content),
@@ -142,7 +142,7 @@ impl Page {
 
     /// The encoded entry in a leaf; `None` for any other leaf.
     pub fn entry_of(value: &[u8]) -> Option<&[u8]> {
-        value.split_first().filter(|(tag, _)| **tag == Leaf::Entry as u8).map(|(_, entry)| entry)
+        value.split_first().filter(|(tag, _)| **tag == LeafKind::Entry as u8).map(|(_, entry)| entry)
     }
 
     /// The parts of an entry's leaf at this key: the owner in wire form, the version and the
@@ -186,7 +186,7 @@ impl Page {
         sets: &[u8],
         out: &mut Vec<u8>,
     ) -> Option<()> {
-        let head = [Leaf::Entry as u8, 0x93, 0xc4, u8::try_from(owner.len()).ok()?];
+        let head = [LeafKind::Entry as u8, 0x93, 0xc4, u8::try_from(owner.len()).ok()?];
         for part in [&head, owner, &[0xc4, 32], version.as_bytes(), sets] {
             out.extend_from_slice(part);
         }
@@ -203,7 +203,7 @@ impl Page {
         head: Head,
         state_root: &Id,
         state: Trie,
-        check: Option<Check>,
+        check: Option<LeafCheckFn>,
     ) -> Result<Page, StateRefusal> {
         let named = *state_root;
         let found = state.root();
@@ -213,7 +213,7 @@ impl Page {
         let mut rows = Vec::new();
         let mut deleted = 0;
         let mut parameters = None;
-        read_all(&genesis, &state, check, |content| match content {
+        read_all_leaves(&genesis, &state, check, |content| match content {
             LeafContent::Entry { is_deleted, .. } => deleted += usize::from(is_deleted),
             LeafContent::Participant(key, power) => rows.push((key.raw(), power)),
             LeafContent::Parameters(values) => parameters = Some(values),
@@ -237,32 +237,32 @@ impl Page {
     }
 }
 
-/// Reads and checks a leaf, with the arguments of [`read_checked`].
-type Check<'c> = &'c dyn Fn(&Genesis, &Id, &[u8], &Id) -> Result<LeafContent, LeafRefusal>;
+/// Reads and checks a leaf, with the arguments of [`read_checked_leaf`].
+type LeafCheckFn<'c> = &'c dyn Fn(&Genesis, &Id, &[u8], &Id) -> Result<LeafContent, LeafRefusal>;
 
 /// Passes the content of each leaf to `take`. For a check, the keys of the owners are hashed together.
-fn read_all(
+fn read_all_leaves(
     genesis: &Genesis,
     state: &Trie,
-    check: Option<Check>,
+    check: Option<LeafCheckFn>,
     mut take: impl FnMut(LeafContent),
 ) -> Result<(), StateRefusal> {
     let refusal = |key: &Id, why: LeafRefusal| StateRefusal::Leaf(*key, why.into());
     let mut leaves = state.iter();
     let Some(check) = check else {
         return leaves.try_for_each(|(key, value)| {
-            read(value).map(&mut take).map_err(|why| refusal(key, why))
+            read_leaf_unchecked(value).map(&mut take).map_err(|why| refusal(key, why))
         });
     };
 
-    let mut batch = Batch::default();
+    let mut batch = BatchHasher::default();
     let mut owner_keys = Vec::new();
     loop {
-        let chunk: Vec<(&Id, &[u8])> = leaves.by_ref().take(KEYS_AT_ONCE).collect();
+        let chunk: Vec<(&Id, &[u8])> = leaves.by_ref().take(KEY_HASH_BATCH_SIZE).collect();
         if chunk.is_empty() {
             return Ok(());
         }
-        chunk.iter().for_each(|(_, value)| push_owner_key(&mut batch, owner_in(value)));
+        chunk.iter().for_each(|(_, value)| push_owner_key(&mut batch, leaf_owner(value)));
         batch.finish_into(&mut owner_keys);
 
         for ((key, value), owner_key) in chunk.into_iter().zip(&owner_keys) {
@@ -272,18 +272,18 @@ fn read_all(
 }
 
 /// The owner in an entry's leaf, in wire form. Empty for any other leaf.
-fn owner_in(value: &[u8]) -> &[u8] {
+fn leaf_owner(value: &[u8]) -> &[u8] {
     Page::entry_of(value).and_then(Entry::owner_wire).unwrap_or_default()
 }
 
 /// Reads a leaf with all checks of a page. `owner_key` is the key of the [owner in it](owner_in).
-fn read_checked(
+fn read_checked_leaf(
     genesis: &Genesis,
     key: &Id,
     value: &[u8],
     owner_key: &Id,
 ) -> Result<LeafContent, LeafRefusal> {
-    let content = read(value)?;
+    let content = read_leaf_unchecked(value)?;
     let (place, bytes) = match &content {
         LeafContent::Entry { .. } if EntryRef::is_plain(&value[1..], &genesis.raw().name) => {
             (*owner_key, None)
@@ -292,19 +292,19 @@ fn read_checked(
             let entry = Entry::decode(&value[1..], &genesis.raw().name)?;
             let place = entry_key(&entry.owner);
             // An entry that no operation has written must be as the page was founded with it.
-            if *is_deleted && entry.version == Id::ZERO && check_initial(entry).is_err() {
+            if *is_deleted && entry.version == Id::ZERO && check_initial_entry(entry).is_err() {
                 return Err(LeafRefusal::EmptyEntry);
             }
             (place, None)
         }
         LeafContent::Participant(participant, _) => {
             let (_, seat) = read_seat(value).map_err(|_| LeafRefusal::Foreign)?;
-            (participant_key(participant), Some(participant_leaf(participant, &seat)))
+            (participant_key(participant), Some(encode_participant_leaf(participant, &seat)))
         }
         LeafContent::Parameters(raw) => {
             raw.values.check()?;
             let RawParameters { values, total, version } = &**raw;
-            (parameters_key(), Some(parameters_leaf(values, *total, *version)))
+            (parameters_key(), Some(encode_parameters_leaf(values, *total, *version)))
         }
     };
     if place != *key {
@@ -318,15 +318,15 @@ fn read_checked(
 }
 
 /// Reads the parts of a leaf that a page keeps in memory.
-fn read(value: &[u8]) -> Result<LeafContent, LeafRefusal> {
+fn read_leaf_unchecked(value: &[u8]) -> Result<LeafContent, LeafRefusal> {
     let foreign = |_: RollRefusal| LeafRefusal::Foreign;
     match value.split_first() {
-        Some((&tag, entry)) if tag == Leaf::Entry as u8 => {
+        Some((&tag, entry)) if tag == LeafKind::Entry as u8 => {
             let is_deleted = Entry::is_deleted(entry).ok_or(LeafRefusal::Foreign)?;
-            Ok(LeafContent::Entry { is_deleted, is_origin: Entry::is_origin(entry) })
+            Ok(LeafContent::Entry { is_deleted, is_origin: Entry::is_unchanged_since_genesis(entry) })
         }
-        Some((&tag, _)) if tag == Leaf::Parameters as u8 => {
-            let raw = read_leaf(Leaf::Parameters, value).map_err(foreign)?;
+        Some((&tag, _)) if tag == LeafKind::Parameters as u8 => {
+            let raw = read_leaf(LeafKind::Parameters, value).map_err(foreign)?;
             Ok(LeafContent::Parameters(Box::new(raw)))
         }
         _ => {
@@ -341,7 +341,7 @@ mod tests {
     use super::*;
     use crate::{
         key::SecretKey,
-        page::{Name, Owner, RawGenesis, RecordSets, Seat, leaf, record::RecordType, roster_rows},
+        page::{Name, Owner, RawGenesis, RecordSets, Seat, encode_leaf, record::RecordType, roster_rows},
     };
 
     fn page() -> Page {
@@ -384,7 +384,7 @@ mod tests {
         let page = page();
         let (owner, value) = {
             let entry = page.entries().next().unwrap();
-            (entry.owner.clone(), leaf(Leaf::Entry, &entry.encode()))
+            (entry.owner.clone(), encode_leaf(LeafKind::Entry, &entry.encode()))
         };
         let place = entry_key(&owner);
         let check =
@@ -404,14 +404,14 @@ mod tests {
         let cut = |state: &mut Trie| state.insert(place, cut.clone());
         check("cut", &cut, &is(|found| matches!(found, LeafRefusal::Entry(_))));
         let empty = Entry { owner: owner.clone(), version: Id::ZERO, sets: RecordSets::NONE };
-        let empty = |state: &mut Trie| state.insert(place, leaf(Leaf::Entry, &empty.encode()));
+        let empty = |state: &mut Trie| state.insert(place, encode_leaf(LeafKind::Entry, &empty.encode()));
         check("empty", &empty, &is(|found| *found == LeafRefusal::EmptyEntry));
         let gone = |state: &mut Trie| assert!(state.remove(&parameters_key()));
         check("no parameters", &gone, &|r| *r == StateRefusal::NoParameters);
         let key = *page.roster().iter().next().unwrap().0;
         let strong = Seat { power: 7, joined_by: None, presence: None };
         let strong =
-            |state: &mut Trie| state.insert(participant_key(&key), participant_leaf(&key, &strong));
+            |state: &mut Trie| state.insert(participant_key(&key), encode_participant_leaf(&key, &strong));
         check("sums", &strong, &|r| *r == StateRefusal::Total { named: 3, found: 9 });
         let genesis = page.shared_genesis();
         let other = Page::at_seal(genesis, page.head(), &Id::ZERO, page.state().clone());

@@ -127,10 +127,10 @@ fn progress_counts_the_entries_that_were_checked() {
 fn a_leaf_in_the_place_of_another_kind_shows_nothing() {
     let (page, _) = founded();
     let key = *page.roster().iter().next().unwrap().0;
-    let parameters = parameters_leaf(page.parameters(), 2, Id::ZERO);
+    let parameters = encode_parameters_leaf(page.parameters(), 2, Id::ZERO);
     let seat = |joined_by| Seat { power: 1, joined_by, presence: None };
-    let [founder, joined] = [None, Some(Id::ZERO)].map(|by| participant_leaf(&key, &seat(by)));
-    let as_kind = |kind: Leaf, bytes: &[u8]| leaf(kind, &bytes[1..]);
+    let [founder, joined] = [None, Some(Id::ZERO)].map(|by| encode_participant_leaf(&key, &seat(by)));
+    let as_kind = |kind: LeafKind, bytes: &[u8]| encode_leaf(kind, &bytes[1..]);
     let read = |parameters: &[u8], participant: &[u8]| {
         let at = [parameters_key(), participant_key(&key)];
         let state = Trie::from_pairs(at.into_iter().zip([parameters.into(), participant.into()]));
@@ -139,15 +139,15 @@ fn a_leaf_in_the_place_of_another_kind_shows_nothing() {
     assert_eq!(read(&parameters, &founder), None);
     assert_eq!(read(&parameters, &joined), None);
     for wrong in [
-        as_kind(Leaf::Entry, &founder),
-        as_kind(Leaf::Entry, &joined),
-        as_kind(Leaf::Joined, &founder),
-        as_kind(Leaf::Founder, &joined),
+        as_kind(LeafKind::Entry, &founder),
+        as_kind(LeafKind::Entry, &joined),
+        as_kind(LeafKind::Joined, &founder),
+        as_kind(LeafKind::Founder, &joined),
         parameters.clone(),
     ] {
         assert_eq!(read(&parameters, &wrong), Some(RollRefusal::OtherLeaf), "{wrong:02x?}");
     }
-    let wrong = as_kind(Leaf::Founder, &parameters);
+    let wrong = as_kind(LeafKind::Founder, &parameters);
     assert_eq!(read(&wrong, &founder), Some(RollRefusal::OtherLeaf));
 }
 
@@ -166,7 +166,7 @@ fn a_seat_has_at_most_one_presence() {
     let check = |presences: usize| {
         let presence = vec![Rdata([7].into()); presences];
         let seat = codec::encode(&RawFounder { key: key.raw(), power: 1, presence });
-        Page::check_leaf(page.genesis(), &participant_key(&key), &leaf(Leaf::Founder, &seat))
+        Page::check_leaf(page.genesis(), &participant_key(&key), &encode_leaf(LeafKind::Founder, &seat))
     };
     assert_eq!(check(1), Ok(()));
     assert_eq!(check(2), Err(LeafRefusal::Foreign));

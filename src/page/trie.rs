@@ -28,17 +28,17 @@ mod subtree;
 
 pub use builder::Builder;
 pub use excerpt::Excerpt;
-pub(super) use excerpt::{ExcerptNode, branch_digest, nibbles};
+pub(super) use excerpt::{ExcerptNode, branch_digest, nibbles_in_mask};
 pub use fetch::{Fetch, Fetched, WHOLE, Want};
 pub use part::{Part, Visited};
 pub use piece::{Nodes, Path, Piece, Read};
 pub use proof::{Proof, ProofRefusal};
 
-use edit::{graft, insert, remove};
+use edit::{insert_subtree, insert, remove};
 use hash::{empty_hash, leaf_hash, node_hash};
-use node::{Node, Row};
-use shape::build;
-use subtree::{Rows, Subtree};
+use node::{TrieNode, LeafKeyValue};
+use shape::build_subtree;
+use subtree::{LeafIter, Subtree};
 
 /// Nibbles of a key, and so the greatest depth of a leaf.
 pub(super) const DEPTH_MAX: usize = 64;
@@ -46,19 +46,19 @@ pub(super) const DEPTH_MAX: usize = 64;
 /// A map from 32 byte keys to bytes with a Merkle root.
 #[derive(Clone, Default)]
 pub struct Trie {
-    root: Option<Arc<Node>>,
+    root: Option<Arc<TrieNode>>,
 }
 
 /// A value that stays readable when its trie changes.
-pub struct Shared(Arc<Node>, usize);
+pub struct Shared(Arc<TrieNode>, usize);
 
 impl Shared {
     /// The value.
     pub fn value(&self) -> &[u8] {
         match &*self.0 {
-            Node::Bucket(bucket) => bucket.row(self.1).1,
+            TrieNode::Bucket(bucket) => bucket.leaf_at(self.1).1,
             // Only leaves are shared.
-            Node::Branch(_) => &[],
+            TrieNode::Branch(_) => &[],
         }
     }
 }
@@ -80,8 +80,8 @@ impl Trie {
     }
 
     /// Adds a subtree that belongs at `depth` or below. Of equal keys the new one counts.
-    fn graft(&mut self, depth: usize, node: &Arc<Node>) {
-        self.root = Some(graft(self.root.as_ref(), node, depth, 0));
+    fn insert_subtree(&mut self, depth: usize, node: &Arc<TrieNode>) {
+        self.root = Some(insert_subtree(self.root.as_ref(), node, depth, 0));
     }
 
     /// How many keys there are.
@@ -109,10 +109,10 @@ impl Trie {
         let mut node = self.root.as_ref()?;
         for depth in 0.. {
             match &**node {
-                Node::Bucket(bucket) => {
-                    return bucket.search(key).ok().map(|place| bucket.row(place).1);
+                TrieNode::Bucket(bucket) => {
+                    return bucket.binary_search_key(key).ok().map(|place| bucket.leaf_at(place).1);
                 }
-                Node::Branch(branch) => node = branch.child(nibble(key, depth))?,
+                TrieNode::Branch(branch) => node = branch.child(nibble(key, depth))?,
             }
         }
         None
@@ -122,7 +122,7 @@ impl Trie {
     pub fn insert(&mut self, key: Id, value: impl Into<Box<[u8]>>) {
         let value = value.into();
         match &mut self.root {
-            None => self.root = Some(build(&[(&key, &value)], 0)),
+            None => self.root = Some(build_subtree(&[(&key, &value)], 0)),
             Some(root) => drop(insert(root, (&key, &value), 0)),
         }
     }
@@ -138,18 +138,18 @@ impl Trie {
 
     /// All pairs, in the order of their keys.
     pub fn iter(&self) -> impl Iterator<Item = (&Id, &[u8])> {
-        Rows::of(self.root.iter().map(Subtree::Node).collect())
+        LeafIter::new(self.root.iter().map(Subtree::Node).collect())
     }
 
     /// All values, in the order of their keys.
     pub fn shared(&self) -> impl Iterator<Item = Shared> {
-        let mut later: Vec<&Arc<Node>> = self.root.iter().collect();
+        let mut later: Vec<&Arc<TrieNode>> = self.root.iter().collect();
         let buckets = std::iter::from_fn(move || {
             loop {
                 let node = later.pop()?;
                 match &**node {
-                    Node::Bucket(bucket) => return Some((node, bucket.len())),
-                    Node::Branch(branch) => later.extend(branch.children().iter().rev()),
+                    TrieNode::Bucket(bucket) => return Some((node, bucket.len())),
+                    TrieNode::Branch(branch) => later.extend(branch.children().iter().rev()),
                 }
             }
         });
@@ -158,13 +158,13 @@ impl Trie {
 
     /// All pairs after this key, in the order of their keys; all pairs for `None`.
     pub fn after(&self, key: Option<&Id>) -> impl Iterator<Item = (&Id, &[u8])> {
-        Rows::of(self.root.as_ref().map_or_else(Vec::new, |root| after(root, key)))
+        LeafIter::new(self.root.as_ref().map_or_else(Vec::new, |root| subtrees_after_key(root, key)))
     }
 
     /// Reports every key on which two tries differ, descending only where hashes differ.
     pub fn diff<'a>(&'a self, right: &'a Trie, report: &mut dyn FnMut(Difference<'a>)) {
         let root = |trie: &'a Trie| trie.root.as_ref().map(Subtree::Node);
-        diff(root(self), root(right), 0, report);
+        diff_subtrees(root(self), root(right), 0, report);
     }
 
     /// A proof that `key` has its value, or has none, under [`Trie::root`].
@@ -172,34 +172,34 @@ impl Trie {
         let mut steps = Vec::new();
         let mut next = self.root.as_ref().map(Subtree::Node);
         while let Some(tree) = next
-            && tree.leaf().is_none()
+            && tree.single_leaf().is_none()
         {
             let depth = steps.len();
             let nibble = nibble(key, steps.len());
-            let (others, siblings) = tree.others(nibble, depth);
-            steps.push(proof::Step { others, siblings });
+            let (others, siblings) = tree.sibling_hashes(nibble, depth);
+            steps.push(proof::ProofStep { others, siblings });
             next = tree.child(nibble, depth);
         }
-        let end = next.and_then(Subtree::leaf).map(|(key, value)| (*key, Id::hash(&[value])));
+        let end = next.and_then(Subtree::single_leaf).map(|(key, value)| (*key, Id::hash(&[value])));
         Proof::new(steps, end)
     }
 }
 
 /// The subtrees that contain all keys after this one, in reverse order.
-fn after<'n>(root: &'n Arc<Node>, key: Option<&Id>) -> Vec<Subtree<'n>> {
+fn subtrees_after_key<'n>(root: &'n Arc<TrieNode>, key: Option<&Id>) -> Vec<Subtree<'n>> {
     let Some(key) = key else { return vec![Subtree::Node(root)] };
     let mut later = Vec::new();
     let mut next = Some(root);
     for depth in 0.. {
         match next.map(|node| &**node) {
-            Some(Node::Branch(branch)) => {
+            Some(TrieNode::Branch(branch)) => {
                 let nibble = nibble(key, depth);
-                let before = branch.place(nibble) + usize::from(branch.has(nibble));
+                let before = branch.child_index(nibble) + usize::from(branch.has_child(nibble));
                 later.extend(branch.children()[before..].iter().rev().map(Subtree::Node));
                 next = branch.child(nibble);
             }
-            Some(Node::Bucket(bucket)) => {
-                let from = bucket.search(key).map_or_else(|place| place, |place| place + 1);
+            Some(TrieNode::Bucket(bucket)) => {
+                let from = bucket.binary_search_key(key).map_or_else(|place| place, |place| place + 1);
                 later.push(Subtree::Part(bucket, from, bucket.len()));
                 break;
             }
@@ -215,7 +215,7 @@ fn nibble(key: &Id, depth: usize) -> usize {
     usize::from(if depth.is_multiple_of(2) { byte >> 4 } else { byte & 15 })
 }
 
-fn diff<'a>(
+fn diff_subtrees<'a>(
     left: Option<Subtree<'a>>,
     right: Option<Subtree<'a>>,
     depth: usize,
@@ -226,23 +226,23 @@ fn diff<'a>(
     {
         return;
     }
-    let is_small = |tree: Option<Subtree>| tree.is_none_or(|tree| tree.size().fits());
+    let is_small = |tree: Option<Subtree>| tree.is_none_or(|tree| tree.size().fits_in_bucket());
     if is_small(left) && is_small(right) || left.is_none() || right.is_none() {
-        return diff_rows(left, right, report);
+        return diff_leaves(left, right, report);
     }
     for n in 0..16 {
         let below = |tree: Option<Subtree<'a>>| tree?.child(n, depth);
-        diff(below(left), below(right), depth + 1, report);
+        diff_subtrees(below(left), below(right), depth + 1, report);
     }
 }
 
 /// Compares two subtrees leaf by leaf.
-fn diff_rows<'a>(
+fn diff_leaves<'a>(
     left: Option<Subtree<'a>>,
     right: Option<Subtree<'a>>,
     report: &mut dyn FnMut(Difference<'a>),
 ) {
-    let rows = |tree: Option<Subtree<'a>>| Rows::of(tree.into_iter().collect()).peekable();
+    let rows = |tree: Option<Subtree<'a>>| LeafIter::new(tree.into_iter().collect()).peekable();
     let mut left = rows(left);
     let mut right = rows(right);
     loop {
@@ -251,7 +251,7 @@ fn diff_rows<'a>(
             (Some((key, _)), None) | (None, Some((key, _))) => key,
             (None, None) => return,
         };
-        let value = |row: Option<Row<'a>>| row.map(|(_, value)| value);
+        let value = |row: Option<LeafKeyValue<'a>>| row.map(|(_, value)| value);
         let found = (left.next_if(|row| row.0 == key), right.next_if(|row| row.0 == key));
         let left = value(found.0);
         let right = value(found.1);

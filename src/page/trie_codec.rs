@@ -16,7 +16,7 @@ use std::ops::Range;
 
 use super::push_owner_key;
 use crate::{
-    id::{Id, sha256::Batch},
+    id::{Id, sha256::BatchHasher},
     limits::ENTRY_BYTES_MAX,
     page::{
         Page,
@@ -40,65 +40,65 @@ pub enum PartsRefusal {
     TooLarge(usize),
 }
 
-const HIDDEN: u8 = 0;
-const BRANCH: u8 = 1;
-const LEAF: u8 = 2;
-const ORIGIN: u8 = 3;
-const ENTRY: u8 = 4;
+const TAG_HIDDEN: u8 = 0;
+const TAG_BRANCH: u8 = 1;
+const TAG_LEAF: u8 = 2;
+const TAG_ORIGIN_ENTRY: u8 = 3;
+const TAG_ENTRY: u8 = 4;
 
 /// Bytes that each node counts in addition to its value.
-const NODE_BYTES: usize = 36;
+const NODE_OVERHEAD_BYTES: usize = 36;
 
 /// Uncompressed bytes that a reader decodes ahead, to hash their keys together (choice: several hundred names).
-const AHEAD_BYTES: usize = 64 * 1024;
+const READ_AHEAD_BYTES: usize = 64 * 1024;
 
 /// The last leaf, to which the next one is compared.
 #[derive(Default)]
-struct Last {
+struct PreviousLeaf {
     owner: Vec<u8>,
     sets: Vec<u8>,
 }
 
 /// Encodes a part.
 pub fn write(piece: &Piece) -> Vec<u8> {
-    let mut writer = Writer::default();
-    piece.parts().iter().for_each(|part| writer.node(part.visited()));
+    let mut writer = TrieEncoder::default();
+    piece.parts().iter().for_each(|part| writer.write_node(part.visited()));
     writer.out
 }
 
 /// Encodes [`Trie::piece`], or nothing if the path leads to no node.
 pub fn write_piece(trie: &Trie, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
-    Writer::default().piece(trie, path, bytes_max)
+    TrieEncoder::default().encode_piece(trie, path, bytes_max)
 }
 
 /// [`write_piece`] of a page's state. Its keys were checked when the page was built, so they are not hashed again.
 pub(crate) fn write_state_piece(page: &Page, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
-    Writer { has_checked_keys: true, ..Writer::default() }.piece(page.state(), path, bytes_max)
+    TrieEncoder { has_checked_keys: true, ..TrieEncoder::default() }.encode_piece(page.state(), path, bytes_max)
 }
 
 #[derive(Default)]
-struct Writer {
+struct TrieEncoder {
     out: Vec<u8>,
-    last: Last,
+    last: PreviousLeaf,
     /// Whether the key of every entry is known to be the hash of its owner.
     has_checked_keys: bool,
 }
 
-impl Writer {
-    fn piece(mut self, trie: &Trie, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
-        let is_there = trie.visit_piece(path, bytes_max, &mut |node| self.node(node));
+impl TrieEncoder {
+    fn encode_piece(mut self, trie: &Trie, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
+        let is_there = trie.visit_piece(path, bytes_max, &mut |node| self.write_node(node));
         is_there.then_some(self.out)
     }
 
-    fn node(&mut self, node: Visited) {
-        let Writer { out, last, has_checked_keys } = self;
+    fn write_node(&mut self, node: Visited) {
+        let TrieEncoder { out, last, has_checked_keys } = self;
         match node {
             Visited::Hidden(hash) => {
-                out.push(HIDDEN);
+                out.push(TAG_HIDDEN);
                 out.extend(hash.as_bytes());
             }
             Visited::Branch(mask) => {
-                out.push(BRANCH);
+                out.push(TAG_BRANCH);
                 out.extend(mask.to_be_bytes());
             }
             Visited::Leaf(key, value) => write_leaf(key, value, *has_checked_keys, last, out),
@@ -106,27 +106,27 @@ impl Writer {
     }
 }
 
-fn write_leaf(key: &Id, value: &[u8], is_key_checked: bool, last: &mut Last, out: &mut Vec<u8>) {
+fn write_leaf(key: &Id, value: &[u8], is_key_checked: bool, last: &mut PreviousLeaf, out: &mut Vec<u8>) {
     let parts =
         if is_key_checked { Page::split_entry(value) } else { Page::entry_parts(key, value) };
     let Some((owner, version, sets)) = parts else {
-        out.push(LEAF);
+        out.push(TAG_LEAF);
         out.extend(key.as_bytes());
         write_length(value.len(), out);
         return out.extend(value);
     };
     match version == Id::ZERO {
-        true => out.push(ORIGIN),
+        true => out.push(TAG_ORIGIN_ENTRY),
         false => {
-            out.push(ENTRY);
+            out.push(TAG_ENTRY);
             out.extend(version.as_bytes());
         }
     }
-    write_since(&mut last.owner, owner, out);
-    write_since(&mut last.sets, sets, out);
+    write_delta_from_previous(&mut last.owner, owner, out);
+    write_delta_from_previous(&mut last.sets, sets, out);
 }
 
-fn write_since(last: &mut Vec<u8>, next: &[u8], out: &mut Vec<u8>) {
+fn write_delta_from_previous(last: &mut Vec<u8>, next: &[u8], out: &mut Vec<u8>) {
     let equal = last.iter().zip(next).take_while(|(a, b)| a == b).count();
     write_length(equal, out);
     write_length(next.len() - equal, out);
@@ -187,9 +187,9 @@ pub struct PartReader<'b> {
     bytes_max: usize,
     /// Uncompressed bytes so far.
     shown: usize,
-    last: Last,
+    last: PreviousLeaf,
     /// Nodes that were decoded ahead, and how many of them were returned.
-    nodes: Vec<Decoded>,
+    nodes: Vec<DecodedNode>,
     returned: usize,
     /// The values of the leaves among these nodes.
     values: Vec<u8>,
@@ -201,7 +201,7 @@ pub struct PartReader<'b> {
 }
 
 /// A node that was decoded ahead. A range is the place of its value.
-enum Decoded {
+enum DecodedNode {
     Inner(Visited<'static>),
     Leaf(Id, Range<usize>),
     /// A leaf whose key is the hash of its owner.
@@ -223,7 +223,7 @@ impl<'b> PartReader<'b> {
             rest: bytes,
             bytes_max,
             shown: 0,
-            last: Last::default(),
+            last: PreviousLeaf::default(),
             nodes: Vec::new(),
             returned: 0,
             values: Vec::new(),
@@ -243,9 +243,9 @@ impl<'b> PartReader<'b> {
 
         self.returned += 1;
         Ok(Some(match node {
-            Decoded::Inner(node) => *node,
-            Decoded::Leaf(key, value) => Visited::Leaf(key, &self.values[value.start..value.end]),
-            Decoded::Entry(value) => {
+            DecodedNode::Inner(node) => *node,
+            DecodedNode::Leaf(key, value) => Visited::Leaf(key, &self.values[value.start..value.end]),
+            DecodedNode::Entry(value) => {
                 self.returned_keys += 1;
                 let key = &self.keys[self.returned_keys - 1];
                 Visited::Leaf(key, &self.values[value.start..value.end])
@@ -260,13 +260,13 @@ impl<'b> PartReader<'b> {
         self.returned = 0;
         self.returned_keys = 0;
 
-        let mut batch = Batch::default();
-        let end = self.shown.saturating_add(AHEAD_BYTES);
+        let mut batch = BatchHasher::default();
+        let end = self.shown.saturating_add(READ_AHEAD_BYTES);
         while self.shown < end
             && let [kind, rest @ ..] = self.rest
         {
             self.rest = rest;
-            match self.decode(*kind, &mut batch) {
+            match self.decode_node(*kind, &mut batch) {
                 Ok(node) => self.nodes.push(node),
                 Err(refusal) => {
                     self.refusal = Some(refusal);
@@ -278,41 +278,41 @@ impl<'b> PartReader<'b> {
     }
 
     /// Reads a node of this kind. The key of an entry is added to `keys`.
-    fn decode(&mut self, kind: u8, keys: &mut Batch) -> Result<Decoded, PartsRefusal> {
+    fn decode_node(&mut self, kind: u8, keys: &mut BatchHasher) -> Result<DecodedNode, PartsRefusal> {
         let PartReader { rest, last, values, .. } = self;
         let start = values.len();
         let node = match kind {
-            HIDDEN => Decoded::Inner(Visited::Hidden(read_id(rest)?)),
-            BRANCH => {
-                let mask = take(rest, 2)?;
-                Decoded::Inner(Visited::Branch(u16::from_be_bytes([mask[0], mask[1]])))
+            TAG_HIDDEN => DecodedNode::Inner(Visited::Hidden(read_id(rest)?)),
+            TAG_BRANCH => {
+                let mask = take_bytes(rest, 2)?;
+                DecodedNode::Inner(Visited::Branch(u16::from_be_bytes([mask[0], mask[1]])))
             }
-            LEAF => {
+            TAG_LEAF => {
                 let key = read_id(rest)?;
                 let length = read_length(rest)?;
-                let value = take(rest, length)?;
+                let value = take_bytes(rest, length)?;
                 if Page::entry_parts(&key, value).is_some() {
                     return Err(PartsRefusal::SecondSpelling);
                 }
                 values.extend_from_slice(value);
-                Decoded::Leaf(key, start..values.len())
+                DecodedNode::Leaf(key, start..values.len())
             }
-            ORIGIN | ENTRY => {
-                let version = if kind == ENTRY { read_id(rest)? } else { Id::ZERO };
-                if kind == ENTRY && version == Id::ZERO {
+            TAG_ORIGIN_ENTRY | TAG_ENTRY => {
+                let version = if kind == TAG_ENTRY { read_id(rest)? } else { Id::ZERO };
+                if kind == TAG_ENTRY && version == Id::ZERO {
                     return Err(PartsRefusal::SecondSpelling);
                 }
-                read_since(&mut last.owner, rest)?;
-                read_since(&mut last.sets, rest)?;
+                read_delta_from_previous(&mut last.owner, rest)?;
+                read_delta_from_previous(&mut last.sets, rest)?;
                 let written = Page::write_entry_value(&last.owner, &version, &last.sets, values);
                 written.ok_or(PartsRefusal::Length)?;
                 push_owner_key(keys, &last.owner);
-                Decoded::Entry(start..values.len())
+                DecodedNode::Entry(start..values.len())
             }
             kind => return Err(PartsRefusal::UnknownKind(kind)),
         };
 
-        self.shown += NODE_BYTES + self.values.len() - start;
+        self.shown += NODE_OVERHEAD_BYTES + self.values.len() - start;
         if self.shown > self.bytes_max {
             return Err(PartsRefusal::TooLarge(self.bytes_max));
         }
@@ -320,10 +320,10 @@ impl<'b> PartReader<'b> {
     }
 }
 
-fn read_since(last: &mut Vec<u8>, rest: &mut &[u8]) -> Result<(), PartsRefusal> {
+fn read_delta_from_previous(last: &mut Vec<u8>, rest: &mut &[u8]) -> Result<(), PartsRefusal> {
     let equal = read_length(rest)?;
     let length = read_length(rest)?;
-    let new = take(rest, length)?;
+    let new = take_bytes(rest, length)?;
     if equal > last.len() || equal + length > ENTRY_BYTES_MAX {
         return Err(PartsRefusal::Length);
     }
@@ -339,7 +339,7 @@ fn read_since(last: &mut Vec<u8>, rest: &mut &[u8]) -> Result<(), PartsRefusal> 
 pub(crate) fn read_length(rest: &mut &[u8]) -> Result<usize, PartsRefusal> {
     let mut length = 0;
     for at in 0..4 {
-        let octet = take(rest, 1)?[0];
+        let octet = take_bytes(rest, 1)?[0];
         length |= usize::from(octet & 0x7f) << (7 * at);
         match octet {
             0 if at > 0 => return Err(PartsRefusal::Length),
@@ -351,11 +351,11 @@ pub(crate) fn read_length(rest: &mut &[u8]) -> Result<usize, PartsRefusal> {
 }
 
 pub(super) fn read_id(rest: &mut &[u8]) -> Result<Id, PartsRefusal> {
-    let octets = take(rest, 32)?;
+    let octets = take_bytes(rest, 32)?;
     octets.try_into().map(Id::from_bytes).map_err(|_| PartsRefusal::Truncated)
 }
 
-pub(crate) fn take<'b>(rest: &mut &'b [u8], count: usize) -> Result<&'b [u8], PartsRefusal> {
+pub(crate) fn take_bytes<'b>(rest: &mut &'b [u8], count: usize) -> Result<&'b [u8], PartsRefusal> {
     let (taken, after) = rest.split_at_checked(count).ok_or(PartsRefusal::Truncated)?;
     *rest = after;
     Ok(taken)

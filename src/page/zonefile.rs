@@ -24,7 +24,7 @@ mod records;
 mod write;
 
 pub use foreign::{Neighbours, refused_alone, server, servers_of};
-pub(crate) use order::compare as canonical;
+pub(crate) use order::compare_owners as canonical;
 pub(crate) use write::is_export;
 pub use write::{Writer, write};
 
@@ -127,16 +127,16 @@ pub fn read(
     progress: &mut dyn FnMut(usize),
 ) -> Result<ZoneContents, ZoneError> {
     let mut entries = Vec::new();
-    let rest = read_encoded(text, page, progress, &mut |entry| entries.push(decoded(entry)))?;
+    let rest = read_encoded(text, page, progress, &mut |entry| entries.push(decode_entry(entry)))?;
     Ok(ZoneContents { entries, ..rest })
 }
 
 /// Receives each entry of a zone file, encoded as an initial entry of a page (P9).
-pub(crate) type Each<'e> = &'e mut dyn FnMut(&[u8]);
+pub(crate) type EntryCallback<'e> = &'e mut dyn FnMut(&[u8]);
 
 /// The owner and the record sets of an entry from [`read_encoded`].
-pub(crate) fn decoded(entry: &[u8]) -> (Owner, RecordSets) {
-    let Entry { owner, sets, .. } = Entry::decode_admitted(entry);
+pub(crate) fn decode_entry(entry: &[u8]) -> (Owner, RecordSets) {
+    let Entry { owner, sets, .. } = Entry::decode_validated(entry);
     (owner, sets)
 }
 
@@ -145,7 +145,7 @@ pub(crate) fn read_encoded(
     text: &[u8],
     page: &Name,
     progress: &mut dyn FnMut(usize),
-    each: Each,
+    each: EntryCallback,
 ) -> Result<ZoneContents, ZoneError> {
     let text = text_file::decode(text).map_err(|fault| ZoneError {
         line: 1,
@@ -153,38 +153,38 @@ pub(crate) fn read_encoded(
         fault: ZoneFault::Encoding(fault),
     })?;
     read_contents(&text, page, progress, each).map_err(|(at, fault)| {
-        let (line, column) = position(&text, at);
+        let (line, column) = line_and_column(&text, at);
         ZoneError { line, column, fault }
     })
 }
 
 /// Whether the buffers that [`read`] reserves for a text can be allocated.
 pub(crate) fn fits_in_memory(text: &[u8]) -> bool {
-    records::Records::for_text(text).is_some()
+    records::RecordCollector::try_reserve_for_text(text).is_some()
 }
 
 /// A fault, with the offset of its first byte.
-type Located = (usize, ZoneFault);
+type FaultAtOffset = (usize, ZoneFault);
 
 /// Bytes between two calls of `progress`.
-const PROGRESS_BYTES: usize = 1 << 20;
+const PROGRESS_INTERVAL_BYTES: usize = 1 << 20;
 
 fn read_contents(
     text: &[u8],
     page: &Name,
     progress: &mut dyn FnMut(usize),
-    each: Each,
-) -> Result<ZoneContents, Located> {
+    each: EntryCallback,
+) -> Result<ZoneContents, FaultAtOffset> {
     if u32::try_from(text.len()).is_err() {
         return Err((0, ZoneFault::TooLarge));
     }
     let mut tokens = Tokens::new(text);
-    let mut reader = read::Reader::new(page, text);
+    let mut reader = read::ZoneFileParser::new(page, text);
     let mut line = Vec::new();
     let mut reported = 0;
     loop {
         line.clear();
-        reader.marked = tokens.skip(foreign::MARK.as_bytes());
+        reader.marked = tokens.skip(foreign::COMMENTED_RECORD_PREFIX.as_bytes());
         let blank = tokens.at_blank();
         let last = loop {
             match tokens.step() {
@@ -205,9 +205,9 @@ fn read_contents(
         if let Some(end) = line.last() {
             let end = end.at + end.raw.len();
             reader.is_cut = text.get(end) == Some(&b';');
-            reader.line(&line, blank)?;
+            reader.process_line(&line, blank)?;
         }
-        if last || tokens.at() - reported >= PROGRESS_BYTES {
+        if last || tokens.at() - reported >= PROGRESS_INTERVAL_BYTES {
             reported = tokens.at();
             progress(reported);
         }
@@ -218,15 +218,15 @@ fn read_contents(
 }
 
 /// Line and column, from 1, of the byte at `at`.
-fn position(text: &[u8], at: usize) -> (usize, usize) {
+fn line_and_column(text: &[u8], at: usize) -> (usize, usize) {
     let before = &text[..at.min(text.len())];
     let start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
     let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-    (line, 1 + before[start..].utf8_chunks().map(characters).sum::<usize>())
+    (line, 1 + before[start..].utf8_chunks().map(count_characters).sum::<usize>())
 }
 
 /// Counts an invalid sequence as one character.
-fn characters(chunk: std::str::Utf8Chunk<'_>) -> usize {
+fn count_characters(chunk: std::str::Utf8Chunk<'_>) -> usize {
     chunk.valid().chars().count() + usize::from(!chunk.invalid().is_empty())
 }
 
@@ -347,12 +347,12 @@ mod tests {
 
     #[test]
     fn progress_is_reported_periodically() {
-        let text = "; nothing but a comment\n".repeat(3 * PROGRESS_BYTES / 24);
+        let text = "; nothing but a comment\n".repeat(3 * PROGRESS_INTERVAL_BYTES / 24);
         let mut reported = Vec::new();
         read(text.as_bytes(), &Name::root(), &mut |bytes| reported.push(bytes)).unwrap();
         assert_eq!(reported.len(), 3, "{reported:?}");
         assert!(
-            reported[0] >= PROGRESS_BYTES && reported[1] - reported[0] >= PROGRESS_BYTES,
+            reported[0] >= PROGRESS_INTERVAL_BYTES && reported[1] - reported[0] >= PROGRESS_INTERVAL_BYTES,
             "{reported:?}"
         );
     }

@@ -111,7 +111,7 @@ impl Shared {
         let source = network.source_towards(address);
         let is_likely = is_global(&address)
             || source != network.source_towards(ANY_PUBLIC)
-            || reverse_name::Network::new(address.ip(), 128).is_within(&local_networks());
+            || reverse_name::AddressPrefix::new(address.ip(), 128).is_within(&local_networks());
         is_likely && !self.dht.is_findable()
             || lock(&self.call_pauses).take(address, is_likely, clock::tick())
     }

@@ -27,7 +27,7 @@ use crate::{
     api::error::peer::PeerError,
     clock,
     content::{
-        claims::{self, Claim, Claims},
+        claims::{self, FileClaim, ClaimsResponse},
         fetch::{Ask, Fetch, Outcome},
         message::{Holding, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
         pieces::Pieces,
@@ -40,7 +40,7 @@ use crate::{
     limits::*,
     page::{codec, entry::Rdata, rdata::Track},
     runtime::spawn_blocking,
-    store::content::{ContentStore, Damaged, Partial, Pin},
+    store::content::{ContentStore, DamagedContent, Partial, Pin},
     time::{Tick, millis},
 };
 
@@ -225,9 +225,9 @@ impl Shared {
             let store = shared.node.content().map_err(|failure| failure.message)?;
             let is_resumed = store.unfinished(&fetching.track.content).is_some();
             let space = (!is_resumed)
-                .then(|| shared.node.make_space(tree.size(), fetching.pin.displaces()));
+                .then(|| shared.node.make_space(tree.size(), fetching.pin.evictable_priority()));
             let _space = space.transpose().map_err(|error| error.to_string())?;
-            let partial = store.fetch_as(&fetching.track.content, tree, fetching.pin);
+            let partial = store.start_fetch_with_pin(&fetching.track.content, tree, fetching.pin);
             partial.map_err(|error| error.to_string())
         });
         let partial = opened.await.map_err(|error| error.to_string())??;
@@ -472,14 +472,14 @@ impl Shared {
         })
     }
 
-    fn own_claims(&self, files: &InventoryOf) -> Claims {
+    fn own_claims(&self, files: &InventoryOf) -> ClaimsResponse {
         let offer = Features::content_offer(&self.node, &files.page);
-        let stored = self.node.content().map(ContentStore::claims).unwrap_or_default();
-        let stored = offer.with_declined(stored);
+        let stored = self.node.content().map(ContentStore::claims_for_peers).unwrap_or_default();
+        let stored = offer.add_declined_claims(stored);
 
         let (heads, _) = files.roots.0.as_chunks::<8>();
-        let claim = |head: &[u8; 8]| stored.get(head).copied().unwrap_or(Claim::Absent) as u8;
-        Claims {
+        let claim = |head: &[u8; 8]| stored.get(head).copied().unwrap_or(FileClaim::Absent) as u8;
+        ClaimsResponse {
             copies: u32::try_from(offer.copies).unwrap_or(u32::MAX),
             room: offer.room.min(CONTENT_BYTES_MAX),
             claims: Rdata(heads.iter().map(claim).collect()),
@@ -489,7 +489,7 @@ impl Shared {
     /// A keeper before 0.7 names a page, and counts every file of the response as a copy. So it is not told of caches.
     fn inventory(&self, files: &InventoryOf) -> Inventory {
         let offer = Features::content_offer(&self.node, &files.page);
-        let stored = self.node.content().map(ContentStore::claims).unwrap_or_default();
+        let stored = self.node.content().map(ContentStore::claims_for_peers).unwrap_or_default();
 
         let (heads, _) = files.roots.0.as_chunks::<8>();
         let mut held = Pieces::none(heads.len() as u32);
@@ -521,10 +521,10 @@ impl Shared {
         if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, clock::ticks()) {
             return PieceAnswer::Later(wait);
         }
-        let whole = match self.node.content().map(|store| store.checked_pieces(&root, piece, count))
+        let whole = match self.node.content().map(|store| store.read_verified_pieces(&root, piece, count))
         {
             Ok(Ok(bytes)) => bytes,
-            Ok(Err(Damaged)) => {
+            Ok(Err(DamagedContent)) => {
                 // The check of the copies fetches the damaged pieces again.
                 self.transfers.copies.notify_one();
                 None

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     api::problem::PeerProblem,
-    beacon::{Beacon, hints::Hints},
+    beacon::{Beacon, hints::ConnectionHints},
     clock,
     discovery::dht::{Dht, Key, Priority, doorbell},
     id::Id,
@@ -310,7 +310,7 @@ impl Shared {
                 let Some(dht) = self.dht.joined() else { continue };
                 let signer = callee.key.unwrap_or_else(|| signer_at(address).public());
                 let item = dht.get(&signer, INTRODUCERS_SALT).await.unwrap_or_default();
-                self.meet_through(&Hints::decode(&item).introducers, callee).await;
+                self.meet_through(&ConnectionHints::decode(&item).introducers, callee).await;
                 sleep(lookup_pause).await;
             }
         };
@@ -338,7 +338,7 @@ impl Shared {
 
         let item = dht.get(&key, INTRODUCERS_SALT).await?;
         self.meet_through(
-            &Hints::decode(&item).introducers,
+            &ConnectionHints::decode(&item).introducers,
             &Callee { addresses: Vec::new(), key: Some(key) },
         )
         .await;
@@ -377,7 +377,7 @@ impl Shared {
         let shared = self.clone();
         let introducers = spawn_blocking(move || shared.introducer_addresses()).await;
         let introducers = introducers.map_err(|error| error.to_string())?;
-        let value = Hints { introducers, ..Hints::default() }.encode();
+        let value = ConnectionHints { introducers, ..ConnectionHints::default() }.encode();
         let by_address = reachability.address.and_then(public_v4).map(signer_at);
         for signer in [&self.node.key].into_iter().chain(&by_address) {
             dht.put(signer, INTRODUCERS_SALT, &value, clock::now(), Priority::Routine).await?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::Shared;
 use crate::{
     beacon::web_address::WebAddress,
-    content::claims::Offer,
+    content::claims::StorageOffer,
     governance::Governance,
     id::Id,
     key::PublicKey,
@@ -40,5 +40,5 @@ pub(crate) trait PeerHooks {
     fn read_piece(node: &Node, root: Id, size: u32) -> Option<Vec<u8>>;
 
     /// What the node offers to keep of a page's content.
-    fn content_offer(node: &Node, page: &Id) -> Offer;
+    fn content_offer(node: &Node, page: &Id) -> StorageOffer;
 }

@@ -2,7 +2,7 @@
 
 use super::{Peers, doorbell::Callee};
 use crate::{
-    beacon::{Beacon, Invitation, hints::Hints, ticket::Ticket},
+    beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket},
     clock,
     id::Id,
     limits::{INTRODUCERS_PATIENCE, INVITATION_PATIENCE, JOIN_LOOKED_EVERY, MEETINGS_MAX},
@@ -13,7 +13,7 @@ use crate::{
 
 impl Peers {
     /// The hints for an invitation. Waits a few seconds for the public address if the node is just entering the DHT.
-    pub(crate) fn invitation_hints(&self, page: &Id) -> Hints {
+    pub(crate) fn invitation_hints(&self, page: &Id) -> ConnectionHints {
         let shared = &self.shared;
         let is_reachable = || shared.reachability().is_reachable == Some(true);
         // Introducers are found a moment after the DHT is joined, if there are any.
@@ -25,9 +25,9 @@ impl Peers {
         }
         let introducers = if is_reachable() { Vec::new() } else { shared.introducer_addresses() };
         // Even a reachable node may be behind another router when the invitation is used.
-        let issue = || Ticket::issue(&shared.node.key, page, Timestamp(clock::now()));
+        let issue = || InvitationTicket::issue(&shared.node.key, page, Timestamp(clock::now()));
         let ticket = shared.dht.is_usable().then(issue);
-        Hints { introducers, dht_nodes: shared.dht_nodes_to_hand_on(), ticket }
+        ConnectionHints { introducers, dht_nodes: shared.dht_nodes_to_hand_on(), ticket }
     }
 
     /// Polls the doorbell more often for a while, because an invitation was handed out.
@@ -37,7 +37,7 @@ impl Peers {
     }
 
     /// Begins to meet the node that invited, in the background. False: the DHT cannot help with that.
-    pub(crate) fn accept_invitation(&self, invitation: &Invitation, hints: Hints) -> bool {
+    pub(crate) fn accept_invitation(&self, invitation: &Invitation, hints: ConnectionHints) -> bool {
         let shared = self.shared.clone();
         let beacon = invitation.beacon.clone().filter(|beacon| beacon.key() != shared.node.key());
         let inviter = beacon.as_ref().map(Beacon::key);

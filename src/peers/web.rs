@@ -14,7 +14,7 @@ use tokio::task::AbortHandle;
 use super::{Peers, Shared, hooks::PeerHooks as _};
 use crate::{
     api::{problem::PeerProblem, report::peers::Connected, request::Failure},
-    beacon::{web_address::WebAddress, web_addresses_of},
+    beacon::{web_address::WebAddress, find_web_addresses},
     config::streams::{OwnAddress, StreamSettings},
     governance::Governance,
     hooks::Features,
@@ -135,7 +135,7 @@ impl Peers {
     /// The address for an invitation, if possible of a node that has the page.
     pub(crate) fn web_address_for(&self, page: &Governance) -> Option<WebAddress> {
         if let Some(address) =
-            own_address(&self.shared).or_else(|| web_addresses_of(page).into_iter().next())
+            own_address(&self.shared).or_else(|| find_web_addresses(page).into_iter().next())
         {
             return Some(address);
         }

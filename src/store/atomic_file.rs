@@ -6,7 +6,7 @@
 use std::{io::ErrorKind, path::Path};
 
 use super::disk::{Access, Disk};
-use super::report::{StoreError, failed};
+use super::report::{StoreError, io_error_context};
 use crate::id::Id;
 
 /// The first bytes of a file, which identify its kind.
@@ -23,7 +23,7 @@ pub(crate) const NEW_SUFFIX: &str = ".new";
 /// # Errors
 /// A disk error.
 pub(crate) fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option<Vec<u8>>, StoreError> {
-    let io = failed("read", path);
+    let io = io_error_context("read", path);
     let file = disk.open(path, Access::Read).map_err(&io)?;
     let length = file.length().map_err(&io)?;
     if length > crate::limits::ATOMIC_FILE_BYTES_MAX {
@@ -32,7 +32,7 @@ pub(crate) fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option
     let mut bytes = vec![0; length as usize];
     let count = file.read_at(0, &mut bytes).map_err(&io)?;
     bytes.truncate(count);
-    Ok(content(&bytes, magic).map(<[u8]>::to_vec))
+    Ok(verify_and_strip_header(&bytes, magic).map(<[u8]>::to_vec))
 }
 
 /// Replaces the content durably.
@@ -46,7 +46,7 @@ pub(crate) fn write(
     magic: &Magic,
     content: &[u8],
 ) -> Result<(), StoreError> {
-    replace(disk, &dir.join(name), &framed(magic, content))
+    replace(disk, &dir.join(name), &add_header(magic, content))
 }
 
 /// Replaces all bytes of a file durably.
@@ -56,31 +56,31 @@ pub(crate) fn write(
 pub(crate) fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), StoreError> {
     let dir = path.parent().unwrap_or(path);
     let new = path.with_added_extension(&NEW_SUFFIX[1..]);
-    let file = disk.open(&new, Access::Create).map_err(failed("create", &new))?;
+    let file = disk.open(&new, Access::Create).map_err(io_error_context("create", &new))?;
     let written = file.write_at(0, bytes).and_then(|()| file.sync());
     drop(file);
     if let Err(error) = written {
         // Frees the space on a full disk. Leftovers are removed at the next opening.
         let _ = disk.remove(&new);
-        return Err(failed("write to", &new)(error));
+        return Err(io_error_context("write to", &new)(error));
     }
-    disk.rename(&new, path).map_err(failed("replace", path))?;
-    disk.sync_dir(dir).map_err(failed("sync", dir))
+    disk.rename(&new, path).map_err(io_error_context("replace", path))?;
+    disk.sync_dir(dir).map_err(io_error_context("sync", dir))
 }
 
 /// Removes a file if it exists. The removal is not synced.
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn remove_if_there(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
-    if disk.exists(path).map_err(failed("look for", path))? {
-        disk.remove(path).map_err(failed("remove", path))?;
+pub(crate) fn remove_if_exists(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
+    if disk.exists(path).map_err(io_error_context("look for", path))? {
+        disk.remove(path).map_err(io_error_context("remove", path))?;
     }
     Ok(())
 }
 
 /// The result of removing what an interrupted change left. A file that is in use can stay until the next opening.
-pub(crate) fn unless_busy(removal: Result<(), StoreError>) -> Result<(), StoreError> {
+pub(crate) fn ignore_busy_error(removal: Result<(), StoreError>) -> Result<(), StoreError> {
     match removal {
         Err(error) if is_busy(&error) => Ok(()),
         removal => removal,
@@ -93,12 +93,12 @@ pub(crate) fn is_busy(error: &StoreError) -> bool {
 }
 
 /// The bytes of a file with this content.
-pub(crate) fn framed(magic: &Magic, content: &[u8]) -> Vec<u8> {
+pub(crate) fn add_header(magic: &Magic, content: &[u8]) -> Vec<u8> {
     [&magic[..], Id::hash(&[content]).as_bytes(), content].concat()
 }
 
 /// The content in the bytes of a file. `None` if they are damaged.
-pub(crate) fn content<'b>(bytes: &'b [u8], magic: &Magic) -> Option<&'b [u8]> {
+pub(crate) fn verify_and_strip_header<'b>(bytes: &'b [u8], magic: &Magic) -> Option<&'b [u8]> {
     let rest = bytes.strip_prefix(magic)?;
     let (digest, content) = rest.split_first_chunk::<32>()?;
     (Id::hash(&[content]).as_bytes() == digest).then_some(content)

@@ -19,14 +19,14 @@ use std::{
 };
 
 use super::{
-    INDEX, LOCK, LOG, PAGES, Progress, Store,
+    INDEX_DIR, LOCK_FILE, LOG_FILE, PAGES_DIR, Progress, Store,
     disk::{RealDisk, sync_dir},
-    files::{self, Declared, FileHooks, Saved},
+    files::{self, FileSpec, FileHooks, BackupPolicy},
     hooks::StoreHooks,
-    lock::{Lock, LockError},
-    page_files::HEARD,
-    page_of,
-    report::{StoreError, failed},
+    lock::{DataDirLock, LockError},
+    page_files::LAST_SEEN_FILE,
+    parse_page_id,
+    report::{StoreError, io_error_context},
 };
 use crate::{
     hooks::Features,
@@ -36,25 +36,25 @@ use crate::{
 };
 
 /// The directory of sites in a data directory, and the list of versions in it.
-pub(crate) const SITES: &str = "sites";
-pub(crate) const VERSIONS: &str = "versions";
+pub(crate) const SITES_DIR: &str = "sites";
+pub(crate) const SITE_VERSIONS_FILE: &str = "versions";
 
 /// The content of the file `behind` after a restore.
-pub(crate) const BEHIND_ON_ALL: &[u8] = b"all";
+pub(crate) const ALL_PAGES_BEHIND_CONTENT: &[u8] = b"all";
 
-const PART: &str = "restore.part";
-const WHOLE: &str = "restore.whole";
-const REPLACED: &str = "restore.old";
-const VOTES: &str = "votes";
-const CONTENT: &str = "content";
-const NODE_KEY: &str = files::NODE_KEY.name;
+const PARTIAL_RESTORE_DIR: &str = "restore.part";
+const COMPLETE_RESTORE_DIR: &str = "restore.whole";
+const REPLACED_DATA_DIR: &str = "restore.old";
+const VOTES_DIR: &str = "votes";
+const CONTENT_DIR: &str = "content";
+const NODE_KEY_FILE: &str = files::NODE_KEY.name;
 
 /// The files that the first start of a node makes, and the files that it fills by itself.
-const NEW: [&str; 6] = ["anchors", "asked", "peers", "met", "dht", NODE_KEY];
+const FIRST_START_FILES: [&str; 6] = ["anchors", "asked", "peers", "met", "dht", NODE_KEY_FILE];
 
 /// The files at the top of a data directory that these backups have.
-fn saved_names(saved: Saved) -> impl Iterator<Item = &'static str> {
-    let saved = Declared::all().filter(move |file| file.saved == saved);
+fn backed_up_file_names(saved: BackupPolicy) -> impl Iterator<Item = &'static str> {
+    let saved = FileSpec::all().filter(move |file| file.saved == saved);
     saved.map(|file| file.name).filter(|name| !name.contains('/'))
 }
 
@@ -84,25 +84,25 @@ pub struct SavedFile {
 impl SavedFile {
     /// The file with this name in a backup. `None` if a data directory has no such file.
     pub fn named(name: &str) -> Option<SavedFile> {
-        let is_page = |name: &str| page_of(name).is_some();
+        let is_page = |name: &str| parse_page_id(name).is_some();
         let mut path = PathBuf::from(name);
         let part = match name.split('/').collect::<Vec<_>>()[..] {
-            [NODE_KEY] => Part::Node,
-            [name] if saved_names(Saved::Always).any(|known| known == name) => Part::Settings,
-            [name] if saved_names(Saved::WithKeys).any(|known| known == name) => Part::Secret,
-            [SITES, VERSIONS] => Part::Settings,
-            [SITES, folder, part] if is_page(part) && part.get(..2) == Some(folder) => {
+            [NODE_KEY_FILE] => Part::Node,
+            [name] if backed_up_file_names(BackupPolicy::Always).any(|known| known == name) => Part::Settings,
+            [name] if backed_up_file_names(BackupPolicy::WithKeys).any(|known| known == name) => Part::Secret,
+            [SITES_DIR, SITE_VERSIONS_FILE] => Part::Settings,
+            [SITES_DIR, folder, part] if is_page(part) && part.get(..2) == Some(folder) => {
                 Part::Settings
             }
-            [PAGES, page, LOG] => Part::Log(page_of(page)?),
-            [PAGES, page, HEARD] if is_page(page) => Part::Settings,
-            [PAGES, page, "inbox" | "outbox", letter] if is_page(page) && is_page(letter) => {
+            [PAGES_DIR, page, LOG_FILE] => Part::Log(parse_page_id(page)?),
+            [PAGES_DIR, page, LAST_SEEN_FILE] if is_page(page) => Part::Settings,
+            [PAGES_DIR, page, "inbox" | "outbox", letter] if is_page(page) && is_page(letter) => {
                 Part::Petition
             }
-            [VOTES, page] if is_page(page) => Part::Node,
+            [VOTES_DIR, page] if is_page(page) => Part::Node,
             // One name of this length does not fit into the archive.
-            [VOTES, page, key] if is_page(page) && is_page(key) => {
-                path = Path::new(VOTES).join(format!("{page}-{key}"));
+            [VOTES_DIR, page, key] if is_page(page) && is_page(key) => {
+                path = Path::new(VOTES_DIR).join(format!("{page}-{key}"));
                 Part::Node
             }
             _ => return None,
@@ -118,33 +118,33 @@ impl SavedFile {
 /// # Errors
 /// The path that cannot be read, and the system's error.
 pub fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
-    Ok(expected(dir)?.into_iter().filter(|file| dir.join(&file.path).exists()).collect())
+    Ok(list_expected_files(dir)?.into_iter().filter(|file| dir.join(&file.path).exists()).collect())
 }
 
 /// [`files()`], with those that do not exist.
-fn expected(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
-    let mut found: Vec<String> = saved_names(Saved::Always).map(str::to_owned).collect();
-    for page in names(&dir.join(PAGES))?.into_iter().filter(|name| page_of(name).is_some()) {
-        found.push(format!("{PAGES}/{page}/{LOG}"));
+fn list_expected_files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
+    let mut found: Vec<String> = backed_up_file_names(BackupPolicy::Always).map(str::to_owned).collect();
+    for page in list_sorted_names(&dir.join(PAGES_DIR))?.into_iter().filter(|name| parse_page_id(name).is_some()) {
+        found.push(format!("{PAGES_DIR}/{page}/{LOG_FILE}"));
         // A restored folder without a log would be a damaged page.
-        if dir.join(PAGES).join(&page).join(LOG).exists() {
-            found.push(format!("{PAGES}/{page}/{HEARD}"));
+        if dir.join(PAGES_DIR).join(&page).join(LOG_FILE).exists() {
+            found.push(format!("{PAGES_DIR}/{page}/{LAST_SEEN_FILE}"));
         }
         for tray in ["inbox", "outbox"] {
-            let letters = names(&dir.join(PAGES).join(&page).join(tray))?;
-            found.extend(letters.iter().map(|letter| format!("{PAGES}/{page}/{tray}/{letter}")));
+            let letters = list_sorted_names(&dir.join(PAGES_DIR).join(&page).join(tray))?;
+            found.extend(letters.iter().map(|letter| format!("{PAGES_DIR}/{page}/{tray}/{letter}")));
         }
     }
     found.extend(Features::backup_paths(dir));
-    found.extend(saved_names(Saved::WithKeys).map(str::to_owned));
-    found.push(NODE_KEY.to_owned());
-    let votes = names(&dir.join(VOTES))?;
-    found.extend(votes.iter().map(|vote| format!("{VOTES}/{}", vote.replace('-', "/"))));
+    found.extend(backed_up_file_names(BackupPolicy::WithKeys).map(str::to_owned));
+    found.push(NODE_KEY_FILE.to_owned());
+    let votes = list_sorted_names(&dir.join(VOTES_DIR))?;
+    found.extend(votes.iter().map(|vote| format!("{VOTES_DIR}/{}", vote.replace('-', "/"))));
     Ok(found.iter().filter_map(|name| SavedFile::named(name)).collect())
 }
 
 /// The names in a directory, sorted; none if it does not exist.
-fn names(dir: &Path) -> Result<Vec<String>, (PathBuf, io::Error)> {
+fn list_sorted_names(dir: &Path) -> Result<Vec<String>, (PathBuf, io::Error)> {
     let listed = match fs::read_dir(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         listed => listed.and_then(|entries| {
@@ -168,7 +168,7 @@ pub struct Restoring {
     /// Whether it replaces pages.
     replaces: bool,
     /// `None` only while the restore is dropped.
-    lock: Option<Lock>,
+    lock: Option<DataDirLock>,
 }
 
 /// Why a data directory cannot take a backup.
@@ -200,23 +200,23 @@ impl Restoring {
     ) -> Result<Restoring, RestoreError> {
         let is_new = !dir.exists();
         make_dir(dir)?;
-        let path = dir.join(LOCK);
-        let lock = match Lock::take(&path, "djdns restore") {
+        let path = dir.join(LOCK_FILE);
+        let lock = match DataDirLock::acquire(&path, "djdns restore") {
             Ok(lock) => lock,
             Err(LockError::Held(holder)) => {
                 return Err(StoreError::Locked { dir: dir.to_owned(), holder }.into());
             }
-            Err(LockError::Io(error)) => return Err(failed("lock", &path)(error).into()),
+            Err(LockError::Io(error)) => return Err(io_error_context("lock", &path)(error).into()),
         };
-        let whole = dir.join(WHOLE);
-        if whole.exists() && !dir.join(PAGES).exists() {
+        let whole = dir.join(COMPLETE_RESTORE_DIR);
+        if whole.exists() && !dir.join(PAGES_DIR).exists() {
             // Everything in this directory came out of the other one.
-            for name in top_names() {
+            for name in top_level_names() {
                 remove(&dir.join(name))?;
             }
         }
-        [whole, dir.join(PART), dir.join(REPLACED)].iter().try_for_each(|left| remove(left))?;
-        let found = top_names().find(|name| dir.join(name).exists());
+        [whole, dir.join(PARTIAL_RESTORE_DIR), dir.join(REPLACED_DATA_DIR)].iter().try_for_each(|left| remove(left))?;
+        let found = top_level_names().find(|name| dir.join(name).exists());
         let mut replaces = false;
         if let Some(found) = found {
             replaces = has_only_pages(dir)?
@@ -227,23 +227,23 @@ impl Restoring {
         }
         let dir = dir.to_owned();
         let restoring = Restoring { dir, is_new, is_finished: false, replaces, lock: Some(lock) };
-        make_dir(&restoring.part().join(PAGES))?;
+        make_dir(&restoring.part().join(PAGES_DIR))?;
         Ok(restoring)
     }
 
     /// The directory that takes the files until all are there.
     pub fn part(&self) -> PathBuf {
-        self.dir.join(PART)
+        self.dir.join(PARTIAL_RESTORE_DIR)
     }
 
     /// Removes the pages that are replaced, with what belongs to them.
-    fn clear(&self) -> Result<(), StoreError> {
-        let pages = self.dir.join(PAGES);
-        let replaced = self.dir.join(REPLACED);
+    fn remove_replaced_pages(&self) -> Result<(), StoreError> {
+        let pages = self.dir.join(PAGES_DIR);
+        let replaced = self.dir.join(REPLACED_DATA_DIR);
         // In one step: with only some of its pages the directory would count as used.
-        file_system::rename(&pages, &replaced).map_err(failed("rename", &pages))?;
-        let others = NEW.into_iter().filter(|name| *name != NODE_KEY);
-        let others = others.chain([INDEX, files::INVENTORY.name]);
+        file_system::rename(&pages, &replaced).map_err(io_error_context("rename", &pages))?;
+        let others = FIRST_START_FILES.into_iter().filter(|name| *name != NODE_KEY_FILE);
+        let others = others.chain([INDEX_DIR, files::INVENTORY.name]);
         others.map(|name| self.dir.join(name)).try_for_each(|path| remove(&path))?;
         remove(&replaced)
     }
@@ -256,7 +256,7 @@ impl Restoring {
         let path = self.part().join(&file.path);
         make_dir(path.parent().unwrap_or(&self.dir))?;
         let created = permissions::create_private(&path);
-        Ok(Restored { file: created.map_err(failed("create", &path))?, path })
+        Ok(Restored { file: created.map_err(io_error_context("create", &path))?, path })
     }
 
     /// Indexes all pages, and moves all files to their places, durably.
@@ -265,29 +265,29 @@ impl Restoring {
     /// A disk error. Another restore can then start again.
     pub fn finish(mut self, progress: &mut dyn FnMut(Progress)) -> Result<(), StoreError> {
         let part = self.part();
-        let whole = self.dir.join(WHOLE);
+        let whole = self.dir.join(COMPLETE_RESTORE_DIR);
         // The next opening reports damaged pages. A missing index is expected here.
         let (store, _) = Store::open(Arc::new(RealDisk), &part, "djdns restore", progress)?;
-        mark_restored(&store, part.join(NODE_KEY).exists())?;
+        mark_restored(&store, part.join(NODE_KEY_FILE).exists())?;
         drop(store);
-        file_system::sync_tree(&part).map_err(failed("sync", &part))?;
-        file_system::rename(&part, &whole).map_err(failed("rename", &part))?;
+        file_system::sync_tree(&part).map_err(io_error_context("sync", &part))?;
+        file_system::rename(&part, &whole).map_err(io_error_context("rename", &part))?;
         self.is_finished = true;
-        sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
+        sync_dir(&self.dir).map_err(io_error_context("sync", &self.dir))?;
         if self.replaces {
-            self.clear()?;
+            self.remove_replaced_pages()?;
         }
-        for name in top_names().filter(|name| whole.join(name).exists()) {
+        for name in top_level_names().filter(|name| whole.join(name).exists()) {
             let from = whole.join(name);
             let to = self.dir.join(name);
             if self.replaces && from.is_dir() {
                 // It is empty or holds cached parts of sites. Windows replaces not even an empty directory.
                 remove(&to)?;
             }
-            file_system::rename(&from, &to).map_err(failed("rename", &from))?;
+            file_system::rename(&from, &to).map_err(io_error_context("rename", &from))?;
         }
         remove(&whole)?;
-        sync_dir(&self.dir).map_err(failed("sync", &self.dir))
+        sync_dir(&self.dir).map_err(io_error_context("sync", &self.dir))
     }
 }
 
@@ -299,7 +299,7 @@ impl Drop for Restoring {
         // The next restore removes what is left.
         let _ = remove(&self.part());
         if self.is_new {
-            let _ = fs::remove_file(self.dir.join(LOCK));
+            let _ = fs::remove_file(self.dir.join(LOCK_FILE));
             // Windows may keep the name until the file is closed.
             drop(self.lock.take());
             let _ = fs::remove_dir(&self.dir);
@@ -309,7 +309,7 @@ impl Drop for Restoring {
 
 /// Tells the next start that the old node may have sealed, and that its key may have voted, since the backup (S5).
 pub(crate) fn mark_restored(store: &Store, has_node_key: bool) -> Result<(), StoreError> {
-    store.save(files::BEHIND, BEHIND_ON_ALL)?;
+    store.save(files::BEHIND, ALL_PAGES_BEHIND_CONTENT)?;
     if has_node_key {
         store.save(files::RECALL, &[])?;
     }
@@ -328,34 +328,34 @@ impl Restored {
     /// # Errors
     /// A disk error.
     pub fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
-        self.file.write_all(bytes).map_err(failed("write to", &self.path))
+        self.file.write_all(bytes).map_err(io_error_context("write to", &self.path))
     }
 }
 
 /// The names that a data directory with data may have at its top. A restore moves `pages` last: they make it count as used.
-fn top_names() -> impl Iterator<Item = &'static str> {
-    let saved = [Saved::Always, Saved::WithKeys, Saved::SameNode].into_iter().flat_map(saved_names);
-    saved.chain([VOTES, files::RECALL.name, files::BEHIND.name, CONTENT, SITES, INDEX, PAGES])
+fn top_level_names() -> impl Iterator<Item = &'static str> {
+    let saved = [BackupPolicy::Always, BackupPolicy::WithKeys, BackupPolicy::SameNode].into_iter().flat_map(backed_up_file_names);
+    saved.chain([VOTES_DIR, files::RECALL.name, files::BEHIND.name, CONTENT_DIR, SITES_DIR, INDEX_DIR, PAGES_DIR])
 }
 
 /// Whether a data directory has pages, and nothing else but what each new one has.
 fn has_only_pages(dir: &Path) -> Result<bool, StoreError> {
-    let found = files(dir).map_err(|(path, error)| failed("read", &path)(error))?;
+    let found = files(dir).map_err(|(path, error)| io_error_context("read", &path)(error))?;
     let is_initial =
-        |file: &SavedFile| matches!(file.part, Part::Log(_)) || NEW.contains(&file.name.as_str());
+        |file: &SavedFile| matches!(file.part, Part::Log(_)) || FIRST_START_FILES.contains(&file.name.as_str());
     // A list of sites that were only visited is no data of the user.
     let is_initial =
-        |file: &SavedFile| is_initial(file) || file.name == Features::SITE_VERSIONS.name;
-    Ok(dir.join(PAGES).exists() && !dir.join(CONTENT).exists() && found.iter().all(is_initial))
+        |file: &SavedFile| is_initial(file) || file.name == Features::SITE_VERSIONS_FILE.name;
+    Ok(dir.join(PAGES_DIR).exists() && !dir.join(CONTENT_DIR).exists() && found.iter().all(is_initial))
 }
 
 fn make_dir(dir: &Path) -> Result<(), StoreError> {
-    permissions::create_private_dirs(dir).map_err(failed("create", dir))
+    permissions::create_private_dirs(dir).map_err(io_error_context("create", dir))
 }
 
 fn remove(path: &Path) -> Result<(), StoreError> {
     match file_system::remove(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed("remove", path)(error)),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(io_error_context("remove", path)(error)),
         _ => Ok(()),
     }
 }
@@ -365,18 +365,18 @@ fn remove(path: &Path) -> Result<(), StoreError> {
 /// # Errors
 /// A disk error.
 pub fn hand_over(dir: &Path) -> Result<(), StoreError> {
-    let owner = permissions::owner(&fs::metadata(dir).map_err(failed("read", dir))?);
+    let owner = permissions::owner(&fs::metadata(dir).map_err(io_error_context("read", dir))?);
     let mut open = vec![dir.to_owned()];
     while let Some(path) = open.pop() {
-        let found = fs::symlink_metadata(&path).map_err(failed("read", &path))?;
+        let found = fs::symlink_metadata(&path).map_err(io_error_context("read", &path))?;
         if permissions::owner(&found) != owner {
-            permissions::set_owner(&path, owner).map_err(failed("change the owner of", &path))?;
+            permissions::set_owner(&path, owner).map_err(io_error_context("change the owner of", &path))?;
         }
         if found.is_dir() {
             let entries = fs::read_dir(&path).and_then(|entries| {
                 entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<PathBuf>>>()
             });
-            open.extend(entries.map_err(failed("list", &path))?);
+            open.extend(entries.map_err(io_error_context("list", &path))?);
         }
     }
     Ok(())
@@ -460,7 +460,7 @@ mod tests {
         drop(restoring.create(&SavedFile::named(&log(2)).unwrap()).unwrap());
         restoring.finish(&mut |_| {}).unwrap();
         assert_eq!(names(), [&*log(2), "node.key"]);
-        assert!(!data.join(REPLACED).exists());
+        assert!(!data.join(REPLACED_DATA_DIR).exists());
         for own in ["wishes", "player-password", &format!("votes/{}", id(1))] {
             fs::create_dir_all(data.join(own).parent().unwrap()).unwrap();
             fs::write(data.join(own), "").unwrap();
@@ -474,7 +474,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         drop(Store::open(Arc::new(RealDisk), dir.path(), "a test", &mut |_| {}).unwrap());
         for name in [".DS_Store", "._log", "desktop.ini"] {
-            fs::write(dir.path().join(PAGES).join(name), "").unwrap();
+            fs::write(dir.path().join(PAGES_DIR).join(name), "").unwrap();
         }
         assert_eq!(files(dir.path()).unwrap(), []);
         let opened = Store::open(Arc::new(RealDisk), dir.path(), "a test", &mut |_| {});
@@ -484,7 +484,7 @@ mod tests {
     #[test]
     fn a_restore_replaces_cached_parts_of_sites() {
         let dir = tempfile::tempdir().unwrap();
-        for folder in [PAGES, VOTES, "sites/ab"] {
+        for folder in [PAGES_DIR, VOTES_DIR, "sites/ab"] {
             fs::create_dir_all(dir.path().join(folder)).unwrap();
         }
         let restoring = Restoring::begin_over(dir.path(), |_| true).unwrap();
@@ -509,14 +509,14 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let data = dir.path().join("data");
         // Killed while it reads.
-        fs::create_dir_all(data.join(PART)).unwrap();
-        fs::write(data.join(PART).join("wishes"), "old").unwrap();
+        fs::create_dir_all(data.join(PARTIAL_RESTORE_DIR)).unwrap();
+        fs::write(data.join(PARTIAL_RESTORE_DIR).join("wishes"), "old").unwrap();
         // Killed while it moves.
-        fs::create_dir_all(data.join(WHOLE).join(PAGES)).unwrap();
+        fs::create_dir_all(data.join(COMPLETE_RESTORE_DIR).join(PAGES_DIR)).unwrap();
         fs::write(data.join("node.key"), "old").unwrap();
         restored(&data, &["anchors"]).finish(&mut |_| {}).unwrap();
         let found = files(&data).unwrap();
         assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), ["anchors"]);
-        assert!(!data.join(PART).exists() && !data.join(WHOLE).exists());
+        assert!(!data.join(PARTIAL_RESTORE_DIR).exists() && !data.join(COMPLETE_RESTORE_DIR).exists());
     }
 }

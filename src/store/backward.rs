@@ -3,13 +3,13 @@
 //! Frames have no pointer to their predecessor. But no record can contain a valid frame header (see
 //! [`super::frame`]), so a search finds the beginning of a frame from any offset.
 
-use super::{Cursor, Record, Store, StoreError, read_records, scan::CHUNK_POINT};
+use super::{Cursor, Record, Store, StoreError, read_records, scan::POINT_READ_BYTES};
 use crate::id::Id;
 
 impl Store {
     /// The records that were appended together with a named record. `None` unless the index finds that record.
-    pub(crate) fn change_with(&self, page: &Id, id: &Id) -> Option<Vec<Record>> {
-        let spots = self.indexed(|index| index.find(id))?;
+    pub(crate) fn read_change_containing(&self, page: &Id, id: &Id) -> Option<Vec<Record>> {
+        let spots = self.query_index(|index| index.find(id))?;
         let (_, spot) = spots.into_iter().find(|(of, _)| of == page)?;
         let (records, _) = self.read_change(page, Cursor::at(spot.offset)).ok()??;
         records.iter().any(|record| record.id == *id).then_some(records)
@@ -20,7 +20,7 @@ impl Store {
     /// # Errors
     /// As for [`Store::read`].
     pub(crate) fn log_id(&self, page: &Id) -> Result<u64, StoreError> {
-        let [a, b, c, d, e, f, g, h, ..] = self.scan(page, CHUNK_POINT)?.place().digest;
+        let [a, b, c, d, e, f, g, h, ..] = self.open_scan(page, POINT_READ_BYTES)?.position().digest;
         Ok(u64::from_be_bytes([a, b, c, d, e, f, g, h]))
     }
 
@@ -36,18 +36,18 @@ impl Store {
         bytes: u64,
         visit: &mut dyn FnMut(Record),
     ) -> Result<Cursor, StoreError> {
-        let mut scan = self.scan(page, CHUNK_POINT)?;
-        let first = scan.place().offset;
-        scan.limit(end.0.max(first))?;
+        let mut scan = self.open_scan(page, POINT_READ_BYTES)?;
+        let first = scan.position().offset;
+        scan.set_end(end.0.max(first))?;
         scan.seek_back(end.0.saturating_sub(bytes.max(1)))?;
-        let start = scan.place().offset;
+        let start = scan.position().offset;
         read_records(&mut scan, |_, record| visit(record))?;
         Ok(if start == first { Cursor::START } else { Cursor(start) })
     }
 
     /// The position of the change that has a record. `None` if the index does not know it.
-    pub(crate) fn position_in(&self, page: &Id, id: &Id) -> Option<Cursor> {
-        let spots = self.indexed(|index| index.find(id))?;
+    pub(crate) fn find_change_position(&self, page: &Id, id: &Id) -> Option<Cursor> {
+        let spots = self.query_index(|index| index.find(id))?;
         let mut here = spots.iter().filter(|(of, _)| of == page);
         let (_, spot) = here.find(|(_, spot)| self.record_at(page, *spot, id).is_some())?;
         Some(Cursor(spot.offset))
@@ -68,7 +68,7 @@ mod tests {
         let page = Id::from_bytes([1; 32]);
         let (store, _) = Store::open(disk, Path::new("/data"), "a test", &mut |_| {}).unwrap();
         let record = |len| Record::unnamed(1, b"DjFr".iter().copied().cycle().take(len).collect());
-        let lengths = (CHUNK_POINT - 90..CHUNK_POINT).chain([0, 3 * CHUNK_POINT, 1]);
+        let lengths = (POINT_READ_BYTES - 90..POINT_READ_BYTES).chain([0, 3 * POINT_READ_BYTES, 1]);
         let all: Vec<Record> = lengths.map(record).collect();
         store.found(&page, [1; 8], all[..1].to_vec()).unwrap();
         all[1..].chunks(1).for_each(|change| store.append(&page, change).unwrap());

@@ -7,12 +7,12 @@ use bytes::Bytes;
 
 use super::{
     Mark, Record, Store,
-    atomic_file::{Magic, remove_if_there},
+    atomic_file::{Magic, remove_if_exists},
     disk::Access,
     image, read_records,
     report::{FaultKind, StoreError},
-    scan::CHUNK_STREAM,
-    verified::Verified,
+    scan::SEQUENTIAL_READ_BYTES,
+    verified::VerifiedPrefix,
 };
 use crate::{
     id::Id,
@@ -20,22 +20,22 @@ use crate::{
     util::mutex::lock,
 };
 
-pub(super) const CHECKPOINT: &str = "checkpoint";
+pub(super) const CHECKPOINT_FILE: &str = "checkpoint";
 const MAGIC: Magic = *b"djdnscp1";
 
 impl Store {
     /// Whether a page has a checkpoint file.
     pub(crate) fn has_checkpoint(&self, page: &Id) -> bool {
-        self.disk.exists(&self.page_dir(page).join(CHECKPOINT)).unwrap_or(false)
+        self.disk.exists(&self.page_dir(page).join(CHECKPOINT_FILE)).unwrap_or(false)
     }
 
     /// The position and the content of a page's checkpoint. None if it is missing, damaged or larger than `bytes_max`.
-    pub(crate) fn checkpoint(&self, page: &Id, bytes_max: u64) -> Option<(Mark, Bytes)> {
-        let path = self.has_checkpoint(page).then(|| self.page_dir(page).join(CHECKPOINT))?;
+    pub(crate) fn read_checkpoint(&self, page: &Id, bytes_max: u64) -> Option<(Mark, Bytes)> {
+        let path = self.has_checkpoint(page).then(|| self.page_dir(page).join(CHECKPOINT_FILE))?;
         let file = self.disk.open(&path, Access::Read).ok()?;
         file.length().ok().filter(|length| *length <= bytes_max)?;
-        let mark = image::read_mark(&*file, &MAGIC, page)?;
-        Some((Mark(mark), image::read(&*file).ok()??))
+        let mark = image::read_log_position(&*file, &MAGIC, page)?;
+        Some((Mark(mark), image::read_content(&*file).ok()??))
     }
 
     /// Replaces the checkpoint of a page atomically.
@@ -48,12 +48,12 @@ impl Store {
         mark: &Mark,
         content: &[u8],
     ) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let _one_at_a_time = lock(&owner.images);
         owner.page(page)?;
-        let head = image::head(&MAGIC, page, &mark.0);
+        let head = image::encode_header(&MAGIC, page, &mark.0);
         let mut parts = content.chunks(IMAGE_WRITE_BYTES);
-        image::replace(&*self.disk, &self.page_dir(page), CHECKPOINT, head, &mut parts)
+        image::replace(&*self.disk, &self.page_dir(page), CHECKPOINT_FILE, head, &mut parts)
     }
 
     /// Removes the checkpoint of a page, and what an interrupted write has left. The removal is not synced.
@@ -61,10 +61,10 @@ impl Store {
     /// # Errors
     /// A disk error.
     pub(crate) fn remove_checkpoint(&self, page: &Id) -> Result<(), StoreError> {
-        let _one_at_a_time = lock(&self.owner()?.images);
+        let _one_at_a_time = lock(&self.require_writer()?.images);
         let dir = self.page_dir(page);
-        remove_if_there(&*self.disk, &dir.join(CHECKPOINT))?;
-        remove_if_there(&*self.disk, &image::new_path(&dir, CHECKPOINT))
+        remove_if_exists(&*self.disk, &dir.join(CHECKPOINT_FILE))?;
+        remove_if_exists(&*self.disk, &image::temp_path(&dir, CHECKPOINT_FILE))
     }
 
     /// [`Store::read`] from the start or after a checkpoint. Returns the position for the next checkpoint.
@@ -79,19 +79,19 @@ impl Store {
         after: Option<&Mark>,
         visit: &mut dyn FnMut(Record),
     ) -> Result<Mark, StoreError> {
-        let mut scan = self.scan(page, CHUNK_STREAM)?;
+        let mut scan = self.open_scan(page, SEQUENTIAL_READ_BYTES)?;
         if let Some(Mark(after)) = after {
             scan.seek(after.offset)?;
-            if scan.place().digest != after.digest {
-                return Err(scan.fault(FaultKind::Content).into());
+            if scan.position().digest != after.digest {
+                return Err(scan.fault_at_position(FaultKind::Content).into());
             }
         } else if scan.length() >= LOG_VERIFIED_GROWTH_BYTES {
-            scan.rely_on(&Verified::read(&*self.disk, &self.page_dir(page)));
+            scan.trust_verified_prefix(&VerifiedPrefix::read(&*self.disk, &self.page_dir(page)));
         }
         read_records(&mut scan, |_, record| visit(record))?;
 
         // A scan learns the sequence number only from a frame.
-        let end = scan.place();
+        let end = scan.position();
         Ok(Mark(after.map(|mark| mark.0).filter(|position| position.offset == end.offset).unwrap_or(end)))
     }
 }

@@ -24,15 +24,15 @@ mod mend;
 mod pinned;
 mod serving;
 
-pub(crate) use batch::Batch;
-pub(crate) use pinned::lost_pinned;
+pub(crate) use batch::StagedFileBatch;
+pub(crate) use pinned::count_lost_pinned;
 pub use pinned::{PinnedContent, pinned};
-pub(crate) use serving::Damaged;
+pub(crate) use serving::DamagedContent;
 
 use super::disk::sync_dir;
 use crate::{
     content::{
-        digest::Running,
+        digest::ContentHasher,
         pieces::Pieces,
         tree::{Digested, Digester, Tree, count, length},
     },
@@ -84,11 +84,11 @@ pub type Held = StoredContent;
 /// The content of one data directory.
 pub struct ContentStore {
     dir: PathBuf,
-    held: Mutex<Contents>,
+    held: Mutex<ContentTable>,
 }
 
 #[derive(Default)]
-struct Contents {
+struct ContentTable {
     by_hash: BTreeMap<Id, StoredContent>,
     by_root: HashMap<Id, Id>,
     /// Contents that a person wants here, and whose files are missing or have changed.
@@ -108,7 +108,7 @@ struct Contents {
     max: u64,
 }
 
-impl Contents {
+impl ContentTable {
     fn insert(&mut self, content: Id, held: StoredContent) {
         self.remove(&content);
         self.bytes += held.tree.size();
@@ -138,20 +138,20 @@ impl ContentStore {
     /// When the directory cannot be read.
     pub fn open(data_dir: &Path, max: u64, now: u64) -> Result<ContentStore, ContentError> {
         let dir = data_dir.join("content");
-        let mut contents = Contents { max, ..Contents::default() };
-        for folder in entries(&dir)? {
-            if is_leftover(&folder) {
+        let mut contents = ContentTable { max, ..ContentTable::default() };
+        for folder in list_dir(&dir)? {
+            if is_temp_file(&folder) {
                 // An addition that was interrupted.
                 let _ = fs::remove_file(&folder);
                 continue;
             }
-            let files = entries(&folder)?;
+            let files = list_dir(&folder)?;
             let called = |ending: &'static str| {
                 files
                     .iter()
                     .filter(move |file| file.extension().is_some_and(|other| other == ending))
             };
-            for part in called("part").filter(|part| is_given_up(part, now)) {
+            for part in called("part").filter(|part| is_abandoned_download(part, now)) {
                 let _ = fs::remove_file(part.with_extension("have"));
                 let _ = fs::remove_file(part);
             }
@@ -170,7 +170,7 @@ impl ContentStore {
                 };
                 if tree.size() != size {
                     contents.lost.extend((pin == Pin::Person).then_some(content));
-                } else if mend::survived(&whole, &content)? {
+                } else if mend::verify_after_crash(&whole, &content)? {
                     // A use in the future would keep it for ever.
                     let used = if used > now + CLOCK_SET_BACK_MIN.as_secs() { 0 } else { used };
                     contents.insert(content, StoredContent { tree: Arc::new(tree), pin, used });
@@ -180,7 +180,7 @@ impl ContentStore {
         Ok(ContentStore { dir, held: Mutex::new(contents) })
     }
 
-    fn lock(&self) -> MutexGuard<'_, Contents> {
+    fn lock(&self) -> MutexGuard<'_, ContentTable> {
         lock(&self.held)
     }
 
@@ -226,7 +226,7 @@ impl ContentStore {
         let path = self.path(content);
         let file = File::open(&path).map_err(|error| match error.kind() {
             io::ErrorKind::NotFound => ContentError::Absent(*content),
-            _ => failed(&path)(error),
+            _ => io_error_at(&path)(error),
         })?;
         let mut contents = self.lock();
         if let Some(held) = contents.by_hash.get_mut(content).filter(|held| held.used != now) {
@@ -286,12 +286,12 @@ impl ContentStore {
         self.lock().damaged.extend((held.pin == Pin::Copy).then_some(*content));
         let all = Pieces::all(count(held.tree.size()));
         let have = [&encode_tree(&held.tree, Pin::None)[..], all.bits()].concat();
-        replace(&path.with_extension("have"), &have)?;
+        replace_atomically(&path.with_extension("have"), &have)?;
         let _ = fs::remove_file(path.with_extension("tree"));
         match file_system::rename(&path, &path.with_extension("part")) {
             Ok(()) => _ = self.lock().unfinished.insert(*content, (held.tree.size(), Weak::new())),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => return Err(failed(&path)(error)),
+            Err(error) => return Err(io_error_at(&path)(error)),
         }
         Ok(())
     }
@@ -302,8 +302,8 @@ impl ContentStore {
     /// [`ContentError`].
     pub fn add(&self, seed: [u8; 8]) -> Result<Incoming, ContentError> {
         make_dir(&self.dir)?;
-        let path = self.dir.join(format!("{LEFTOVER}{:016x}", u64::from_be_bytes(seed)));
-        let file = create(&path)?;
+        let path = self.dir.join(format!("{TEMP_FILE_PREFIX}{:016x}", u64::from_be_bytes(seed)));
+        let file = create_file(&path)?;
         Ok(Incoming { path, file: Some(file), digester: Digester::default() })
     }
 
@@ -312,13 +312,13 @@ impl ContentStore {
     /// # Errors
     /// [`ContentError`].
     pub fn finish(&self, incoming: Incoming, now: u64) -> Result<Digested, ContentError> {
-        let mut batch = Batch::default();
+        let mut batch = StagedFileBatch::default();
         let digested = self.stage(&mut batch, incoming, now)?;
         self.commit(&mut batch, now).map(|()| digested)
     }
 
     /// Moves a synced file to its place, behind its tree.
-    fn settle(
+    fn move_into_place(
         &self,
         from: &Path,
         content: &Id,
@@ -330,8 +330,8 @@ impl ContentStore {
         let dir = path.parent().unwrap_or(&self.dir);
         make_dir(dir)?;
         write_tree(&path, &tree, pin)?;
-        file_system::rename(from, &path).map_err(failed(&path))?;
-        sync_dir(dir).map_err(failed(dir))?;
+        file_system::rename(from, &path).map_err(io_error_at(&path))?;
+        sync_dir(dir).map_err(io_error_at(dir))?;
         self.lock().insert(*content, StoredContent { tree: Arc::new(tree), pin, used: now });
         Ok(())
     }
@@ -344,8 +344,8 @@ impl ContentStore {
         let path = self.path(content);
         let dir = path.parent().unwrap_or(&self.dir);
         let synced = file_system::open_to_sync(&path).and_then(|file| file_system::sync_data(&file));
-        synced.and_then(|()| sync_dir(dir)).map_err(failed(&path))?;
-        file_system::remove_file(&path.with_extension("have")).map_err(failed(&path))
+        synced.and_then(|()| sync_dir(dir)).map_err(io_error_at(&path))?;
+        file_system::remove_file(&path.with_extension("have")).map_err(io_error_at(&path))
     }
 
     /// Says why a content is kept.
@@ -380,7 +380,7 @@ impl ContentStore {
             match file_system::remove_file(&path) {
                 Ok(()) => is_gone = true,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => return Err(failed(&path)(error)),
+                Err(error) => return Err(io_error_at(&path)(error)),
             }
         }
         is_gone.then_some(()).ok_or(ContentError::Absent(*content))
@@ -411,11 +411,11 @@ impl ContentStore {
     /// # Errors
     /// [`ContentError`].
     pub fn fetch(&self, content: &Id, tree: Tree) -> Result<Partial, ContentError> {
-        self.fetch_as(content, tree, Pin::None)
+        self.start_fetch_with_pin(content, tree, Pin::None)
     }
 
     /// [`ContentStore::fetch`] for a content that will have this pin, which decides what gives way.
-    pub(crate) fn fetch_as(
+    pub(crate) fn start_fetch_with_pin(
         &self,
         content: &Id,
         tree: Tree,
@@ -429,20 +429,20 @@ impl ContentStore {
         self.make_room_for(tree.size(), pin)?;
         let part = path.with_extension("part");
         let have = path.with_extension("have");
-        let noted = read_tree_file(&have).ok().and_then(|bytes| read_have(&bytes, &tree));
+        let noted = read_tree_file(&have).ok().and_then(|bytes| read_piece_bitmap(&bytes, &tree));
         let mut options = permissions::private_options();
         options.read(true).write(true).create(true).truncate(false);
         let file = file_system::retry_while_busy(&part, || options.open(&part));
-        let file = file.map_err(failed(&part))?;
+        let file = file.map_err(io_error_at(&part))?;
         self.lock().unfinished.insert(*content, (tree.size(), Arc::downgrade(&in_use)));
-        file_system::allocate(&file, tree.size()).map_err(failed(&part))?;
+        file_system::allocate(&file, tree.size()).map_err(io_error_at(&part))?;
         let mut pieces = Pieces::none(count(tree.size()));
-        let mut whole = Whole::default();
+        let mut whole = ContentPrefixHash::default();
         let noted =
             noted.iter().flat_map(|noted| (0..noted.count()).filter(|piece| noted.has(*piece)));
         for piece in noted {
             let bytes = read_piece(&file, tree.size(), piece);
-            let after = bytes.and_then(|bytes| whole.proved_by(&tree, piece, &bytes));
+            let after = bytes.and_then(|bytes| whole.advance_if_piece_valid(&tree, piece, &bytes));
             if let Some(after) = after {
                 pieces.insert(piece);
                 whole = after;
@@ -489,8 +489,8 @@ impl ContentStore {
         let earlier = self.pin_before_damage(&partial.content).filter(|_| pin != Pin::Person);
         let pin = earlier.unwrap_or(pin);
         *lock(&partial.saved) = None;
-        replace(&partial.have, &encode_tree(&partial.tree, pin))?;
-        self.settle(&partial.part, &partial.content, partial.tree.clone(), pin, now)?;
+        replace_atomically(&partial.have, &encode_tree(&partial.tree, pin))?;
+        self.move_into_place(&partial.part, &partial.content, partial.tree.clone(), pin, now)?;
         Ok(true)
     }
 
@@ -515,7 +515,7 @@ impl Incoming {
     pub fn write(&mut self, bytes: &[u8]) -> Result<(), ContentError> {
         self.digester.update(bytes);
         let written = self.file.as_mut().map_or(Ok(()), |file| file.write_all(bytes));
-        written.map_err(failed(&self.path))
+        written.map_err(io_error_at(&self.path))
     }
 }
 
@@ -534,7 +534,7 @@ pub struct Partial {
     part: PathBuf,
     have: PathBuf,
     pieces: Mutex<Pieces>,
-    whole: Mutex<Whole>,
+    whole: Mutex<ContentPrefixHash>,
     /// How many pieces the file [`Partial::have`] lists. None: the content is whole, and the file has another purpose.
     saved: Mutex<Option<u32>>,
     /// Protects the file from eviction.
@@ -555,14 +555,14 @@ impl Partial {
         // One piece at a time: the system writes no two parts of a file at once either, and in order the hash of the whole
         // costs little.
         let mut whole = lock(&self.whole);
-        let Some(after) = whole.proved_by(&self.tree, piece, bytes) else { return Ok(false) };
+        let Some(after) = whole.advance_if_piece_valid(&self.tree, piece, bytes) else { return Ok(false) };
         let at = u64::from(piece) * CONTENT_PIECE_BYTES as u64;
-        file_system::write_all_at(&self.file, bytes, at).map_err(failed(&self.part))?;
+        file_system::write_all_at(&self.file, bytes, at).map_err(io_error_at(&self.part))?;
         lock(&self.pieces).insert(piece);
         *whole = after;
-        for _ in 0..CAUGHT_UP_AT_ONCE {
+        for _ in 0..CATCH_UP_PIECES_MAX {
             let Some(bytes) = self.piece(whole.pieces) else { break };
-            whole.take(&bytes);
+            whole.add_piece(&bytes);
         }
         Ok(true)
     }
@@ -589,7 +589,7 @@ impl Partial {
         let pieces = self.pieces();
         if saved.is_some_and(|saved| saved != pieces.held()) {
             let bytes = [&encode_tree(&self.tree, Pin::None)[..], pieces.bits()].concat();
-            replace(&self.have, &bytes)?;
+            replace_atomically(&self.have, &bytes)?;
             *saved = Some(pieces.held());
         }
         Ok(())
@@ -600,8 +600,8 @@ impl Partial {
         let mut whole = lock(&self.whole);
         while whole.pieces < count(self.tree.size()) {
             let bytes = read_piece(&self.file, self.tree.size(), whole.pieces);
-            let short = || failed(&self.part)(io::ErrorKind::UnexpectedEof.into());
-            whole.take(&bytes.ok_or_else(short)?);
+            let short = || io_error_at(&self.part)(io::ErrorKind::UnexpectedEof.into());
+            whole.add_piece(&bytes.ok_or_else(short)?);
         }
         Ok(whole.hash.finish())
     }
@@ -609,33 +609,33 @@ impl Partial {
 
 /// Pieces that the hash of the whole content takes from the file when a missing one has come (choice: as it needs to catch up,
 /// and no piece waits long for its turn).
-const CAUGHT_UP_AT_ONCE: usize = 4;
+const CATCH_UP_PIECES_MAX: usize = 4;
 
 /// The hash of the first pieces of a content, and their number.
 #[derive(Clone, Default)]
-struct Whole {
-    hash: Running,
+struct ContentPrefixHash {
+    hash: ContentHasher,
     pieces: u32,
 }
 
-impl Whole {
+impl ContentPrefixHash {
     /// The next state if these are the bytes of a piece. `None` if they are not.
-    fn proved_by(&self, tree: &Tree, piece: u32, bytes: &[u8]) -> Option<Whole> {
+    fn advance_if_piece_valid(&self, tree: &Tree, piece: u32, bytes: &[u8]) -> Option<ContentPrefixHash> {
         let mut after = self.clone();
         let is_next = self.pieces == piece;
         after.pieces += u32::from(is_next);
-        tree.proves_with(piece, bytes, is_next.then_some(&mut after.hash)).then_some(after)
+        tree.verify_piece_and_digest(piece, bytes, is_next.then_some(&mut after.hash)).then_some(after)
     }
 
     /// Takes the next piece, which is proved.
-    fn take(&mut self, bytes: &[u8]) {
+    fn add_piece(&mut self, bytes: &[u8]) {
         self.hash.update(bytes);
         self.pieces += 1;
     }
 }
 
 /// Whether nothing was written to an unfinished content for long.
-fn is_given_up(part: &Path, now: u64) -> bool {
+fn is_abandoned_download(part: &Path, now: u64) -> bool {
     let written = fs::metadata(part.with_extension("have")).and_then(|meta| meta.modified());
     let written =
         written.map_or(0, |at| at.duration_since(UNIX_EPOCH).map_or(0, |at| at.as_secs()));
@@ -644,12 +644,12 @@ fn is_given_up(part: &Path, now: u64) -> bool {
 
 /// Hashes a file. Reports the bytes read.
 fn hash_file(path: &Path, on_progress: &mut dyn FnMut(u64)) -> Result<Id, ContentError> {
-    let mut file = File::open(path).map_err(failed(path))?;
-    let mut hasher = Running::default();
+    let mut file = File::open(path).map_err(io_error_at(path))?;
+    let mut hasher = ContentHasher::default();
     let mut part = vec![0; CONTENT_PIECE_BYTES];
     let mut done = 0;
     loop {
-        match file.read(&mut part).map_err(failed(path))? {
+        match file.read(&mut part).map_err(io_error_at(path))? {
             0 => return Ok(hasher.finish()),
             read => {
                 hasher.update(&part[..read]);
@@ -661,10 +661,10 @@ fn hash_file(path: &Path, on_progress: &mut dyn FnMut(u64)) -> Result<Id, Conten
 }
 
 /// How the names of files that are being added begin.
-const LEFTOVER: &str = "new-";
+const TEMP_FILE_PREFIX: &str = "new-";
 
-fn is_leftover(path: &Path) -> bool {
-    path.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(LEFTOVER))
+fn is_temp_file(path: &Path) -> bool {
+    path.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(TEMP_FILE_PREFIX))
 }
 
 fn read_piece(file: &File, size: u64, piece: u32) -> Option<Vec<u8>> {
@@ -712,7 +712,7 @@ fn read_tree_file(path: &Path) -> io::Result<Vec<u8>> {
     fs::read(path)
 }
 
-fn read_have(bytes: &[u8], tree: &Tree) -> Option<Pieces> {
+fn read_piece_bitmap(bytes: &[u8], tree: &Tree) -> Option<Pieces> {
     let (found, _, bits) = decode_tree(bytes)?;
     Pieces::read(bits, count(tree.size())).filter(|_| found == *tree)
 }
@@ -726,39 +726,39 @@ fn read_tree(path: &Path) -> io::Result<(Tree, Pin, u64)> {
 }
 
 fn write_tree(content: &Path, tree: &Tree, pin: Pin) -> Result<(), ContentError> {
-    replace(&content.with_extension("tree"), &encode_tree(tree, pin))
+    replace_atomically(&content.with_extension("tree"), &encode_tree(tree, pin))
 }
 
 /// Replaces a small file, so that it is always whole. One at a time: two writers of one file would share its temporary name.
-fn replace(path: &Path, bytes: &[u8]) -> Result<(), ContentError> {
-    static WRITING: Mutex<()> = Mutex::new(());
-    let _writing = lock(&WRITING);
+fn replace_atomically(path: &Path, bytes: &[u8]) -> Result<(), ContentError> {
+    static WRITE_LOCK: Mutex<()> = Mutex::new(());
+    let _writing = lock(&WRITE_LOCK);
     let mut new = path.as_os_str().to_owned();
     new.push(".new");
     let new = PathBuf::from(new);
-    let mut file = create(&new)?;
+    let mut file = create_file(&new)?;
     let written = file.write_all(bytes).and_then(|()| file_system::sync_data(&file));
     drop(file);
     written.and_then(|()| file_system::rename(&new, path)).map_err(|error| {
         let _ = fs::remove_file(&new);
-        failed(path)(error)
+        io_error_at(path)(error)
     })
 }
 
-fn create(path: &Path) -> Result<File, ContentError> {
+fn create_file(path: &Path) -> Result<File, ContentError> {
     let mut options = permissions::private_options();
     options.read(true).write(true).create(true).truncate(true);
-    file_system::retry_while_busy(path, || options.open(path)).map_err(failed(path))
+    file_system::retry_while_busy(path, || options.open(path)).map_err(io_error_at(path))
 }
 
 fn make_dir(path: &Path) -> Result<(), ContentError> {
     match permissions::create_private_dir(path) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(failed(path)(error)),
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(io_error_at(path)(error)),
         _ => Ok(()),
     }
 }
 
-fn entries(dir: &Path) -> Result<Vec<PathBuf>, ContentError> {
+fn list_dir(dir: &Path) -> Result<Vec<PathBuf>, ContentError> {
     let read = match fs::read_dir(dir) {
         Ok(read) => read.map(|entry| entry.map(|entry| entry.path())).collect(),
         Err(error)
@@ -768,10 +768,10 @@ fn entries(dir: &Path) -> Result<Vec<PathBuf>, ContentError> {
         }
         Err(error) => Err(error),
     };
-    read.map_err(failed(dir))
+    read.map_err(io_error_at(dir))
 }
 
-fn failed(path: &Path) -> impl Fn(io::Error) -> ContentError {
+fn io_error_at(path: &Path) -> impl Fn(io::Error) -> ContentError {
     move |error| match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => ContentError::DiskFull,
         _ => ContentError::Io { file: path.display().to_string(), error },

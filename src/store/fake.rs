@@ -17,7 +17,7 @@ use crate::util::mutex::lock;
 /// A file system in memory. Clones share their content.
 #[derive(Clone, Debug, Default)]
 pub struct FakeDisk {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<FakeDiskState>>,
 }
 
 /// A change of the file system. [`FakeDisk::crash_at`] counts these.
@@ -83,7 +83,7 @@ impl FakeDisk {
     /// directory that holds an open file, reserved names, and the name of a removed file that is still open.
     pub fn with_windows_rules() -> FakeDisk {
         let disk = FakeDisk::default();
-        disk.state().windows = Some(windows::Handles::default());
+        disk.state().windows = Some(windows::OpenHandles::default());
         disk
     }
 
@@ -111,7 +111,7 @@ impl FakeDisk {
 
     /// Size of all files.
     pub fn used(&self) -> usize {
-        self.state().used(0)
+        self.state().used_bytes(0)
     }
 
     /// Makes truncations fail, or work again.
@@ -122,9 +122,9 @@ impl FakeDisk {
     /// A working file system with the content that is left after the crash.
     pub fn reboot(&self, survival: Survival) -> FakeDisk {
         let state = self.state();
-        let nodes = state.nodes.iter().map(|node| node.survive(survival)).collect();
-        let windows = state.windows.as_ref().map(|_| windows::Handles::default());
-        FakeDisk { state: Arc::new(Mutex::new(State { nodes, windows, ..State::default() })) }
+        let nodes = state.nodes.iter().map(|node| node.after_crash(survival)).collect();
+        let windows = state.windows.as_ref().map(|_| windows::OpenHandles::default());
+        FakeDisk { state: Arc::new(Mutex::new(FakeDiskState { nodes, windows, ..FakeDiskState::default() })) }
     }
 
     /// The content of a file as processes see it.
@@ -157,26 +157,26 @@ impl FakeDisk {
         (file.live, file.synced) = (bytes.to_vec(), bytes.to_vec());
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, FakeDiskState> {
         // After a panic in another thread the test has failed anyway.
         lock(&self.state)
     }
 }
 
 #[derive(Debug)]
-struct State {
-    nodes: Vec<Node>,
+struct FakeDiskState {
+    nodes: Vec<FsNode>,
     operations: Vec<Operation>,
     crash: Option<(usize, usize)>,
     crashed: bool,
     space: Option<usize>,
     truncation_fails: bool,
     /// `None` under the rules of POSIX.
-    windows: Option<windows::Handles>,
+    windows: Option<windows::OpenHandles>,
 }
 
 #[derive(Clone, Debug)]
-enum Node {
+enum FsNode {
     File(FileNode),
     Dir(DirNode),
 }
@@ -193,10 +193,10 @@ struct DirNode {
     synced: BTreeMap<String, usize>,
 }
 
-impl Default for State {
-    fn default() -> State {
-        State {
-            nodes: vec![Node::Dir(DirNode::default())],
+impl Default for FakeDiskState {
+    fn default() -> FakeDiskState {
+        FakeDiskState {
+            nodes: vec![FsNode::Dir(DirNode::default())],
             operations: Vec::new(),
             crash: None,
             crashed: false,
@@ -207,26 +207,26 @@ impl Default for State {
     }
 }
 
-impl Node {
-    fn survive(&self, survival: Survival) -> Node {
+impl FsNode {
+    fn after_crash(&self, survival: Survival) -> FsNode {
         match self {
-            Node::File(file) => {
-                let found = file.survive(survival.bytes);
-                Node::File(FileNode { live: found.clone(), synced: found })
+            FsNode::File(file) => {
+                let found = file.bytes_after_crash(survival.bytes);
+                FsNode::File(FileNode { live: found.clone(), synced: found })
             }
-            Node::Dir(dir) => {
+            FsNode::Dir(dir) => {
                 let found = match survival.names {
                     Names::Lost => &dir.synced,
                     Names::Kept => &dir.live,
                 };
-                Node::Dir(DirNode { live: found.clone(), synced: found.clone() })
+                FsNode::Dir(DirNode { live: found.clone(), synced: found.clone() })
             }
         }
     }
 }
 
 impl FileNode {
-    fn survive(&self, bytes: Bytes) -> Vec<u8> {
+    fn bytes_after_crash(&self, bytes: Bytes) -> Vec<u8> {
         if self.live == self.synced {
             return self.live.clone();
         }
@@ -251,28 +251,28 @@ impl FileNode {
     }
 }
 
-impl State {
+impl FakeDiskState {
     /// Records a change. Fails during and after the crash.
-    fn change(&mut self, operation: Operation) -> io::Result<()> {
-        self.alive()?;
+    fn record_operation(&mut self, operation: Operation) -> io::Result<()> {
+        self.check_not_crashed()?;
         self.operations.push(operation);
         if self.crash.is_some_and(|(at, _)| self.operations.len() == at + 1) {
             self.crashed = true;
         }
-        self.alive()
+        self.check_not_crashed()
     }
 
-    fn alive(&self) -> io::Result<()> {
+    fn check_not_crashed(&self) -> io::Result<()> {
         if self.crashed { Err(io::Error::other("the fake disk crashed")) } else { Ok(()) }
     }
 
-    fn find(&self, path: &Path) -> io::Result<usize> {
+    fn resolve_path(&self, path: &Path) -> io::Result<usize> {
         let mut at = 0;
         for part in path.components() {
             if let Component::Normal(name) = part {
                 let names = &self.dir(at)?.live;
                 let name = name.to_string_lossy();
-                let found = names.get(&*name).or_else(|| names.get(&self.spelling(names, &name)?));
+                let found = names.get(&*name).or_else(|| names.get(&self.find_name_ignoring_case(names, &name)?));
                 at = *found.ok_or_else(not_found)?;
             }
         }
@@ -281,35 +281,35 @@ impl State {
 
     fn dir(&self, node: usize) -> io::Result<&DirNode> {
         match &self.nodes[node] {
-            Node::Dir(dir) => Ok(dir),
-            Node::File(_) => Err(io::ErrorKind::NotADirectory.into()),
+            FsNode::Dir(dir) => Ok(dir),
+            FsNode::File(_) => Err(io::ErrorKind::NotADirectory.into()),
         }
     }
 
     /// The parent directory of `path`, and the name in it.
     fn parent(&mut self, path: &Path) -> io::Result<(&mut DirNode, String)> {
         let name = path.file_name().ok_or_else(not_found)?.to_string_lossy().into_owned();
-        let parent = self.find(path.parent().ok_or_else(not_found)?)?;
-        let name = self.spelling(&self.dir(parent)?.live, &name).unwrap_or(name);
+        let parent = self.resolve_path(path.parent().ok_or_else(not_found)?)?;
+        let name = self.find_name_ignoring_case(&self.dir(parent)?.live, &name).unwrap_or(name);
         match &mut self.nodes[parent] {
-            Node::Dir(dir) => Ok((dir, name)),
-            Node::File(_) => Err(io::ErrorKind::NotADirectory.into()),
+            FsNode::Dir(dir) => Ok((dir, name)),
+            FsNode::File(_) => Err(io::ErrorKind::NotADirectory.into()),
         }
     }
 
     fn file(&mut self, path: &Path) -> io::Result<&mut FileNode> {
-        let node = self.find(path)?;
+        let node = self.resolve_path(path)?;
         self.file_node(node)
     }
 
     fn file_node(&mut self, node: usize) -> io::Result<&mut FileNode> {
         match &mut self.nodes[node] {
-            Node::File(file) => Ok(file),
-            Node::Dir(_) => Err(io::ErrorKind::IsADirectory.into()),
+            FsNode::File(file) => Ok(file),
+            FsNode::Dir(_) => Err(io::ErrorKind::IsADirectory.into()),
         }
     }
 
-    fn add(&mut self, path: &Path, node: Node) -> io::Result<usize> {
+    fn add(&mut self, path: &Path, node: FsNode) -> io::Result<usize> {
         let number = self.nodes.len();
         let (dir, name) = self.parent(path)?;
         dir.live.insert(name, number);
@@ -318,15 +318,15 @@ impl State {
     }
 
     /// Free bytes.
-    fn free(&self) -> usize {
-        self.space.map_or(usize::MAX, |space| space.saturating_sub(self.used(0)))
+    fn free_bytes(&self) -> usize {
+        self.space.map_or(usize::MAX, |space| space.saturating_sub(self.used_bytes(0)))
     }
 
     /// Size of all files that processes can reach.
-    fn used(&self, node: usize) -> usize {
+    fn used_bytes(&self, node: usize) -> usize {
         match &self.nodes[node] {
-            Node::File(file) => file.live.len(),
-            Node::Dir(dir) => dir.live.values().map(|child| self.used(*child)).sum(),
+            FsNode::File(file) => file.live.len(),
+            FsNode::Dir(dir) => dir.live.values().map(|child| self.used_bytes(*child)).sum(),
         }
     }
 }
@@ -334,15 +334,15 @@ impl State {
 impl Disk for FakeDisk {
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
         let mut state = self.state();
-        state.alive()?;
+        state.check_not_crashed()?;
         state.check_name(path)?;
-        let node = match (state.find(path), access) {
+        let node = match (state.resolve_path(path), access) {
             (found, Access::Read | Access::Write) => found?,
             (found, Access::Create) => {
-                state.change(Operation::Create(path.to_owned()))?;
+                state.record_operation(Operation::Create(path.to_owned()))?;
                 match found {
                     Ok(node) => node,
-                    Err(_) => state.add(path, Node::File(FileNode::default()))?,
+                    Err(_) => state.add(path, FsNode::File(FileNode::default()))?,
                 }
             }
         };
@@ -350,30 +350,30 @@ impl Disk for FakeDisk {
         if access == Access::Create {
             file.live.clear();
         }
-        state.note_open(node);
+        state.on_file_opened(node);
         let is_read_only = access == Access::Read && state.windows.is_some();
         Ok(Box::new(FakeFile { disk: self.clone(), node, is_read_only }))
     }
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.change(Operation::CreateDir(path.to_owned()))?;
+        state.record_operation(Operation::CreateDir(path.to_owned()))?;
         state.check_name(path)?;
-        if state.find(path).is_ok() {
+        if state.resolve_path(path).is_ok() {
             return Err(io::ErrorKind::AlreadyExists.into());
         }
-        state.add(path, Node::Dir(DirNode::default())).map(drop)
+        state.add(path, FsNode::Dir(DirNode::default())).map(drop)
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.change(Operation::SyncDir(path.to_owned()))?;
+        state.record_operation(Operation::SyncDir(path.to_owned()))?;
         let levels = if state.windows.is_some() { usize::MAX } else { 1 };
         for path in path.ancestors().take(levels) {
-            let node = state.find(path)?;
+            let node = state.resolve_path(path)?;
             match &mut state.nodes[node] {
-                Node::Dir(dir) => dir.synced = dir.live.clone(),
-                Node::File(_) => return Err(io::ErrorKind::NotADirectory.into()),
+                FsNode::Dir(dir) => dir.synced = dir.live.clone(),
+                FsNode::File(_) => return Err(io::ErrorKind::NotADirectory.into()),
             }
         }
         Ok(())
@@ -381,8 +381,8 @@ impl Disk for FakeDisk {
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.change(Operation::Rename(from.to_owned(), to.to_owned()))?;
-        let node = state.find(from)?;
+        state.record_operation(Operation::Rename(from.to_owned(), to.to_owned()))?;
+        let node = state.resolve_path(from)?;
         state.check_rename(node, to)?;
         let (dir, name) = state.parent(from)?;
         dir.live.remove(&name);
@@ -393,10 +393,10 @@ impl Disk for FakeDisk {
 
     fn remove(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.change(Operation::Remove(path.to_owned()))?;
+        state.record_operation(Operation::Remove(path.to_owned()))?;
         state.check_name(path)?;
-        let node = state.find(path)?;
-        if !state.remove_closed(node) {
+        let node = state.resolve_path(path)?;
+        if !state.remove_closed_files(node) {
             let is_dir = state.dir(node).is_ok();
             return if is_dir { Err(io::ErrorKind::ResourceBusy.into()) } else { Ok(()) };
         }
@@ -406,21 +406,21 @@ impl Disk for FakeDisk {
 
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
         let state = self.state();
-        state.alive()?;
-        Ok(state.dir(state.find(path)?)?.live.keys().cloned().collect())
+        state.check_not_crashed()?;
+        Ok(state.dir(state.resolve_path(path)?)?.live.keys().cloned().collect())
     }
 
     fn free(&self, _: &Path) -> io::Result<u64> {
         let state = self.state();
-        state.alive()?;
-        Ok(state.free() as u64)
+        state.check_not_crashed()?;
+        Ok(state.free_bytes() as u64)
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
         let state = self.state();
-        state.alive()?;
+        state.check_not_crashed()?;
         state.check_name(path)?;
-        Ok(state.find(path).is_ok())
+        Ok(state.resolve_path(path).is_ok())
     }
 
     fn on_host(&self, _: &Path) -> Option<PathBuf> {
@@ -437,7 +437,7 @@ struct FakeFile {
 
 impl FakeFile {
     /// The state of the disk, for a change of this file.
-    fn writing(&self) -> io::Result<MutexGuard<'_, State>> {
+    fn lock_for_write(&self) -> io::Result<MutexGuard<'_, FakeDiskState>> {
         match self.is_read_only {
             true => Err(io::ErrorKind::PermissionDenied.into()),
             false => Ok(self.disk.state()),
@@ -447,20 +447,20 @@ impl FakeFile {
 
 impl Drop for FakeFile {
     fn drop(&mut self) {
-        self.disk.state().note_close(self.node);
+        self.disk.state().on_file_closed(self.node);
     }
 }
 
 impl DiskFile for FakeFile {
     fn length(&self) -> io::Result<u64> {
         let mut state = self.disk.state();
-        state.alive()?;
+        state.check_not_crashed()?;
         Ok(state.file_node(self.node)?.live.len() as u64)
     }
 
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
         let mut state = self.disk.state();
-        state.alive()?;
+        state.check_not_crashed()?;
         let live = &state.file_node(self.node)?.live;
         let rest = live.get(offset as usize..).unwrap_or_default();
         let count = rest.len().min(buffer.len());
@@ -469,14 +469,14 @@ impl DiskFile for FakeFile {
     }
 
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        let mut state = self.writing()?;
+        let mut state = self.lock_for_write()?;
         // Only the write during which the disk crashes is partial. Later ones write nothing.
-        state.alive()?;
-        let result = state.change(Operation::Write(bytes.len()));
+        state.check_not_crashed()?;
+        let result = state.record_operation(Operation::Write(bytes.len()));
         let done =
             if result.is_ok() { usize::MAX } else { state.crash.map_or(0, |(_, some)| some) };
         let mut count = done.min(bytes.len());
-        let free = state.free();
+        let free = state.free_bytes();
         let live = &mut state.file_node(self.node)?.live;
         let start = offset as usize;
         let length = live.len();
@@ -490,8 +490,8 @@ impl DiskFile for FakeFile {
     }
 
     fn truncate(&self, length: u64) -> io::Result<()> {
-        let mut state = self.writing()?;
-        state.change(Operation::Truncate)?;
+        let mut state = self.lock_for_write()?;
+        state.record_operation(Operation::Truncate)?;
         if state.truncation_fails {
             return Err(io::Error::other("the fake disk does not truncate"));
         }
@@ -500,8 +500,8 @@ impl DiskFile for FakeFile {
     }
 
     fn sync(&self) -> io::Result<()> {
-        let mut state = self.writing()?;
-        state.change(Operation::Sync)?;
+        let mut state = self.lock_for_write()?;
+        state.record_operation(Operation::Sync)?;
         let file = state.file_node(self.node)?;
         file.synced = file.live.clone();
         Ok(())

@@ -24,7 +24,7 @@ use crate::{
 
 /// The handling of a file that is damaged or missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Class {
+pub(crate) enum FileClass {
     /// The file stays as it is, and its feature stops. No older copy is used unasked: it could revive a revoked secret.
     Secret,
     /// The file is set aside. What it permitted stays closed, and everything else runs.
@@ -39,7 +39,7 @@ pub(crate) enum Class {
 
 /// How damage is recognised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Format {
+pub(crate) enum FileFormat {
     /// These first bytes, a hash, and the content.
     Framed(Magic),
     /// 64 hexadecimal digits. The inventory has their hash.
@@ -56,10 +56,10 @@ pub(crate) enum Format {
 
 /// Which backups have a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Saved {
+pub(crate) enum BackupPolicy {
     Always,
     WithKeys,
-    /// As [`Saved::WithKeys`], but it is restored only with `--same-node`.
+    /// As [`BackupPolicy::WithKeys`], but it is restored only with `--same-node`.
     SameNode,
     /// Only what was published, added or pinned here.
     Own,
@@ -68,21 +68,21 @@ pub(crate) enum Saved {
 
 /// A file, or a kind of files.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Declared {
+pub(crate) struct FileSpec {
     /// The path in the data directory. `*` stands for a part of a name, and a final `**` for everything in a directory.
     pub name: &'static str,
-    pub class: Class,
-    pub format: Format,
-    pub saved: Saved,
+    pub class: FileClass,
+    pub format: FileFormat,
+    pub saved: BackupPolicy,
     pub holds: &'static str,
 }
 
-impl Declared {
+impl FileSpec {
     /// The files of the core and of all features, by class.
-    pub(crate) fn all() -> impl Iterator<Item = &'static Declared> {
-        static ALL: LazyLock<Vec<&Declared>> = LazyLock::new(|| {
+    pub(crate) fn all() -> impl Iterator<Item = &'static FileSpec> {
+        static ALL: LazyLock<Vec<&FileSpec>> = LazyLock::new(|| {
             let of_features = Features::TABLES.iter().copied().flatten();
-            let mut all: Vec<&Declared> = FILES.iter().chain(of_features).collect();
+            let mut all: Vec<&FileSpec> = FILES.iter().chain(of_features).collect();
             // Lists of secrets end with the key that matters least.
             all.order_by_key(|file| (file.class as u8, *file == DNS_KEY));
             all
@@ -91,14 +91,14 @@ impl Declared {
     }
 
     /// The declaration of a path in the data directory, with `/` between its parts.
-    pub(crate) fn of(path: &str) -> Option<&'static Declared> {
-        Declared::all().find(|file| {
+    pub(crate) fn for_path(path: &str) -> Option<&'static FileSpec> {
+        FileSpec::all().find(|file| {
             let mut patterns = file.name.split('/');
             let mut parts = path.split('/');
             loop {
                 match (patterns.next(), parts.next()) {
                     (None, None) | (Some("**"), Some(_)) => return true,
-                    (Some(pattern), Some(part)) if matches(pattern, part) => {}
+                    (Some(pattern), Some(part)) if matches_name_pattern(pattern, part) => {}
                     _ => return false,
                 }
             }
@@ -106,44 +106,44 @@ impl Declared {
     }
 
     /// The files that the ledger checks.
-    pub(crate) fn checked() -> impl Iterator<Item = &'static Declared> {
-        Declared::all().filter(|file| file.format != Format::Own)
+    pub(crate) fn all_checked() -> impl Iterator<Item = &'static FileSpec> {
+        FileSpec::all().filter(|file| file.format != FileFormat::Own)
     }
 
     /// Whether these bytes of the whole file have its format.
-    pub(crate) fn is_sound(&self, bytes: &[u8]) -> bool {
+    pub(crate) fn has_valid_format(&self, bytes: &[u8]) -> bool {
         let text = || text_file::read(bytes).ok().map(zeroize::Zeroizing::new);
         match self.format {
-            Format::Framed(magic) => atomic_file::content(bytes, &magic).is_some(),
-            Format::NodeKey => text().is_some_and(|text| {
+            FileFormat::Framed(magic) => atomic_file::verify_and_strip_header(bytes, &magic).is_some(),
+            FileFormat::NodeKey => text().is_some_and(|text| {
                 text.trim().len() == 64 && HEXLOWER.decode(text.trim().as_bytes()).is_ok()
             }),
-            Format::PrivateKey => text().is_some_and(|text| {
+            FileFormat::PrivateKey => text().is_some_and(|text| {
                 text.contains("-----BEGIN") && text.trim_end().ends_with("PRIVATE KEY-----")
             }),
-            Format::Password => text().is_some_and(|text| !text.trim().is_empty()),
-            Format::Mail | Format::Own => true,
+            FileFormat::Password => text().is_some_and(|text| !text.trim().is_empty()),
+            FileFormat::Mail | FileFormat::Own => true,
         }
     }
 
     /// The hash by which the inventory recognises a key that has no checksum. An editor may change its white space.
     pub(crate) fn fingerprint(&self, bytes: &[u8]) -> Option<Id> {
-        matches!(self.format, Format::NodeKey | Format::PrivateKey).then(|| {
+        matches!(self.format, FileFormat::NodeKey | FileFormat::PrivateKey).then(|| {
             let text = zeroize::Zeroizing::new(text_file::read(bytes).unwrap_or_default());
             Id::hash(&text.split_whitespace().map(str::as_bytes).collect::<Vec<_>>())
         })
     }
 }
 
-fn matches(pattern: &str, name: &str) -> bool {
+fn matches_name_pattern(pattern: &str, name: &str) -> bool {
     let Some((start, rest)) = pattern.split_once('*') else { return pattern == name };
     let Some(name) = name.strip_prefix(start) else { return false };
-    (0..=name.len()).filter_map(|at| name.get(at..)).any(|end| matches(rest, end))
+    (0..=name.len()).filter_map(|at| name.get(at..)).any(|end| matches_name_pattern(rest, end))
 }
 
 /// How a file was lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Loss {
+pub enum FileLossKind {
     Damaged,
     Missing,
     /// It has another key than before.
@@ -152,13 +152,13 @@ pub enum Loss {
     Unreadable(String),
 }
 
-impl fmt::Display for Loss {
+impl fmt::Display for FileLossKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Loss::Damaged => f.write_str("is damaged"),
-            Loss::Missing => f.write_str("is missing"),
-            Loss::Changed => f.write_str("is damaged or was replaced"),
-            Loss::Unreadable(why) => write!(f, "cannot be read ({why})"),
+            FileLossKind::Damaged => f.write_str("is damaged"),
+            FileLossKind::Missing => f.write_str("is missing"),
+            FileLossKind::Changed => f.write_str("is damaged or was replaced"),
+            FileLossKind::Unreadable(why) => write!(f, "cannot be read ({why})"),
         }
     }
 }
@@ -166,8 +166,8 @@ impl fmt::Display for Loss {
 /// The action of a check on a file, by its name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FileNotice {
-    Rewritten(String, Loss),
-    Dropped(String, Loss),
+    Rewritten(String, FileLossKind),
+    Dropped(String, FileLossKind),
     /// With the system's error.
     NotRepaired(String, String),
 }
@@ -175,9 +175,9 @@ pub enum FileNotice {
 /// A secret or a choice that is lost, until the user repairs or resets it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LostFile {
-    pub file: &'static Declared,
-    pub loss: Loss,
-    /// The [`Declared::fingerprint`] of the lost key.
+    pub file: &'static FileSpec,
+    pub loss: FileLossKind,
+    /// The [`FileSpec::fingerprint`] of the lost key.
     pub fingerprint: Option<Id>,
 }
 
@@ -191,9 +191,9 @@ impl LostFile {
 /// The files that features declare. Implemented by [`Features`].
 pub(crate) trait FileHooks {
     /// The files of each feature.
-    const TABLES: &[&[Declared]];
+    const TABLES: &[&[FileSpec]];
     /// The file of the released `StateFile::Keeps`.
-    const KEEPS: &Declared;
+    const KEEPS_FILE: &FileSpec;
     /// A file that mere visits to sites create.
-    const SITE_VERSIONS: &Declared;
+    const SITE_VERSIONS_FILE: &FileSpec;
 }

@@ -18,15 +18,15 @@ use crate::limits::LOG_FRAME_BYTES_MAX;
 /// Octets of the file header.
 pub(crate) const FILE_HEAD_BYTES: usize = 8 + 4 + 32 + 8 + 8;
 /// Octets of a frame header.
-pub(crate) const HEAD_BYTES: usize = 4 + 4 + 8 + 8;
+pub(crate) const FRAME_HEAD_BYTES: usize = 4 + 4 + 8 + 8;
 /// Octets of the chain digest at the end of a frame.
 pub(crate) const DIGEST_BYTES: usize = 32;
 
 const FILE_MAGIC: [u8; 8] = *b"djdnslog";
 const FORMAT_VERSION: u32 = 1;
 const FRAME_MAGIC: [u8; 4] = *b"DjFr";
-const UNNAMED: u8 = 0;
-const NAMED: u8 = 1;
+const RECORD_WITHOUT_ID: u8 = 0;
+const RECORD_WITH_ID: u8 = 1;
 
 /// A position between two frames, with all that the next frame depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(crate) struct FileHead {
 
 /// A valid frame header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Head {
+pub(crate) struct FrameHead {
     pub payload_bytes: usize,
     pub sequence: u64,
 }
@@ -74,7 +74,7 @@ impl FileHead {
         bytes[8..12].copy_from_slice(&FORMAT_VERSION.to_le_bytes());
         bytes[12..44].copy_from_slice(self.page.as_bytes());
         bytes[44..52].copy_from_slice(&self.nonce);
-        let check = first_8(&[&bytes[..52]]);
+        let check = short_hash(&[&bytes[..52]]);
         bytes[52..].copy_from_slice(&check);
         bytes
     }
@@ -88,62 +88,62 @@ impl FileHead {
         if bytes[..8] != FILE_MAGIC {
             return Err(FileHeadFault::NoLog);
         }
-        if bytes[52..] != first_8(&[&bytes[..52]]) {
+        if bytes[52..] != short_hash(&[&bytes[..52]]) {
             return Err(FileHeadFault::Damaged);
         }
-        let version = u32::from_le_bytes(array(&bytes[8..12]));
+        let version = u32::from_le_bytes(to_array(&bytes[8..12]));
         if version != FORMAT_VERSION {
             return Err(FileHeadFault::Format(version));
         }
-        let page = Id::from_bytes(array(&bytes[12..44]));
-        Ok(FileHead { page, nonce: array(&bytes[44..52]) })
+        let page = Id::from_bytes(to_array(&bytes[12..44]));
+        Ok(FileHead { page, nonce: to_array(&bytes[44..52]) })
     }
 
     /// The nonce in the header at the start of `bytes`, without any check.
     pub(crate) fn nonce_unchecked(bytes: &[u8]) -> Option<[u8; 8]> {
-        bytes.get(44..52).map(array)
+        bytes.get(44..52).map(to_array)
     }
 
     /// The position of the first frame.
-    pub(crate) fn start(&self) -> LogPosition {
+    pub(crate) fn first_frame_position(&self) -> LogPosition {
         let digest = *Id::hash(&[&self.encode()]).as_bytes();
         LogPosition { offset: FILE_HEAD_BYTES as u64, sequence: 0, digest }
     }
 }
 
-impl Head {
-    fn encode(&self, nonce: &[u8; 8]) -> [u8; HEAD_BYTES] {
-        let mut bytes = [0; HEAD_BYTES];
+impl FrameHead {
+    fn encode(&self, nonce: &[u8; 8]) -> [u8; FRAME_HEAD_BYTES] {
+        let mut bytes = [0; FRAME_HEAD_BYTES];
         bytes[..4].copy_from_slice(&FRAME_MAGIC);
         // Callers limit frames to far less than 4 GiB.
         bytes[4..8].copy_from_slice(&(self.payload_bytes as u32).to_le_bytes());
         bytes[8..16].copy_from_slice(&self.sequence.to_le_bytes());
-        let check = first_8(&[nonce, &bytes[..16]]);
+        let check = short_hash(&[nonce, &bytes[..16]]);
         bytes[16..].copy_from_slice(&check);
         bytes
     }
 
     /// Decodes the frame header at the start of `bytes`, if it is valid.
-    pub(crate) fn decode(nonce: &[u8; 8], bytes: &[u8]) -> Option<Head> {
-        let bytes: &[u8; HEAD_BYTES] = bytes.first_chunk()?;
-        if bytes[..4] != FRAME_MAGIC || bytes[16..] != first_8(&[nonce, &bytes[..16]]) {
+    pub(crate) fn decode(nonce: &[u8; 8], bytes: &[u8]) -> Option<FrameHead> {
+        let bytes: &[u8; FRAME_HEAD_BYTES] = bytes.first_chunk()?;
+        if bytes[..4] != FRAME_MAGIC || bytes[16..] != short_hash(&[nonce, &bytes[..16]]) {
             return None;
         }
-        let payload_bytes = u32::from_le_bytes(array(&bytes[4..8])) as usize;
-        let sequence = u64::from_le_bytes(array(&bytes[8..16]));
-        (payload_bytes <= LOG_FRAME_BYTES_MAX).then_some(Head { payload_bytes, sequence })
+        let payload_bytes = u32::from_le_bytes(to_array(&bytes[4..8])) as usize;
+        let sequence = u64::from_le_bytes(to_array(&bytes[8..16]));
+        (payload_bytes <= LOG_FRAME_BYTES_MAX).then_some(FrameHead { payload_bytes, sequence })
     }
 
     /// Octets of the whole frame.
     pub(crate) fn frame_bytes(&self) -> usize {
-        HEAD_BYTES + self.payload_bytes + DIGEST_BYTES
+        FRAME_HEAD_BYTES + self.payload_bytes + DIGEST_BYTES
     }
 
     /// Offset of the first valid frame header with a later sequence number.
     pub(crate) fn find_later(nonce: &[u8; 8], sequence: u64, bytes: &[u8]) -> Option<usize> {
         let later = |at: &usize| {
             bytes[*at..].starts_with(&FRAME_MAGIC)
-                && Head::decode(nonce, &bytes[*at..]).is_some_and(|head| head.sequence > sequence)
+                && FrameHead::decode(nonce, &bytes[*at..]).is_some_and(|head| head.sequence > sequence)
         };
         (0..bytes.len()).find(later)
     }
@@ -151,7 +151,7 @@ impl Head {
     /// Offset of the last valid frame header.
     pub(crate) fn find_last(nonce: &[u8; 8], bytes: &[u8]) -> Option<usize> {
         let mut found = memchr::memmem::rfind_iter(bytes, &FRAME_MAGIC);
-        found.find(|at| Head::decode(nonce, &bytes[*at..]).is_some())
+        found.find(|at| FrameHead::decode(nonce, &bytes[*at..]).is_some())
     }
 }
 
@@ -163,19 +163,19 @@ pub(crate) struct FrameBuilder {
 impl FrameBuilder {
     /// Creates a frame without records. `payload_bytes` is the expected size.
     pub(crate) fn with_capacity(payload_bytes: usize) -> FrameBuilder {
-        let mut bytes = Vec::with_capacity(HEAD_BYTES + payload_bytes + DIGEST_BYTES);
-        bytes.resize(HEAD_BYTES, 0);
+        let mut bytes = Vec::with_capacity(FRAME_HEAD_BYTES + payload_bytes + DIGEST_BYTES);
+        bytes.resize(FRAME_HEAD_BYTES, 0);
         FrameBuilder { bytes }
     }
 
     /// Octets of the payload so far.
     pub(crate) fn payload_bytes(&self) -> usize {
-        self.bytes.len() - HEAD_BYTES
+        self.bytes.len() - FRAME_HEAD_BYTES
     }
 
     /// Appends a record.
     pub(crate) fn push(&mut self, record: &Record) {
-        let named = if record.is_named() { NAMED } else { UNNAMED };
+        let named = if record.is_named() { RECORD_WITH_ID } else { RECORD_WITHOUT_ID };
         self.bytes.extend([record.kind, named]);
         // If the length overflows at 4 GiB, the payload is over its limit anyway.
         self.bytes.extend((record.bytes.len() as u32).to_le_bytes());
@@ -187,9 +187,9 @@ impl FrameBuilder {
 
     /// Completes the frame for the position `place`. Returns it with the position after it.
     pub(crate) fn finish(mut self, nonce: &[u8; 8], place: &LogPosition) -> (Vec<u8>, LogPosition) {
-        let head = Head { payload_bytes: self.payload_bytes(), sequence: place.sequence };
-        self.bytes[..HEAD_BYTES].copy_from_slice(&head.encode(nonce));
-        let digest = chain(&place.digest, &self.bytes);
+        let head = FrameHead { payload_bytes: self.payload_bytes(), sequence: place.sequence };
+        self.bytes[..FRAME_HEAD_BYTES].copy_from_slice(&head.encode(nonce));
+        let digest = chain_digest(&place.digest, &self.bytes);
         self.bytes.extend(digest);
         let offset = place.offset + self.bytes.len() as u64;
         (self.bytes, LogPosition { offset, sequence: place.sequence + 1, digest })
@@ -202,19 +202,19 @@ pub(crate) fn record_bytes(record: &Record) -> usize {
 }
 
 /// The position after a whole frame, or `None` if its chain digest is wrong.
-pub(crate) fn follow(place: &LogPosition, frame: &[u8]) -> Option<LogPosition> {
+pub(crate) fn verify_and_advance(place: &LogPosition, frame: &[u8]) -> Option<LogPosition> {
     let (content, digest) = frame.split_last_chunk::<DIGEST_BYTES>()?;
-    follow_verified(place, frame).filter(|_| *digest == chain(&place.digest, content))
+    advance_unchecked(place, frame).filter(|_| *digest == chain_digest(&place.digest, content))
 }
 
 /// The position after a whole frame that is known to be valid.
-pub(super) fn follow_verified(place: &LogPosition, frame: &[u8]) -> Option<LogPosition> {
+pub(super) fn advance_unchecked(place: &LogPosition, frame: &[u8]) -> Option<LogPosition> {
     let offset = place.offset + frame.len() as u64;
     Some(LogPosition { offset, sequence: place.sequence + 1, digest: *frame.last_chunk()? })
 }
 
 /// Iterates over the records of a payload, and stops after an invalid one.
-pub(crate) struct Records<'a> {
+pub(crate) struct FrameRecords<'a> {
     rest: &'a [u8],
 }
 
@@ -222,44 +222,44 @@ pub(crate) struct Records<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct BadRecord;
 
-impl<'a> Records<'a> {
+impl<'a> FrameRecords<'a> {
     /// The records of a whole frame.
-    pub(crate) fn of(frame: &'a [u8]) -> Records<'a> {
+    pub(crate) fn from_frame(frame: &'a [u8]) -> FrameRecords<'a> {
         let end = frame.len().saturating_sub(DIGEST_BYTES);
-        Records::in_payload(frame.get(HEAD_BYTES..end).unwrap_or_default())
+        FrameRecords::from_payload(frame.get(FRAME_HEAD_BYTES..end).unwrap_or_default())
     }
 
     /// The records in a part of a payload that begins with one.
-    pub(crate) fn in_payload(rest: &'a [u8]) -> Records<'a> {
-        Records { rest }
+    pub(crate) fn from_payload(rest: &'a [u8]) -> FrameRecords<'a> {
+        FrameRecords { rest }
     }
 
-    fn take(&mut self, count: usize) -> Option<&'a [u8]> {
+    fn take_bytes(&mut self, count: usize) -> Option<&'a [u8]> {
         let (taken, rest) = self.rest.split_at_checked(count)?;
         self.rest = rest;
         Some(taken)
     }
 
-    fn record(&mut self) -> Option<Record> {
-        let head = self.take(6)?;
-        let length = u32::from_le_bytes(array(&head[2..6])) as usize;
+    fn parse_record(&mut self) -> Option<Record> {
+        let head = self.take_bytes(6)?;
+        let length = u32::from_le_bytes(to_array(&head[2..6])) as usize;
         let id = match head[1] {
-            UNNAMED => Id::ZERO,
-            NAMED => Id::from_bytes(array(self.take(32)?)),
+            RECORD_WITHOUT_ID => Id::ZERO,
+            RECORD_WITH_ID => Id::from_bytes(to_array(self.take_bytes(32)?)),
             _ => return None,
         };
-        Some(Record { kind: head[0], id, bytes: self.take(length)?.to_vec() })
+        Some(Record { kind: head[0], id, bytes: self.take_bytes(length)?.to_vec() })
     }
 }
 
-impl Iterator for Records<'_> {
+impl Iterator for FrameRecords<'_> {
     type Item = Result<Record, BadRecord>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.rest.is_empty() {
             return None;
         }
-        let record = self.record();
+        let record = self.parse_record();
         if record.is_none() {
             self.rest = &[];
         }
@@ -267,16 +267,16 @@ impl Iterator for Records<'_> {
     }
 }
 
-fn chain(before: &[u8; 32], content: &[u8]) -> [u8; 32] {
+fn chain_digest(before: &[u8; 32], content: &[u8]) -> [u8; 32] {
     *Id::hash(&[before, content]).as_bytes()
 }
 
-fn first_8(parts: &[&[u8]]) -> [u8; 8] {
-    array(&Id::hash(parts).as_bytes()[..8])
+fn short_hash(parts: &[&[u8]]) -> [u8; 8] {
+    to_array(&Id::hash(parts).as_bytes()[..8])
 }
 
 /// Copies `slice`, which has to have the length `N`.
-fn array<const N: usize>(slice: &[u8]) -> [u8; N] {
+fn to_array<const N: usize>(slice: &[u8]) -> [u8; N] {
     let mut array = [0; N];
     array.copy_from_slice(slice);
     array
@@ -295,7 +295,7 @@ mod tests {
     fn frame(records: &[Record]) -> (Vec<u8>, LogPosition) {
         let mut builder = FrameBuilder::with_capacity(0);
         records.iter().for_each(|record| builder.push(record));
-        builder.finish(&NONCE, &head().start())
+        builder.finish(&NONCE, &head().first_frame_position())
     }
 
     fn records() -> Vec<Record> {
@@ -309,10 +309,10 @@ mod tests {
     #[test]
     fn frame_round_trip() {
         let (bytes, end) = frame(&records());
-        let header = Head::decode(&NONCE, &bytes).expect("the header is right");
+        let header = FrameHead::decode(&NONCE, &bytes).expect("the header is right");
         assert_eq!(header.frame_bytes(), bytes.len());
-        assert_eq!(follow(&head().start(), &bytes), Some(end));
-        let read: Result<Vec<Record>, BadRecord> = Records::of(&bytes).collect();
+        assert_eq!(verify_and_advance(&head().first_frame_position(), &bytes), Some(end));
+        let read: Result<Vec<Record>, BadRecord> = FrameRecords::from_frame(&bytes).collect();
         assert_eq!(read, Ok(records()));
         let expected: usize = records().iter().map(record_bytes).sum();
         assert_eq!(header.payload_bytes, expected);
@@ -325,7 +325,7 @@ mod tests {
             let mut bad = bytes.clone();
             bad[bit / 8] ^= 1 << (bit % 8);
             let sound =
-                Head::decode(&NONCE, &bad).is_some() && follow(&head().start(), &bad).is_some();
+                FrameHead::decode(&NONCE, &bad).is_some() && verify_and_advance(&head().first_frame_position(), &bad).is_some();
             assert!(!sound, "bit {bit}");
         }
     }
@@ -348,7 +348,7 @@ mod tests {
     fn newer_format_has_its_own_error() {
         let mut bytes = head().encode();
         bytes[8] = 2;
-        let check = first_8(&[&bytes[..52]]);
+        let check = short_hash(&[&bytes[..52]]);
         bytes[52..].copy_from_slice(&check);
         assert_eq!(FileHead::decode(&bytes), Err(FileHeadFault::Format(2)));
     }
@@ -356,8 +356,8 @@ mod tests {
     #[test]
     fn invalid_records_are_refused() {
         let check = |payload: &[u8]| {
-            let bytes = [&[0; HEAD_BYTES], payload, &[0; DIGEST_BYTES]].concat();
-            assert!(Records::of(&bytes).any(|record| record == Err(BadRecord)), "{payload:?}");
+            let bytes = [&[0; FRAME_HEAD_BYTES], payload, &[0; DIGEST_BYTES]].concat();
+            assert!(FrameRecords::from_frame(&bytes).any(|record| record == Err(BadRecord)), "{payload:?}");
         };
         check(&[1]);
         check(&[1, 2, 0, 0, 0, 0]);
@@ -369,11 +369,11 @@ mod tests {
     #[test]
     fn frame_header_needs_the_nonce() {
         let (bytes, _) = frame(&records());
-        assert_eq!(Head::decode(b"another1", &bytes), None);
+        assert_eq!(FrameHead::decode(b"another1", &bytes), None);
         let later =
-            [b"torn".to_vec(), Head { payload_bytes: 3, sequence: 5 }.encode(&NONCE).to_vec()];
-        assert_eq!(Head::find_later(&NONCE, 4, &later.concat()), Some(4));
-        assert_eq!(Head::find_later(&NONCE, 5, &later.concat()), None);
-        assert_eq!(Head::find_later(b"another1", 4, &later.concat()), None);
+            [b"torn".to_vec(), FrameHead { payload_bytes: 3, sequence: 5 }.encode(&NONCE).to_vec()];
+        assert_eq!(FrameHead::find_later(&NONCE, 4, &later.concat()), Some(4));
+        assert_eq!(FrameHead::find_later(&NONCE, 5, &later.concat()), None);
+        assert_eq!(FrameHead::find_later(b"another1", 4, &later.concat()), None);
     }
 }

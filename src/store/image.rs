@@ -17,11 +17,11 @@ use std::{
 use bytes::Bytes;
 
 use super::{
-    IMAGE, LOG, Store,
-    atomic_file::{Magic, NEW_SUFFIX, remove_if_there},
+    IMAGE_FILE, LOG_FILE, Store,
+    atomic_file::{Magic, NEW_SUFFIX, remove_if_exists},
     disk::{Access, Disk, DiskFile},
     frame::{DIGEST_BYTES, LogPosition},
-    report::{StoreError, failed},
+    report::{StoreError, io_error_context},
 };
 use crate::{
     id::{Id, sha256::Hasher},
@@ -42,13 +42,13 @@ impl Store {
     /// # Errors
     /// [`StoreError::NoSuchPage`], [`StoreError::NotRead`] or [`StoreError::Damaged`].
     pub fn mark(&self, page: &Id) -> Result<Mark, StoreError> {
-        Ok(Mark(self.owner()?.page(page)?.log()?.end()))
+        Ok(Mark(self.require_writer()?.page(page)?.lock_log()?.end()))
     }
 
     /// The log state that the image of a page belongs to, if there is an image.
     pub fn image_mark(&self, page: &Id) -> Option<Mark> {
-        let file = self.disk.open(&self.page_dir(page).join(IMAGE), Access::Read).ok()?;
-        read_mark(&*file, &MAGIC, page).map(Mark)
+        let file = self.disk.open(&self.page_dir(page).join(IMAGE_FILE), Access::Read).ok()?;
+        read_log_position(&*file, &MAGIC, page).map(Mark)
     }
 
     /// Replaces the image of a page with `content`, unless there is one for this log state. At the next
@@ -63,13 +63,13 @@ impl Store {
         mark: &Mark,
         mut content: impl Iterator<Item = &'c [u8]>,
     ) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let _one_at_a_time = lock(&owner.images);
         owner.page(page)?;
         if self.image_mark(page) == Some(*mark) {
             return Ok(());
         }
-        replace(&*self.disk, &self.page_dir(page), IMAGE, head(&MAGIC, page, &mark.0), &mut content)
+        replace(&*self.disk, &self.page_dir(page), IMAGE_FILE, encode_header(&MAGIC, page, &mark.0), &mut content)
     }
 
     /// Removes the image of a page, if there is one.
@@ -77,20 +77,20 @@ impl Store {
     /// # Errors
     /// A disk error.
     pub fn remove_image(&self, page: &Id) -> Result<(), StoreError> {
-        let _one_at_a_time = lock(&self.owner()?.images);
+        let _one_at_a_time = lock(&self.require_writer()?.images);
         remove(&*self.disk, &self.page_dir(page))
     }
 }
 
 /// The end of the log in a page's directory, and the image that belongs to it. Returns `None` without a
 /// matching image, or if the index knows a longer log.
-pub(crate) fn of_log(
+pub(crate) fn load_matching_image(
     disk: &dyn Disk,
     dir: &Path,
     page: &Id,
     known: Option<LogPosition>,
 ) -> Option<(LogPosition, Bytes)> {
-    let path = dir.join(IMAGE);
+    let path = dir.join(IMAGE_FILE);
     if !disk.exists(&path).ok()? {
         return None;
     }
@@ -102,13 +102,13 @@ pub(crate) fn of_log(
     let fits = |place: &LogPosition| {
         // The index may lag behind the log, but contains acknowledged changes only.
         known.is_none_or(|known| known.offset <= place.offset)
-            && ends_at(disk, &dir.join(LOG), place)
+            && log_ends_at(disk, &dir.join(LOG_FILE), place)
     };
-    let Some(end) = read_mark(&*file, &MAGIC, page).filter(fits) else {
+    let Some(end) = read_log_position(&*file, &MAGIC, page).filter(fits) else {
         tracing::debug!(%page, "the page's startup cache does not match its log, and is ignored");
         return None;
     };
-    let content = read(&*file).ok().flatten();
+    let content = read_content(&*file).ok().flatten();
     if content.is_none() {
         tracing::info!(%page, "the page's startup cache is damaged and is ignored");
         // A new image can then be written.
@@ -122,20 +122,20 @@ pub(crate) fn of_log(
 /// # Errors
 /// A disk error.
 pub(crate) fn remove(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    remove_if_there(disk, &dir.join(IMAGE))?;
-    tidy(disk, dir)?;
-    disk.sync_dir(dir).map_err(failed("sync", dir))
+    remove_if_exists(disk, &dir.join(IMAGE_FILE))?;
+    remove_temp_file(disk, dir)?;
+    disk.sync_dir(dir).map_err(io_error_context("sync", dir))
 }
 
 /// Removes the temporary file of an interrupted write.
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    remove_if_there(disk, &new_path(dir, IMAGE))
+pub(crate) fn remove_temp_file(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+    remove_if_exists(disk, &temp_path(dir, IMAGE_FILE))
 }
 
-pub(super) fn new_path(dir: &Path, name: &str) -> PathBuf {
+pub(super) fn temp_path(dir: &Path, name: &str) -> PathBuf {
     dir.join(format!("{name}{NEW_SUFFIX}"))
 }
 
@@ -148,10 +148,10 @@ pub(super) fn replace(
     content: &mut dyn Iterator<Item = &[u8]>,
 ) -> Result<(), StoreError> {
     let path = dir.join(name);
-    let new = new_path(dir, name);
+    let new = temp_path(dir, name);
     let written = write(disk, &new, head, content).and_then(|()| {
-        disk.rename(&new, &path).map_err(failed("replace", &path))?;
-        disk.sync_dir(dir).map_err(failed("sync", dir))
+        disk.rename(&new, &path).map_err(io_error_context("replace", &path))?;
+        disk.sync_dir(dir).map_err(io_error_context("sync", dir))
     });
     if written.is_err() {
         // Frees the space on a full disk.
@@ -160,14 +160,14 @@ pub(super) fn replace(
     written
 }
 
-pub(super) fn head(magic: &Magic, page: &Id, place: &LogPosition) -> Vec<u8> {
+pub(super) fn encode_header(magic: &Magic, page: &Id, place: &LogPosition) -> Vec<u8> {
     let LogPosition { offset, sequence, digest } = place;
     let numbers = [*offset, *sequence].map(u64::to_le_bytes);
     [magic, &page.as_bytes()[..], numbers.as_flattened(), digest].concat()
 }
 
 /// Reads the end of the log that the image belongs to.
-pub(super) fn read_mark(file: &dyn DiskFile, magic: &Magic, page: &Id) -> Option<LogPosition> {
+pub(super) fn read_log_position(file: &dyn DiskFile, magic: &Magic, page: &Id) -> Option<LogPosition> {
     let mut bytes = [0; HEAD_BYTES];
     let count = file.read_at(0, &mut bytes).ok()?;
     let mut rest = bytes.get(..count)?.strip_prefix(magic)?.strip_prefix(page.as_bytes())?;
@@ -182,7 +182,7 @@ pub(super) fn read_mark(file: &dyn DiskFile, magic: &Magic, page: &Id) -> Option
 }
 
 /// Reads the content, or returns `None` if it is damaged.
-pub(super) fn read(file: &dyn DiskFile) -> io::Result<Option<Bytes>> {
+pub(super) fn read_content(file: &dyn DiskFile) -> io::Result<Option<Bytes>> {
     let length = file.length()?;
     let Some(length) = usize::try_from(length).ok().filter(|length| *length <= IMAGE_BYTES_MAX)
     else {
@@ -201,7 +201,7 @@ pub(super) fn read(file: &dyn DiskFile) -> io::Result<Option<Bytes>> {
 
 /// Whether a log ends at this position. The chain digest at its end covers all bytes before it, so no other
 /// log matches.
-fn ends_at(disk: &dyn Disk, log: &Path, place: &LogPosition) -> bool {
+fn log_ends_at(disk: &dyn Disk, log: &Path, place: &LogPosition) -> bool {
     let mut digest = [0; DIGEST_BYTES];
     let found = disk.open(log, Access::Read).and_then(|file| {
         let length = file.length()?;
@@ -217,8 +217,8 @@ fn write(
     head: Vec<u8>,
     content: &mut dyn Iterator<Item = &[u8]>,
 ) -> Result<(), StoreError> {
-    let io = failed("write to", new);
-    let file = disk.open(new, Access::Create).map_err(failed("create", new))?;
+    let io = io_error_context("write to", new);
+    let file = disk.open(new, Access::Create).map_err(io_error_context("create", new))?;
     let mut hash = Hasher::default();
     let mut offset = 0;
     let mut piece = head;

@@ -12,11 +12,11 @@ use std::io;
 use std::path::Path;
 use std::sync::Mutex;
 
-use in_memory::InMemory;
-use on_disk::OnDisk;
+use in_memory::MemoryIndex;
+use on_disk::SledIndex;
 
 use super::frame::LogPosition;
-use super::log::Spot;
+use super::log::RecordLocation;
 use super::report::LogFault;
 use crate::{id::Id, util::mutex::lock};
 
@@ -25,9 +25,9 @@ mod in_memory;
 mod on_disk;
 
 /// An open index.
-pub(crate) struct Index {
-    disk: Option<OnDisk>,
-    memory: InMemory,
+pub(crate) struct RecordIndex {
+    disk: Option<SledIndex>,
+    memory: MemoryIndex,
     /// The pages whose logs are shortened.
     short: Mutex<BTreeSet<Id>>,
 }
@@ -51,30 +51,30 @@ impl From<LogFault> for IndexFault {
 
 /// Whether the index existed before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Age {
+pub(crate) enum IndexAge {
     Old,
     New,
 }
 
-impl Index {
+impl RecordIndex {
     /// Opens the index in `dir`, or creates it. Without a directory it is kept in memory.
     ///
     /// # Errors
-    /// [`IndexFault`] if it is unusable. Call [`Index::delete`] and open it again.
-    pub(crate) fn open(dir: Option<&Path>) -> Result<(Index, Age), IndexFault> {
-        let opened = dir.map(OnDisk::open).transpose()?;
-        let (disk, age) = opened.map_or((None, Age::New), |(disk, age)| (Some(disk), age));
-        let short = disk.as_ref().map(OnDisk::short_logs).transpose()?.unwrap_or_default();
-        Ok((Index { disk, memory: InMemory::default(), short: Mutex::new(short) }, age))
+    /// [`IndexFault`] if it is unusable. Call [`RecordIndex::delete`] and open it again.
+    pub(crate) fn open(dir: Option<&Path>) -> Result<(RecordIndex, IndexAge), IndexFault> {
+        let opened = dir.map(SledIndex::open).transpose()?;
+        let (disk, age) = opened.map_or((None, IndexAge::New), |(disk, age)| (Some(disk), age));
+        let short = disk.as_ref().map(SledIndex::shortened_log_pages).transpose()?.unwrap_or_default();
+        Ok((RecordIndex { disk, memory: MemoryIndex::default(), short: Mutex::new(short) }, age))
     }
 
     /// Whether the records of a page have to be added again at each opening.
-    pub(crate) fn is_short(&self, page: &Id) -> bool {
+    pub(crate) fn is_memory_only(&self, page: &Id) -> bool {
         lock(&self.short).contains(page)
     }
 
     /// Keeps the records of a page in memory, until the page is removed from the index. It must have none yet.
-    pub(crate) fn set_short(&self, page: &Id) {
+    pub(crate) fn set_memory_only(&self, page: &Id) {
         lock(&self.short).insert(*page);
     }
 
@@ -83,40 +83,40 @@ impl Index {
     /// # Errors
     /// A disk error.
     pub(crate) fn delete(dir: Option<&Path>) -> io::Result<()> {
-        dir.map_or(Ok(()), OnDisk::delete)
+        dir.map_or(Ok(()), SledIndex::delete)
     }
 
     /// The space that it takes on the disk.
     pub(crate) fn disk_bytes(&self) -> u64 {
-        self.disk.as_ref().map_or(0, OnDisk::bytes)
+        self.disk.as_ref().map_or(0, SledIndex::disk_bytes)
     }
 
     /// The position up to which each page is indexed.
     ///
     /// # Errors
     /// [`IndexFault`], after which the index is unusable. The same holds for the other calls.
-    pub(crate) fn places(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
-        self.disk.as_ref().map_or_else(|| Ok(self.memory.places()), OnDisk::places)
+    pub(crate) fn indexed_positions(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
+        self.disk.as_ref().map_or_else(|| Ok(self.memory.indexed_positions()), SledIndex::indexed_positions)
     }
 
     /// Adds records of `page`, whose log is then indexed up to `end`.
     pub(crate) fn add(
         &self,
         page: &Id,
-        spots: &[(Id, Spot)],
+        spots: &[(Id, RecordLocation)],
         end: &LogPosition,
     ) -> Result<(), IndexFault> {
         match &self.disk {
-            Some(disk) if !self.is_short(page) => disk.add(page, spots, end),
+            Some(disk) if !self.is_memory_only(page) => disk.add(page, spots, end),
             disk => {
                 self.memory.add(page, spots, end);
-                disk.as_ref().map_or(Ok(()), |disk| disk.set_short_place(page, Some(end)))
+                disk.as_ref().map_or(Ok(()), |disk| disk.set_shortened_log_position(page, Some(end)))
             }
         }
     }
 
     /// Possible locations of a record, sorted by page id.
-    pub(crate) fn find(&self, id: &Id) -> Result<Vec<(Id, Spot)>, IndexFault> {
+    pub(crate) fn find(&self, id: &Id) -> Result<Vec<(Id, RecordLocation)>, IndexFault> {
         let mut found = self.disk.as_ref().map_or(Ok(Vec::new()), |disk| disk.find(id))?;
         for row in self.memory.find(id) {
             found.insert(found.partition_point(|(page, _)| *page < row.0), row);
@@ -135,10 +135,10 @@ impl Index {
     }
 
     /// Removes a page. This scans the whole index, which is acceptable because removals are rare.
-    pub(crate) fn forget(&self, page: &Id) -> Result<(), IndexFault> {
-        self.memory.forget(page);
+    pub(crate) fn remove_page(&self, page: &Id) -> Result<(), IndexFault> {
+        self.memory.remove_page(page);
         let was_short = lock(&self.short).remove(page);
         let Some(disk) = &self.disk else { return Ok(()) };
-        if was_short { disk.set_short_place(page, None) } else { disk.forget(page) }
+        if was_short { disk.set_shortened_log_position(page, None) } else { disk.remove_page(page) }
     }
 }

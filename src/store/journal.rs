@@ -9,14 +9,14 @@
 use super::{
     Store,
     atomic_file::{self, Magic},
-    report::{StoreError, failed},
+    report::{StoreError, io_error_context},
 };
 use crate::{id::Id, key::RawKey, limits::JOURNAL_KEYS_MAX, util::mutex::lock};
 
-const VOTES: &str = "votes";
+const VOTES_DIR: &str = "votes";
 const MAGIC: Magic = *b"djdnsvo2";
 /// The votes of a key at the height that it votes on. The content is opaque.
-const MAGIC_HEIGHT: Magic = *b"djdnshe1";
+const MAGIC_OPEN_HEIGHT: Magic = *b"djdnshe1";
 /// A single vote without a key, which counts as a vote of the key that asks.
 const MAGIC_KEYLESS: Magic = *b"djdnsvo1";
 
@@ -33,7 +33,7 @@ impl Store {
     /// # Errors
     /// [`StoreError::JournalDamaged`], or a disk error.
     pub fn vote(&self, page: &Id, key: &RawKey) -> Result<Option<Vote>, StoreError> {
-        let votes = self.votes(page, key)?;
+        let votes = self.read_last_votes(page, key)?;
         Ok(votes.into_iter().find(|(signer, _)| signer == key).map(|(_, vote)| vote))
     }
 
@@ -43,16 +43,16 @@ impl Store {
     /// [`StoreError::JournalDamaged`], or a disk error.
     pub fn open_height(&self, page: &Id, key: &RawKey) -> Result<Option<Vec<u8>>, StoreError> {
         let path = self.open_height_path(page, key);
-        if !self.disk.exists(&path).map_err(failed("look for", &path))? {
+        if !self.disk.exists(&path).map_err(io_error_context("look for", &path))? {
             return Ok(None);
         }
-        let content = atomic_file::read(&*self.disk, &path, &MAGIC_HEIGHT)?;
+        let content = atomic_file::read(&*self.disk, &path, &MAGIC_OPEN_HEIGHT)?;
         content.map(Some).ok_or(StoreError::JournalDamaged(path))
     }
 
     /// The file of [`Store::open_height`].
     pub(crate) fn open_height_path(&self, page: &Id, key: &RawKey) -> std::path::PathBuf {
-        self.dir.join(VOTES).join(height_name(page, key))
+        self.dir.join(VOTES_DIR).join(open_height_file_name(page, key))
     }
 
     /// Replaces what a key has stored about the height on which it votes, durably.
@@ -65,9 +65,9 @@ impl Store {
         key: &RawKey,
         content: &[u8],
     ) -> Result<(), StoreError> {
-        let _one_at_a_time = lock(&self.owner()?.structure);
-        let dir = self.ensure_dir(VOTES)?;
-        atomic_file::write(&*self.disk, &dir, &height_name(page, key), &MAGIC_HEIGHT, content)
+        let _one_at_a_time = lock(&self.require_writer()?.structure);
+        let dir = self.ensure_dir(VOTES_DIR)?;
+        atomic_file::write(&*self.disk, &dir, &open_height_file_name(page, key), &MAGIC_OPEN_HEIGHT, content)
     }
 
     /// Records the last seal that this key has signed, durably. Beyond [`JOURNAL_KEYS_MAX`] keys, those that
@@ -77,19 +77,19 @@ impl Store {
     /// [`StoreError`]. The previous votes remain. A damaged journal is left unchanged, because its votes are
     /// unknown.
     pub fn note_vote(&self, page: &Id, key: &RawKey, vote: Vote) -> Result<(), StoreError> {
-        let _one_at_a_time = lock(&self.owner()?.structure);
-        let mut votes = self.votes(page, key)?;
+        let _one_at_a_time = lock(&self.require_writer()?.structure);
+        let mut votes = self.read_last_votes(page, key)?;
         votes.retain(|(signer, _)| signer != key);
         votes.insert(0, (*key, vote));
         votes.truncate(JOURNAL_KEYS_MAX);
-        let dir = self.ensure_dir(VOTES)?;
+        let dir = self.ensure_dir(VOTES_DIR)?;
         atomic_file::write(&*self.disk, &dir, &page.to_string(), &MAGIC, &encode(&votes))
     }
 
     /// The last vote of every key, newest first.
-    fn votes(&self, page: &Id, key: &RawKey) -> Result<Vec<(RawKey, Vote)>, StoreError> {
-        let path = self.dir.join(VOTES).join(page.to_string());
-        if !self.disk.exists(&path).map_err(failed("look for", &path))? {
+    fn read_last_votes(&self, page: &Id, key: &RawKey) -> Result<Vec<(RawKey, Vote)>, StoreError> {
+        let path = self.dir.join(VOTES_DIR).join(page.to_string());
+        if !self.disk.exists(&path).map_err(io_error_context("look for", &path))? {
             return Ok(Vec::new());
         }
         let votes = match atomic_file::read(&*self.disk, &path, &MAGIC)? {
@@ -104,12 +104,12 @@ impl Store {
 }
 
 /// Whether the bytes of a file in `votes` are intact.
-pub(super) fn is_sound(bytes: &[u8]) -> bool {
-    let magics = [MAGIC, MAGIC_HEIGHT, MAGIC_KEYLESS];
-    magics.iter().any(|magic| atomic_file::content(bytes, magic).is_some())
+pub(super) fn is_intact_file(bytes: &[u8]) -> bool {
+    let magics = [MAGIC, MAGIC_OPEN_HEIGHT, MAGIC_KEYLESS];
+    magics.iter().any(|magic| atomic_file::verify_and_strip_header(bytes, magic).is_some())
 }
 
-fn height_name(page: &Id, key: &RawKey) -> String {
+fn open_height_file_name(page: &Id, key: &RawKey) -> String {
     format!("{page}-{}", Id::from_bytes(key.0))
 }
 

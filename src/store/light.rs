@@ -5,21 +5,21 @@
 use super::{
     Store,
     atomic_file::{self, Magic},
-    report::{StoreError, failed},
+    report::{StoreError, io_error_context},
 };
 
-const LIGHT: &str = "light";
+const LIGHT_DIR: &str = "light";
 const MAGIC: Magic = *b"djdnslc1";
 
 impl Store {
     /// The names of all files, including files that a crash left unfinished.
-    pub(crate) fn light_files(&self) -> Vec<String> {
-        self.disk.list(&self.dir.join(LIGHT)).unwrap_or_default()
+    pub(crate) fn list_light_files(&self) -> Vec<String> {
+        self.disk.list(&self.dir.join(LIGHT_DIR)).unwrap_or_default()
     }
 
     /// The content of a file. None if it is missing, damaged or unreadable.
-    pub(crate) fn light_file(&self, name: &str) -> Option<Vec<u8>> {
-        let path = self.dir.join(LIGHT).join(name);
+    pub(crate) fn read_light_file(&self, name: &str) -> Option<Vec<u8>> {
+        let path = self.dir.join(LIGHT_DIR).join(name);
         let content = atomic_file::read(&*self.disk, &path, &MAGIC).ok()?;
         if content.is_none() {
             tracing::warn!("{} is damaged, and is fetched again", path.display());
@@ -32,8 +32,8 @@ impl Store {
     /// # Errors
     /// A disk error. The old content remains.
     pub(crate) fn set_light_file(&self, name: &str, content: &[u8]) -> Result<(), StoreError> {
-        self.owner()?;
-        let dir = self.ensure_dir(LIGHT)?;
+        self.require_writer()?;
+        let dir = self.ensure_dir(LIGHT_DIR)?;
         atomic_file::write(&*self.disk, &dir, name, &MAGIC, content)
     }
 
@@ -45,11 +45,11 @@ impl Store {
         if names.is_empty() {
             return Ok(());
         }
-        self.owner()?;
-        let dir = self.dir.join(LIGHT);
+        self.require_writer()?;
+        let dir = self.dir.join(LIGHT_DIR);
         for name in names {
-            atomic_file::remove_if_there(&*self.disk, &dir.join(name))?;
+            atomic_file::remove_if_exists(&*self.disk, &dir.join(name))?;
         }
-        self.disk.sync_dir(&dir).map_err(failed("sync", &dir))
+        self.disk.sync_dir(&dir).map_err(io_error_context("sync", &dir))
     }
 }

@@ -12,7 +12,7 @@ use crate::os::{file_system, permissions};
 /// A held lock, released when dropped. The file stays, because two processes could otherwise lock two files
 /// of the same name.
 #[derive(Debug)]
-pub(crate) struct Lock {
+pub(crate) struct DataDirLock {
     file: File,
     /// The first line of the file, which names the holder.
     line: String,
@@ -20,15 +20,15 @@ pub(crate) struct Lock {
 
 /// What the holder of a lock has written into its file.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Holder {
+pub(crate) struct LockHolder {
     pub process: Option<u32>,
-    /// The line of [`Lock::publish`].
+    /// The line of [`DataDirLock::publish_state`].
     pub state: Option<String>,
 }
 
 /// Precedes the process id in the first line.
-const PROCESS: &str = " (process ";
-/// The most bytes of the file that [`Lock::holder`] reads (choice: a state has a few sentences).
+const PROCESS_ID_PREFIX: &str = " (process ";
+/// The most bytes of the file that [`DataDirLock::read_holder`] reads (choice: a state has a few sentences).
 const TEXT_BYTES_MAX: u64 = 16 << 10;
 
 /// Why the lock was not acquired.
@@ -39,12 +39,12 @@ pub(crate) enum LockError {
     Io(io::Error),
 }
 
-impl Lock {
+impl DataDirLock {
     /// Acquires the lock at `path` and writes the description of the holder.
     ///
     /// # Errors
     /// [`LockError`].
-    pub(crate) fn take(path: &Path, holder: &str) -> Result<Lock, LockError> {
+    pub(crate) fn acquire(path: &Path, holder: &str) -> Result<DataDirLock, LockError> {
         let mut options = permissions::private_options();
         options.read(true).write(true).create(true).truncate(false);
         let opened = file_system::retry_while_busy(path, || options.open(path));
@@ -56,17 +56,17 @@ impl Lock {
         let mut file = opened.map_err(LockError::Io)?;
         match file_system::try_lock(&file) {
             Ok(()) => {}
-            Err(TryLockError::WouldBlock) => return Err(LockError::Held(words(&mut file))),
+            Err(TryLockError::WouldBlock) => return Err(LockError::Held(read_holder_text(&mut file))),
             Err(TryLockError::Error(error)) => return Err(LockError::Io(error)),
         }
-        let line = format!("{holder}{PROCESS}{})\n", std::process::id());
+        let line = format!("{holder}{PROCESS_ID_PREFIX}{})\n", std::process::id());
         // The lock works without the text, for example on a full disk.
-        let _ = write(&mut file, &line);
-        Ok(Lock { file, line })
+        let _ = write_holder_text(&mut file, &line);
+        Ok(DataDirLock { file, line })
     }
 
-    /// Writes one line for [`Lock::holder`]. It is valid exactly as long as the lock.
-    pub(crate) fn publish(&mut self, state: &str) -> io::Result<()> {
+    /// Writes one line for [`DataDirLock::read_holder`]. It is valid exactly as long as the lock.
+    pub(crate) fn publish_state(&mut self, state: &str) -> io::Result<()> {
         let text = format!("{}{state}\n", self.line);
 
         // The file is cut last, so that a reader never finds it empty.
@@ -75,7 +75,7 @@ impl Lock {
     }
 
     /// The holder of the lock at `path`. `None` if it is free. A free lock is held for a moment.
-    pub(crate) fn holder(path: &Path) -> io::Result<Option<Holder>> {
+    pub(crate) fn read_holder(path: &Path) -> io::Result<Option<LockHolder>> {
         let file = match File::open(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             opened => opened?,
@@ -92,19 +92,19 @@ impl Lock {
         let mut lines = text.lines();
         let process = lines
             .next()
-            .and_then(|line| line.rsplit_once(PROCESS)?.1.strip_suffix(')')?.parse().ok());
+            .and_then(|line| line.rsplit_once(PROCESS_ID_PREFIX)?.1.strip_suffix(')')?.parse().ok());
 
-        Ok(Some(Holder { process, state: lines.next().map(str::to_owned) }))
+        Ok(Some(LockHolder { process, state: lines.next().map(str::to_owned) }))
     }
 }
 
-fn write(file: &mut File, line: &str) -> io::Result<()> {
+fn write_holder_text(file: &mut File, line: &str) -> io::Result<()> {
     file.rewind()?;
     file.set_len(0)?;
     file.write_all(line.as_bytes())
 }
 
-fn words(file: &mut File) -> String {
+fn read_holder_text(file: &mut File) -> String {
     let mut text = String::new();
     match file.take(1000).read_to_string(&mut text) {
         Ok(_) if !text.trim().is_empty() => text.trim().to_owned(),

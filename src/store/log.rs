@@ -6,13 +6,13 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    LOG, Progress, Record,
-    atomic_file::{NEW_SUFFIX, remove_if_there},
+    LOG_FILE, Progress, Record,
+    atomic_file::{NEW_SUFFIX, remove_if_exists},
     disk::{Access, Disk, DiskFile},
-    frame::{self, FileHead, FrameBuilder, LogPosition, Records},
-    report::{FaultKind, LogFault, StoreError, failed},
-    scan::{CHUNK_STREAM, Scan, Step},
-    verified::Verified,
+    frame::{self, FileHead, FrameBuilder, LogPosition, FrameRecords},
+    report::{FaultKind, LogFault, StoreError, io_error_context},
+    scan::{SEQUENTIAL_READ_BYTES, LogScanner, ScanStep},
+    verified::VerifiedPrefix,
 };
 use crate::{
     id::Id,
@@ -21,39 +21,39 @@ use crate::{
 
 /// An open log that is valid up to its end.
 #[derive(Debug)]
-pub(crate) struct Log {
+pub(crate) struct WriteAheadLog {
     path: PathBuf,
     head: FileHead,
     end: LogPosition,
     poisoned: bool,
     /// The bytes that were valid when the log was opened or founded.
-    verified: Verified,
+    verified: VerifiedPrefix,
 }
 
-/// The findings of [`Log::open`] besides the log.
+/// The findings of [`WriteAheadLog::open`] besides the log.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Opened {
+pub(crate) struct LogOpenReport {
     /// Octets after the end, left by an unfinished write.
     pub torn_bytes: u64,
     /// Whether the position in question is a position of this log.
     pub passes: bool,
     /// Length, number of frames and CRC of the valid part.
-    pub verified: Verified,
+    pub verified: VerifiedPrefix,
     /// Bytes of the valid part that no earlier opening had verified.
     pub hashed_bytes: u64,
 }
 
 /// The location of a record in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Spot {
+pub(crate) struct RecordLocation {
     /// Offset of its frame.
     pub offset: u64,
     /// Number of records before it in the frame.
     pub position: u32,
 }
 
-impl Log {
-    /// Opens the log and checks every frame, except in `earlier` if that is unchanged. It repairs nothing, see [`Log::cut`].
+impl WriteAheadLog {
+    /// Opens the log and checks every frame, except in `earlier` if that is unchanged. It repairs nothing, see [`WriteAheadLog::truncate_to_end`].
     ///
     /// # Errors
     /// The first fault.
@@ -62,44 +62,44 @@ impl Log {
         path: &Path,
         page: &Id,
         known: Option<LogPosition>,
-        earlier: Verified,
+        earlier: VerifiedPrefix,
         progress: &mut dyn FnMut(Progress),
-    ) -> Result<(Log, Opened), LogFault> {
-        let mut scan = Scan::open(disk, path, page, CHUNK_STREAM)?;
+    ) -> Result<(WriteAheadLog, LogOpenReport), LogFault> {
+        let mut scan = LogScanner::open(disk, path, page, SEQUENTIAL_READ_BYTES)?;
         let total = scan.length();
         let mut reported = 0;
-        let mut passes = known.is_none_or(|known| known == scan.place());
+        let mut passes = known.is_none_or(|known| known == scan.position());
         let mut report =
             |done_bytes| progress(Progress { page: *page, done_bytes, total_bytes: total });
-        let mut verified = Verified::default();
+        let mut verified = VerifiedPrefix::default();
         verified.extend(&scan.head().encode(), 0);
-        if earlier.bytes > verified.bytes && scan.begins_with(&earlier, &mut report) {
+        if earlier.bytes > verified.bytes && scan.matches_verified_prefix(&earlier, &mut report) {
             if let Some(known) = known.filter(|known| known.offset <= earlier.bytes) {
                 scan.seek(known.offset)?;
-                passes |= scan.place().digest == known.digest;
+                passes |= scan.position().digest == known.digest;
             }
-            scan.skip(&earlier)?;
+            scan.skip_verified_prefix(&earlier)?;
             (verified, reported) = (earlier, earlier.bytes);
         }
         let skipped = verified.bytes;
-        while let Step::Frame { offset, frame } = scan.step()? {
+        while let ScanStep::Frame { offset, frame } = scan.next_frame()? {
             verified.extend(frame, 1);
-            if Records::of(frame).any(|record| record.is_err()) {
-                let sequence = scan.place().sequence - 1;
+            if FrameRecords::from_frame(frame).any(|record| record.is_err()) {
+                let sequence = scan.position().sequence - 1;
                 let path = path.to_owned();
                 return Err(LogFault { path, offset, sequence, what: FaultKind::Record });
             }
-            passes |= known == Some(scan.place());
-            if scan.place().offset >= reported + CHUNK_STREAM as u64 {
-                reported = scan.place().offset;
+            passes |= known == Some(scan.position());
+            if scan.position().offset >= reported + SEQUENTIAL_READ_BYTES as u64 {
+                reported = scan.position().offset;
                 report(reported);
             }
         }
-        let end = scan.place();
-        let log = Log { path: path.to_owned(), head: scan.head(), end, poisoned: false, verified };
+        let end = scan.position();
+        let log = WriteAheadLog { path: path.to_owned(), head: scan.head(), end, poisoned: false, verified };
         let torn_bytes = total - end.offset;
         let hashed_bytes = end.offset - skipped;
-        Ok((log, Opened { torn_bytes, passes, verified, hashed_bytes }))
+        Ok((log, LogOpenReport { torn_bytes, passes, verified, hashed_bytes }))
     }
 
     /// Writes a new log to `path` in frames of moderate size, and syncs it once at the end. Returns the
@@ -107,20 +107,20 @@ impl Log {
     ///
     /// # Errors
     /// [`StoreError`] if a record is too large or the disk fails. Part of the file may exist then.
-    pub(crate) fn found(
+    pub(crate) fn create(
         disk: &dyn Disk,
         path: &Path,
         head: FileHead,
         records: impl IntoIterator<Item = Record>,
-    ) -> Result<(Log, Vec<(Id, Spot)>), StoreError> {
-        let file = disk.open(path, Access::Create).map_err(failed("create", path))?;
-        let mut founding = Founding {
+    ) -> Result<(WriteAheadLog, Vec<(Id, RecordLocation)>), StoreError> {
+        let file = disk.open(path, Access::Create).map_err(io_error_context("create", path))?;
+        let mut founding = NewLogWriter {
             path,
             file,
             head,
-            end: head.start(),
+            end: head.first_frame_position(),
             named: Vec::new(),
-            verified: Verified::default(),
+            verified: VerifiedPrefix::default(),
         };
         founding.write(0, &head.encode())?;
         founding.verified.extend(&head.encode(), 0);
@@ -130,7 +130,7 @@ impl Log {
         for record in records {
             let bytes = frame::record_bytes(&record);
             if position > 0 && frame.payload_bytes() + bytes > LOG_FOUNDING_FRAME_BYTES {
-                founding.frame(std::mem::replace(&mut frame, new_frame()))?;
+                founding.write_frame(std::mem::replace(&mut frame, new_frame()))?;
                 // The disk works while the next frames are hashed.
                 founding.file.begin_sync();
                 position = 0;
@@ -138,16 +138,16 @@ impl Log {
             if bytes > LOG_FRAME_BYTES_MAX {
                 return Err(StoreError::TooLarge(bytes));
             }
-            founding.note(&record, position);
+            founding.index_record(&record, position);
             frame.push(&record);
             position += 1;
         }
         if position > 0 {
-            founding.frame(frame)?;
+            founding.write_frame(frame)?;
         }
-        founding.file.sync().map_err(failed("sync", path))?;
-        let Founding { end, named, verified, .. } = founding;
-        Ok((Log { path: path.to_owned(), head, end, poisoned: false, verified }, named))
+        founding.file.sync().map_err(io_error_context("sync", path))?;
+        let NewLogWriter { end, named, verified, .. } = founding;
+        Ok((WriteAheadLog { path: path.to_owned(), head, end, poisoned: false, verified }, named))
     }
 
     /// Appends records as one frame, atomically and durably.
@@ -166,14 +166,14 @@ impl Log {
         let mut frame = FrameBuilder::with_capacity(bytes);
         records.iter().for_each(|record| frame.push(record));
         let (bytes, end) = frame.finish(&self.head.nonce, &self.end);
-        let file = disk.open(&self.path, Access::Write).map_err(failed("open", &self.path))?;
+        let file = disk.open(&self.path, Access::Write).map_err(io_error_context("open", &self.path))?;
         let written = file
             .write_at(self.end.offset, &bytes)
-            .map_err(failed("write to", &self.path))
-            .and_then(|()| file.sync().map_err(failed("sync", &self.path)));
+            .map_err(io_error_context("write to", &self.path))
+            .and_then(|()| file.sync().map_err(io_error_context("sync", &self.path)));
         match written {
             Ok(()) => self.end = end,
-            Err(_) => self.undo(&*file),
+            Err(_) => self.roll_back_failed_write(&*file),
         }
         written
     }
@@ -182,10 +182,10 @@ impl Log {
     ///
     /// # Errors
     /// [`StoreError`] if the disk fails.
-    pub(crate) fn cut(&self, disk: &dyn Disk) -> Result<(), StoreError> {
-        let file = disk.open(&self.path, Access::Write).map_err(failed("open", &self.path))?;
-        file.truncate(self.end.offset).map_err(failed("truncate", &self.path))?;
-        file.sync().map_err(failed("sync", &self.path))
+    pub(crate) fn truncate_to_end(&self, disk: &dyn Disk) -> Result<(), StoreError> {
+        let file = disk.open(&self.path, Access::Write).map_err(io_error_context("open", &self.path))?;
+        file.truncate(self.end.offset).map_err(io_error_context("truncate", &self.path))?;
+        file.sync().map_err(io_error_context("sync", &self.path))
     }
 
     /// Makes the log refuse changes until it is opened again.
@@ -207,58 +207,58 @@ impl Log {
     }
 
     /// Sets the path after the file was moved.
-    pub(crate) fn moved_to(self, path: PathBuf) -> Log {
-        Log { path, ..self }
+    pub(crate) fn with_path(self, path: PathBuf) -> WriteAheadLog {
+        WriteAheadLog { path, ..self }
     }
 
     /// Removes a frame whose write failed. If that fails too, the log is poisoned: the unacknowledged frame
     /// might be valid at the next opening.
-    fn undo(&mut self, file: &dyn DiskFile) {
+    fn roll_back_failed_write(&mut self, file: &dyn DiskFile) {
         let undone = file.truncate(self.end.offset).and_then(|()| file.sync());
         self.poisoned = undone.is_err();
     }
 }
 
 /// Temporary path of a log that will replace the one in the page's directory.
-pub(crate) fn new_path(dir: &Path) -> PathBuf {
-    dir.join(format!("{LOG}{NEW_SUFFIX}"))
+pub(crate) fn temp_path(dir: &Path) -> PathBuf {
+    dir.join(format!("{LOG_FILE}{NEW_SUFFIX}"))
 }
 
 /// Removes the temporary file of an interrupted replacement.
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    remove_if_there(disk, &new_path(dir))
+pub(crate) fn remove_temp_file(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+    remove_if_exists(disk, &temp_path(dir))
 }
 
 /// The named records of the frame at `offset`.
-pub(crate) fn named(offset: u64, frame: &[u8]) -> impl Iterator<Item = (Id, Spot)> {
-    let ids = Records::of(frame).map_while(Result::ok).map(|record| record.id);
+pub(crate) fn locate_named_records(offset: u64, frame: &[u8]) -> impl Iterator<Item = (Id, RecordLocation)> {
+    let ids = FrameRecords::from_frame(frame).map_while(Result::ok).map(|record| record.id);
     (0u32..)
         .zip(ids)
         .filter(|(_, id)| *id != Id::ZERO)
-        .map(move |(position, id)| (id, Spot { offset, position }))
+        .map(move |(position, id)| (id, RecordLocation { offset, position }))
 }
 
 /// A log that is being created.
-struct Founding<'a> {
+struct NewLogWriter<'a> {
     path: &'a Path,
     file: Box<dyn DiskFile>,
     head: FileHead,
     end: LogPosition,
-    named: Vec<(Id, Spot)>,
-    verified: Verified,
+    named: Vec<(Id, RecordLocation)>,
+    verified: VerifiedPrefix,
 }
 
-impl Founding<'_> {
-    fn note(&mut self, record: &Record, position: u32) {
+impl NewLogWriter<'_> {
+    fn index_record(&mut self, record: &Record, position: u32) {
         if record.is_named() {
-            self.named.push((record.id, Spot { offset: self.end.offset, position }));
+            self.named.push((record.id, RecordLocation { offset: self.end.offset, position }));
         }
     }
 
-    fn frame(&mut self, frame: FrameBuilder) -> Result<(), StoreError> {
+    fn write_frame(&mut self, frame: FrameBuilder) -> Result<(), StoreError> {
         let (bytes, end) = frame.finish(&self.head.nonce, &self.end);
         self.write(self.end.offset, &bytes)?;
         self.verified.extend(&bytes, 1);
@@ -267,6 +267,6 @@ impl Founding<'_> {
     }
 
     fn write(&self, offset: u64, bytes: &[u8]) -> Result<(), StoreError> {
-        self.file.write_at(offset, bytes).map_err(failed("write to", self.path))
+        self.file.write_at(offset, bytes).map_err(io_error_context("write to", self.path))
     }
 }

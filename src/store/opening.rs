@@ -9,36 +9,36 @@ use std::{
 use bytes::Bytes;
 
 use super::{
-    INDEX, LOCK, LOG, NEW_PREFIX, OLD_PREFIX, Owner, PAGES, Page, Progress, Store,
-    atomic_file::{is_busy, unless_busy},
+    INDEX_DIR, LOCK_FILE, LOG_FILE, NEW_PREFIX, OLD_PREFIX, WriterState, PAGES_DIR, PageLogState, Progress, Store,
+    atomic_file::{is_busy, ignore_busy_error},
     disk::Disk,
     frame::LogPosition,
     image,
-    index::{Age, Index, IndexFault},
-    lock::{Lock, LockError},
-    log::{self, Log, Spot},
-    page_of,
+    index::{IndexAge, RecordIndex, IndexFault},
+    lock::{DataDirLock, LockError},
+    log::{self, WriteAheadLog, RecordLocation},
+    parse_page_id,
     pinned_dir::{PinnedDir, PinnedDisk},
-    read_only::{self, ReadOnlyDisk, optional},
-    report::{FaultKind, LogFault, Notice, StoreError, failed},
-    scan::{CHUNK_STREAM, Scan, Step},
+    read_only::{self, ReadOnlyDisk, ignore_read_only_error},
+    report::{FaultKind, LogFault, Notice, StoreError, io_error_context},
+    scan::{SEQUENTIAL_READ_BYTES, LogScanner, ScanStep},
     state_files,
-    verified::Verified,
+    verified::VerifiedPrefix,
 };
 use crate::{id::Id, limits::LOG_VERIFIED_GROWTH_BYTES};
 
 /// Index entries that are added in one batch during a rebuild (choice: a few hundred KiB).
-const REBUILD_SPOTS: usize = 10_000;
+const REBUILD_BATCH_ENTRIES: usize = 10_000;
 
 /// Returns whether the image of a page can be used.
-pub(crate) type Takes<'a> = &'a mut dyn FnMut(&Id, Bytes) -> bool;
+pub(crate) type ImageAcceptor<'a> = &'a mut dyn FnMut(&Id, Bytes) -> bool;
 
 /// Implements [`Store::open`].
 pub(super) fn open(
     disk: Arc<dyn Disk>,
     dir: &Path,
     holder: &str,
-    mut takes: Option<Takes>,
+    mut takes: Option<ImageAcceptor>,
     locked: &mut dyn FnMut(),
     progress: &mut dyn FnMut(Progress),
 ) -> Result<(Store, Vec<Notice>), StoreError> {
@@ -51,32 +51,32 @@ pub(super) fn open(
     };
 
     let on_host = disk.on_host(dir).filter(|_| !is_read_only);
-    let pinned = on_host.and_then(PinnedDir::at).map(Arc::new);
+    let pinned = on_host.and_then(PinnedDir::new).map(Arc::new);
     let disk: Arc<dyn Disk> = match pinned.clone() {
         Some(dir) => Arc::new(PinnedDisk { disk, dir }),
         None if is_read_only => Arc::new(ReadOnlyDisk(disk)),
         None => disk,
     };
 
-    let pages = dir.join(PAGES);
+    let pages = dir.join(PAGES_DIR);
     make_dirs(&*disk, &pages)?;
     locked();
-    let index_dir = disk.on_host(&dir.join(INDEX));
+    let index_dir = disk.on_host(&dir.join(INDEX_DIR));
     let mut opening =
-        Opening { disk: &*disk, pages, notices: Vec::new(), reason: None, empty: None };
-    optional(unless_busy(state_files::tidy(&*disk, dir)))?;
-    let names = opening.tidy()?;
-    let (index, known) = opening.known(Index::open(index_dir.as_deref()));
+        StoreOpener { disk: &*disk, pages, notices: Vec::new(), reason: None, empty: None };
+    ignore_read_only_error(ignore_busy_error(state_files::remove_temp_files(&*disk, dir)))?;
+    let names = opening.clean_up_and_list_pages()?;
+    let (index, known) = opening.read_index_positions(RecordIndex::open(index_dir.as_deref()));
     let mut found = BTreeMap::new();
     for page in names {
         let known = known.get(&page).copied();
         let dir = opening.pages.join(page.to_string());
-        optional(unless_busy(log::tidy(&*disk, &dir)))?;
-        optional(unless_busy(image::tidy(&*disk, &dir)))?;
+        ignore_read_only_error(ignore_busy_error(log::remove_temp_file(&*disk, &dir)))?;
+        ignore_read_only_error(ignore_busy_error(image::remove_temp_file(&*disk, &dir)))?;
         let taken = takes.as_deref_mut().and_then(|takes| {
-            let (end, content) = image::of_log(&*disk, &dir, &page, known)?;
+            let (end, content) = image::load_matching_image(&*disk, &dir, &page, known)?;
             if takes(&page, content) {
-                return Some(Page::Later(end));
+                return Some(PageLogState::Later(end));
             }
             // Another version may have written it. Removing it frees space for a new one.
             let _ = image::remove(&*disk, &dir);
@@ -84,14 +84,14 @@ pub(super) fn open(
         });
         let here = match taken {
             Some(later) => later,
-            None => opening.page(&page, known, progress)?,
+            None => opening.open_page_log(&page, known, progress)?,
         };
         found.insert(page, here);
     }
-    let index = opening.agree(index, index_dir.as_deref(), known, &found);
+    let index = opening.reconcile_index(index, index_dir.as_deref(), known, &found);
     let notices = opening.notices;
     let pages = found.into_iter().map(|(id, page)| (id, Arc::new(page))).collect();
-    let owner = Owner {
+    let owner = WriterState {
         _lock: lock,
         pinned,
         pages: RwLock::new(pages),
@@ -107,28 +107,28 @@ pub(super) fn open(
     Ok((Store { disk, dir, owner: Some(owner), ledger }, notices))
 }
 
-struct Opening<'a> {
+struct StoreOpener<'a> {
     disk: &'a dyn Disk,
     pages: PathBuf,
     notices: Vec<Notice>,
     /// Why the index has to be rebuilt, if it has to.
     reason: Option<String>,
     /// The index, if it has just been created. Closing and creating it again would keep 7 MB more in memory.
-    empty: Option<Index>,
+    empty: Option<RecordIndex>,
 }
 
-impl Opening<'_> {
+impl StoreOpener<'_> {
     /// Removes leftovers of interrupted changes, and returns the pages.
-    fn tidy(&mut self) -> Result<Vec<Id>, StoreError> {
-        let names = self.disk.list(&self.pages).map_err(failed("list", &self.pages))?;
+    fn clean_up_and_list_pages(&mut self) -> Result<Vec<Id>, StoreError> {
+        let names = self.disk.list(&self.pages).map_err(io_error_context("list", &self.pages))?;
         let mut found = Vec::new();
         for name in names {
             let path = self.pages.join(&name);
-            if let Some(page) = page_of(&name) {
+            if let Some(page) = parse_page_id(&name) {
                 found.push(page);
             } else if name.starts_with(NEW_PREFIX) || name.starts_with(OLD_PREFIX) {
-                let removal = self.disk.remove(&path).map_err(failed("remove", &path));
-                if !removal.as_ref().is_err_and(is_busy) && optional(removal)? {
+                let removal = self.disk.remove(&path).map_err(io_error_context("remove", &path));
+                if !removal.as_ref().is_err_and(is_busy) && ignore_read_only_error(removal)? {
                     self.notices.push(Notice::Leftover(path));
                 }
             } else {
@@ -136,33 +136,33 @@ impl Opening<'_> {
             }
         }
         // Without the sync, the next opening could find and report the removed files again.
-        self.disk.sync_dir(&self.pages).map_err(failed("sync", &self.pages))?;
+        self.disk.sync_dir(&self.pages).map_err(io_error_context("sync", &self.pages))?;
         Ok(found)
     }
 
     /// The positions that an opened index has, if it is usable.
-    fn known(
+    fn read_index_positions(
         &mut self,
-        opened: Result<(Index, Age), IndexFault>,
-    ) -> (Option<Index>, BTreeMap<Id, LogPosition>) {
-        match opened.and_then(|(index, age)| Ok((index.places()?, index, age))) {
-            Ok((_, index, Age::New)) => {
+        opened: Result<(RecordIndex, IndexAge), IndexFault>,
+    ) -> (Option<RecordIndex>, BTreeMap<Id, LogPosition>) {
+        match opened.and_then(|(index, age)| Ok((index.indexed_positions()?, index, age))) {
+            Ok((_, index, IndexAge::New)) => {
                 self.reason = Some("it was missing".to_owned());
                 self.empty = Some(index);
             }
-            Ok((known, index, Age::Old)) => return (Some(index), known),
+            Ok((known, index, IndexAge::Old)) => return (Some(index), known),
             Err(fault) => self.reason = Some(fault.to_string()),
         }
         (None, BTreeMap::new())
     }
 
     /// Checks a page's log and removes an unfinished last write.
-    fn page(
+    fn open_page_log(
         &mut self,
         page: &Id,
         known: Option<LogPosition>,
         progress: &mut dyn FnMut(Progress),
-    ) -> Result<Page, StoreError> {
+    ) -> Result<PageLogState, StoreError> {
         let dir = self.pages.join(page.to_string());
         let (found, passes) =
             check_log(self.disk, &dir, page, (known, known), &mut self.notices, progress)?;
@@ -173,21 +173,21 @@ impl Opening<'_> {
     }
 
     /// Updates the index to match the logs, or rebuilds it.
-    fn agree(
+    fn reconcile_index(
         &mut self,
-        index: Option<Index>,
+        index: Option<RecordIndex>,
         index_dir: Option<&Path>,
         known: BTreeMap<Id, LogPosition>,
-        found: &BTreeMap<Id, Page>,
-    ) -> Option<Index> {
+        found: &BTreeMap<Id, PageLogState>,
+    ) -> Option<RecordIndex> {
         if let (Some(index), None) = (index, &self.reason) {
-            match self.catch_up(&index, &known, found) {
+            match self.update_index(&index, &known, found) {
                 Ok(()) => return Some(index),
                 Err(fault) => self.reason = Some(fault.to_string()),
             }
         }
         let reason = self.reason.take().unwrap_or_default();
-        match self.rebuild(index_dir, found) {
+        match self.rebuild_index(index_dir, found) {
             Ok(index) => {
                 // The notice would be useless for a new store, and for an index in memory.
                 if !found.is_empty() && index_dir.is_some() {
@@ -202,41 +202,41 @@ impl Opening<'_> {
         }
     }
 
-    fn rebuild(
+    fn rebuild_index(
         &mut self,
         dir: Option<&Path>,
-        found: &BTreeMap<Id, Page>,
-    ) -> Result<Index, IndexFault> {
+        found: &BTreeMap<Id, PageLogState>,
+    ) -> Result<RecordIndex, IndexFault> {
         let index = match self.empty.take() {
             Some(index) => index,
             None => {
-                Index::delete(dir)?;
-                Index::open(dir)?.0
+                RecordIndex::delete(dir)?;
+                RecordIndex::open(dir)?.0
             }
         };
-        self.catch_up(&index, &BTreeMap::new(), found)?;
+        self.update_index(&index, &BTreeMap::new(), found)?;
         Ok(index)
     }
 
     /// Adds missing changes to the index, and drops pages that are no longer stored.
-    fn catch_up(
+    fn update_index(
         &mut self,
-        index: &Index,
+        index: &RecordIndex,
         known: &BTreeMap<Id, LogPosition>,
-        found: &BTreeMap<Id, Page>,
+        found: &BTreeMap<Id, PageLogState>,
     ) -> Result<(), IndexFault> {
         for page in known.keys().filter(|page| !found.contains_key(page)) {
-            index.forget(page)?;
+            index.remove_page(page)?;
             self.notices.push(Notice::PageGone(*page));
         }
         for (id, page) in found {
-            let Some(end) = page.log().ok().map(|log| log.end()) else {
+            let Some(end) = page.lock_log().ok().map(|log| log.end()) else {
                 continue;
             };
-            let known = known.get(id).filter(|_| !index.is_short(id));
+            let known = known.get(id).filter(|_| !index.is_memory_only(id));
             let from = known.map_or(0, |place| place.offset);
             if from < end.offset {
-                let path = self.pages.join(id.to_string()).join(LOG);
+                let path = self.pages.join(id.to_string()).join(LOG_FILE);
                 index_page(self.disk, &path, index, id, from, end)?;
             }
         }
@@ -245,30 +245,30 @@ impl Opening<'_> {
 }
 
 /// Implements [`Store::check`].
-pub(super) fn check_later(
+pub(super) fn check_deferred_log(
     disk: &dyn Disk,
     dir: &Path,
-    owner: &Owner,
+    owner: &WriterState,
     page: &Id,
     end: LogPosition,
     progress: &mut dyn FnMut(Progress),
 ) -> Result<Vec<Notice>, StoreError> {
-    let dir = dir.join(PAGES).join(page.to_string());
-    let known = owner.with_index(|index| Ok(index.places()?.get(page).copied())).flatten();
+    let dir = dir.join(PAGES_DIR).join(page.to_string());
+    let known = owner.with_index(|index| Ok(index.indexed_positions()?.get(page).copied())).flatten();
     let mut notices = Vec::new();
     let places = (known, Some(end));
     let (found, passes) = check_log(disk, &dir, page, places, &mut notices, progress)?;
-    let end = found.log().map(|log| log.end());
+    let end = found.lock_log().map(|log| log.end());
     owner.insert(*page, found);
     let end = end?;
-    let is_short = owner.with_index(|index| Ok(index.is_short(page))) == Some(true);
+    let is_short = owner.with_index(|index| Ok(index.is_memory_only(page))) == Some(true);
     let from = known.filter(|_| passes && !is_short).map_or(0, |place| place.offset);
     if from < end.offset {
         owner.with_index(|index| {
             if !passes {
-                index.forget(page)?;
+                index.remove_page(page)?;
             }
-            index_page(disk, &dir.join(LOG), index, page, from, end)
+            index_page(disk, &dir.join(LOG_FILE), index, page, from, end)
         });
     }
     Ok(notices)
@@ -285,16 +285,16 @@ fn check_log(
     (known, acknowledged): (Option<LogPosition>, Option<LogPosition>),
     notices: &mut Vec<Notice>,
     progress: &mut dyn FnMut(Progress),
-) -> Result<(Page, bool), StoreError> {
-    let path = dir.join(LOG);
+) -> Result<(PageLogState, bool), StoreError> {
+    let path = dir.join(LOG_FILE);
     let mut damaged = |fault: LogFault| {
         notices.push(Notice::Damaged { page: *page, fault: fault.clone() });
         // Damaged pages answer no queries. If the removal fails, the next opening repeats it.
         let _ = image::remove(disk, dir);
-        Ok((Page::Damaged(fault), true))
+        Ok((PageLogState::Damaged(fault), true))
     };
     let (log, opened) =
-        match Log::open(disk, &path, page, known, Verified::read(disk, dir), progress) {
+        match WriteAheadLog::open(disk, &path, page, known, VerifiedPrefix::read(disk, dir), progress) {
             Ok(found) => found,
             Err(fault) => return damaged(fault),
         };
@@ -305,7 +305,7 @@ fn check_log(
             let what = FaultKind::AcknowledgedLost;
             return damaged(LogFault { path, offset, sequence, what });
         }
-        if optional(log.cut(disk))? {
+        if ignore_read_only_error(log.truncate_to_end(disk))? {
             notices.push(Notice::TornTail { page: *page, offset, bytes: opened.torn_bytes });
         }
     }
@@ -313,52 +313,52 @@ fn check_log(
         // If this fails, the next opening only takes longer.
         let _ = opened.verified.write(disk, dir);
     }
-    Ok((Page::sound(log), opened.passes))
+    Ok((PageLogState::from_intact_log(log), opened.passes))
 }
 
 /// Adds the records of a log from an offset to its end.
 fn index_page(
     disk: &dyn Disk,
     path: &Path,
-    index: &Index,
+    index: &RecordIndex,
     page: &Id,
     from: u64,
     end: LogPosition,
 ) -> Result<(), IndexFault> {
-    let mut scan = Scan::open(disk, path, page, CHUNK_STREAM)?;
-    scan.limit(end.offset)?;
+    let mut scan = LogScanner::open(disk, path, page, SEQUENTIAL_READ_BYTES)?;
+    scan.set_end(end.offset)?;
     scan.seek(from)?;
-    let mut spots: Vec<(Id, Spot)> = Vec::new();
-    while let Step::Frame { offset, frame } = scan.step()? {
-        spots.extend(log::named(offset, frame));
-        if spots.len() >= REBUILD_SPOTS {
-            index.add(page, &spots, &scan.place())?;
+    let mut spots: Vec<(Id, RecordLocation)> = Vec::new();
+    while let ScanStep::Frame { offset, frame } = scan.next_frame()? {
+        spots.extend(log::locate_named_records(offset, frame));
+        if spots.len() >= REBUILD_BATCH_ENTRIES {
+            index.add(page, &spots, &scan.position())?;
             spots.clear();
         }
     }
-    index.add(page, &spots, &scan.place())
+    index.add(page, &spots, &scan.position())
 }
 
-fn take_lock(disk: &dyn Disk, dir: &Path, holder: &str) -> Result<Option<Lock>, StoreError> {
-    let Some(path) = disk.on_host(&dir.join(LOCK)) else {
+fn take_lock(disk: &dyn Disk, dir: &Path, holder: &str) -> Result<Option<DataDirLock>, StoreError> {
+    let Some(path) = disk.on_host(&dir.join(LOCK_FILE)) else {
         return Ok(None);
     };
-    match Lock::take(&path, holder) {
+    match DataDirLock::acquire(&path, holder) {
         Ok(lock) => Ok(Some(lock)),
         Err(LockError::Held(holder)) => Err(StoreError::Locked { dir: dir.to_owned(), holder }),
-        Err(LockError::Io(error)) => Err(failed("lock", &path)(error)),
+        Err(LockError::Io(error)) => Err(io_error_context("lock", &path)(error)),
     }
 }
 
 /// Creates a directory and its missing parents, durably.
 fn make_dirs(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    if disk.exists(dir).map_err(failed("look for", dir))? {
+    if disk.exists(dir).map_err(io_error_context("look for", dir))? {
         return Ok(());
     }
     // The parent of a bare name is an empty path.
     let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty());
     let parent = parent.unwrap_or(Path::new("."));
     make_dirs(disk, parent)?;
-    disk.create_dir(dir).map_err(failed("create", dir))?;
-    disk.sync_dir(parent).map_err(failed("sync", parent))
+    disk.create_dir(dir).map_err(io_error_context("create", dir))?;
+    disk.sync_dir(parent).map_err(io_error_context("sync", parent))
 }

@@ -5,13 +5,13 @@
 use super::{
     Store,
     atomic_file::{self, Magic},
-    petition_box::writing,
-    report::{StoreError, failed},
+    petition_box::lock_page_for_write,
+    report::{StoreError, io_error_context},
 };
 use crate::id::Id;
 
 /// The only file of these that a backup has. Without it, a restored node takes long-lost nodes for present.
-pub(super) const HEARD: &str = "heard";
+pub(super) const LAST_SEEN_FILE: &str = "heard";
 
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl PageFile {
     fn name_and_magic(self) -> (&'static str, Magic) {
         match self {
             PageFile::Carried => ("carried", *b"djdnsca1"),
-            PageFile::Heard => (HEARD, *b"djdnshd1"),
+            PageFile::Heard => (LAST_SEEN_FILE, *b"djdnshd1"),
             PageFile::Late => ("late", *b"djdnsla1"),
             PageFile::Listened => ("listened", *b"djdnsli1"),
             PageFile::Replacement => ("replacement", *b"djdnsre1"),
@@ -60,7 +60,7 @@ impl PageFile {
 
 impl Store {
     /// The content of a file. None if it is missing, damaged or unreadable.
-    pub(crate) fn page_file(&self, page: &Id, file: PageFile) -> Option<Vec<u8>> {
+    pub(crate) fn read_page_file(&self, page: &Id, file: PageFile) -> Option<Vec<u8>> {
         let (name, magic) = file.name_and_magic();
         let path = self.page_dir(page).join(name);
         self.disk.exists(&path).ok().filter(|exists| *exists)?;
@@ -81,14 +81,14 @@ impl Store {
         file: PageFile,
         content: Option<&[u8]>,
     ) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let found = owner.page(page)?;
-        let _alone = writing(owner, page, &found)?;
+        let _alone = lock_page_for_write(owner, page, &found)?;
         let dir = self.page_dir(page);
         let (name, magic) = file.name_and_magic();
         let Some(content) = content else {
-            atomic_file::remove_if_there(&*self.disk, &dir.join(name))?;
-            return self.disk.sync_dir(&dir).map_err(failed("sync", &dir));
+            atomic_file::remove_if_exists(&*self.disk, &dir.join(name))?;
+            return self.disk.sync_dir(&dir).map_err(io_error_context("sync", &dir));
         };
         atomic_file::write(&*self.disk, &dir, name, &magic, content)
     }

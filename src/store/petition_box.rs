@@ -13,10 +13,10 @@ use std::{
 };
 
 use super::{
-    Owner, Page, Store,
+    WriterState, PageLogState, Store,
     atomic_file::{self, Magic},
-    log::Log,
-    report::{StoreError, failed},
+    log::WriteAheadLog,
+    report::{StoreError, io_error_context},
 };
 use crate::id::Id;
 
@@ -60,24 +60,24 @@ impl Store {
     /// # Errors
     /// [`StoreError::NoSuchPage`], [`StoreError::Damaged`] if the page is not available, or a disk error.
     pub fn letters(&self, tray: PetitionBox, page: &Id) -> Result<Letters, StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let found = owner.page(page)?;
-        let _alone = writing(owner, page, &found)?;
-        let dir = self.tray_dir(tray, page);
+        let _alone = lock_page_for_write(owner, page, &found)?;
+        let dir = self.petition_box_dir(tray, page);
         let mut letters = Letters::default();
-        if !self.disk.exists(&dir).map_err(failed("look for", &dir))? {
+        if !self.disk.exists(&dir).map_err(io_error_context("look for", &dir))? {
             return Ok(letters);
         }
-        for name in self.disk.list(&dir).map_err(failed("list", &dir))? {
+        for name in self.disk.list(&dir).map_err(io_error_context("list", &dir))? {
             let path = dir.join(&name);
-            match super::page_of(&name) {
+            match super::parse_page_id(&name) {
                 Some(id) => match atomic_file::read(&*self.disk, &path, &tray.magic())? {
                     Some(letter) => letters.sound.push((id, letter)),
                     None => letters.damaged.push(path),
                 },
                 None if name.ends_with(atomic_file::NEW_SUFFIX) => {
-                    let removal = self.disk.remove(&path).map_err(failed("remove", &path));
-                    atomic_file::unless_busy(removal)?;
+                    let removal = self.disk.remove(&path).map_err(io_error_context("remove", &path));
+                    atomic_file::ignore_busy_error(removal)?;
                 }
                 None => letters.damaged.push(path),
             }
@@ -97,16 +97,16 @@ impl Store {
         name: &Id,
         letter: &[u8],
     ) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let found = owner.page(page)?;
-        let _alone = writing(owner, page, &found)?;
+        let _alone = lock_page_for_write(owner, page, &found)?;
         let page_dir = self.page_dir(page);
-        let dir = self.tray_dir(tray, page);
-        if !self.disk.exists(&dir).map_err(failed("look for", &dir))? {
-            self.disk.create_dir(&dir).map_err(failed("create", &dir))?;
+        let dir = self.petition_box_dir(tray, page);
+        if !self.disk.exists(&dir).map_err(io_error_context("look for", &dir))? {
+            self.disk.create_dir(&dir).map_err(io_error_context("create", &dir))?;
         }
         // Synced every time, because the sync may have failed when the directory was created.
-        self.disk.sync_dir(&page_dir).map_err(failed("sync", &page_dir))?;
+        self.disk.sync_dir(&page_dir).map_err(io_error_context("sync", &page_dir))?;
         atomic_file::write(&*self.disk, &dir, &name.to_string(), &tray.magic(), letter)
     }
 
@@ -116,27 +116,27 @@ impl Store {
     /// [`StoreError::NoSuchPage`], [`StoreError::Damaged`], or a disk error, also if there is no such
     /// petition.
     pub fn remove_letter(&self, tray: PetitionBox, page: &Id, name: &Id) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let found = owner.page(page)?;
-        let _alone = writing(owner, page, &found)?;
-        let dir = self.tray_dir(tray, page);
+        let _alone = lock_page_for_write(owner, page, &found)?;
+        let dir = self.petition_box_dir(tray, page);
         let path = dir.join(name.to_string());
-        self.disk.remove(&path).map_err(failed("remove", &path))?;
-        self.disk.sync_dir(&dir).map_err(failed("sync", &dir))
+        self.disk.remove(&path).map_err(io_error_context("remove", &path))?;
+        self.disk.sync_dir(&dir).map_err(io_error_context("sync", &dir))
     }
 
-    fn tray_dir(&self, tray: PetitionBox, page: &Id) -> PathBuf {
+    fn petition_box_dir(&self, tray: PetitionBox, page: &Id) -> PathBuf {
         self.page_dir(page).join(tray.name())
     }
 }
 
 /// Keeps other threads from changing or removing the page.
-pub(super) fn writing<'a>(
-    owner: &Owner,
+pub(super) fn lock_page_for_write<'a>(
+    owner: &WriterState,
     page: &Id,
-    found: &'a Arc<Page>,
-) -> Result<MutexGuard<'a, Log>, StoreError> {
-    let alone = found.log()?;
+    found: &'a Arc<PageLogState>,
+) -> Result<MutexGuard<'a, WriteAheadLog>, StoreError> {
+    let alone = found.lock_log()?;
     // The page may have been removed, and created again, while this call waited.
     match Arc::ptr_eq(&owner.page(page)?, found) {
         true => Ok(alone),

@@ -22,13 +22,13 @@ pub(super) struct PinnedDir {
 }
 
 impl PinnedDir {
-    pub(crate) fn at(path: PathBuf) -> Option<PinnedDir> {
+    pub(crate) fn new(path: PathBuf) -> Option<PinnedDir> {
         let own = path.metadata().ok()?;
         Some(PinnedDir { path, own })
     }
 
     /// Fails if the path leads to another directory, or nowhere. Other errors may pass, and fail the write anyway.
-    fn check(&self) -> io::Result<()> {
+    fn check_unchanged(&self) -> io::Result<()> {
         let is_own = match self.path.metadata() {
             Ok(present) => file_system::is_same_file(&self.own, &present),
             Err(error) => error.kind() != io::ErrorKind::NotFound,
@@ -53,13 +53,13 @@ pub(super) struct PinnedDisk {
 impl Disk for PinnedDisk {
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
         if access != Access::Read {
-            self.dir.check()?;
+            self.dir.check_unchanged()?;
         }
         self.disk.open(path, access)
     }
 
     fn create_dir(&self, path: &Path) -> io::Result<()> {
-        self.dir.check()?;
+        self.dir.check_unchanged()?;
         self.disk.create_dir(path)
     }
 
@@ -68,12 +68,12 @@ impl Disk for PinnedDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.dir.check()?;
+        self.dir.check_unchanged()?;
         self.disk.rename(from, to)
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        self.dir.check()?;
+        self.dir.check_unchanged()?;
         self.disk.remove(path)
     }
 
@@ -98,7 +98,7 @@ impl Store {
     /// Fails if the data directory is no longer at its path. Call it before a write that bypasses the store.
     pub(crate) fn check_same_dir(&self) -> io::Result<()> {
         let pinned = self.owner.as_ref().and_then(|owner| owner.pinned.as_deref());
-        pinned.map_or(Ok(()), PinnedDir::check)
+        pinned.map_or(Ok(()), PinnedDir::check_unchanged)
     }
 }
 

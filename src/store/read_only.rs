@@ -19,17 +19,17 @@ use super::{
 /// A disk that refuses every change.
 pub(super) struct ReadOnlyDisk(pub Arc<dyn Disk>);
 
-fn refused<T>() -> io::Result<T> {
+fn read_only_error<T>() -> io::Result<T> {
     Err(io::Error::new(io::ErrorKind::ReadOnlyFilesystem, StoreError::ReadOnly.to_string()))
 }
 
 impl Disk for ReadOnlyDisk {
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
-        if access == Access::Read { self.0.open(path, access) } else { refused() }
+        if access == Access::Read { self.0.open(path, access) } else { read_only_error() }
     }
 
     fn create_dir(&self, _: &Path) -> io::Result<()> {
-        refused()
+        read_only_error()
     }
 
     fn sync_dir(&self, _: &Path) -> io::Result<()> {
@@ -37,11 +37,11 @@ impl Disk for ReadOnlyDisk {
     }
 
     fn rename(&self, _: &Path, _: &Path) -> io::Result<()> {
-        refused()
+        read_only_error()
     }
 
     fn remove(&self, _: &Path) -> io::Result<()> {
-        refused()
+        read_only_error()
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
@@ -69,14 +69,14 @@ pub(super) fn is_read_only(disk: &dyn Disk, dir: &Path) -> bool {
 }
 
 /// Whether a change failed because the file system is read-only.
-pub(super) fn is_refusal(error: &StoreError) -> bool {
+pub(super) fn is_read_only_error(error: &StoreError) -> bool {
     matches!(error, StoreError::Io { source, .. } if source.kind() == io::ErrorKind::ReadOnlyFilesystem)
 }
 
 /// The result of a repair that a read-only directory can do without: whether it was made.
-pub(crate) fn optional(repair: Result<(), StoreError>) -> Result<bool, StoreError> {
+pub(crate) fn ignore_read_only_error(repair: Result<(), StoreError>) -> Result<bool, StoreError> {
     match repair {
-        Err(error) if is_refusal(&error) => Ok(false),
+        Err(error) if is_read_only_error(&error) => Ok(false),
         repair => repair.map(|()| true),
     }
 }

@@ -3,14 +3,14 @@
 use std::sync::PoisonError;
 
 use super::{
-    FileHead, Log, Record, Store, image, log,
-    report::{StoreError, failed},
+    FileHead, WriteAheadLog, Record, Store, image, log,
+    report::{StoreError, io_error_context},
 };
 use crate::{id::Id, util::mutex::lock};
 
 /// Why a log is replaced.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Reason {
+pub(super) enum LogReplaceReason {
     Rewritten,
     Damaged,
     Shortened,
@@ -31,7 +31,7 @@ impl Store {
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
-        self.note_disk_space(self.try_replace(page, nonce, records, Reason::Rewritten))
+        self.record_disk_full_status(self.try_replace_log(page, nonce, records, LogReplaceReason::Rewritten))
     }
 
     /// [`Store::replace`] for a log that is shortened again and again. It also removes the checkpoint. A full disk does not
@@ -39,52 +39,52 @@ impl Store {
     ///
     /// # Errors
     /// As for [`Store::replace`].
-    pub(crate) fn shorten(
+    pub(crate) fn replace_with_shortened_log(
         &self,
         page: &Id,
         nonce: [u8; 8],
         records: Vec<Record>,
     ) -> Result<(), StoreError> {
         self.remove_checkpoint(page)?;
-        self.try_replace(page, nonce, records, Reason::Shortened)
+        self.try_replace_log(page, nonce, records, LogReplaceReason::Shortened)
     }
 
-    pub(super) fn try_replace(
+    pub(super) fn try_replace_log(
         &self,
         page: &Id,
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
-        reason: Reason,
+        reason: LogReplaceReason,
     ) -> Result<(), StoreError> {
-        let owner = self.owner()?;
+        let owner = self.require_writer()?;
         let _one_at_a_time = lock(&owner.structure);
         let _no_image = lock(&owner.images);
         let found = owner.page(page)?;
-        let mut old = match found.log() {
-            Err(StoreError::Damaged(_)) if reason == Reason::Damaged => None,
+        let mut old = match found.lock_log() {
+            Err(StoreError::Damaged(_)) if reason == LogReplaceReason::Damaged => None,
             log => Some(log?),
         };
         let dir = self.page_dir(page);
         let path = self.log_path(page);
-        let new = log::new_path(&dir);
-        let written = Log::found(&*self.disk, &new, FileHead { page: *page, nonce }, records);
+        let new = log::temp_path(&dir);
+        let written = WriteAheadLog::create(&*self.disk, &new, FileHead { page: *page, nonce }, records);
         let _no_reader = owner.swapping.write().unwrap_or_else(PoisonError::into_inner);
         let (log, named) = written
             .and_then(|written| {
                 image::remove(&*self.disk, &dir)?;
-                self.disk.rename(&new, &path).map_err(failed("replace", &path))?;
+                self.disk.rename(&new, &path).map_err(io_error_context("replace", &path))?;
                 Ok(written)
             })
-            .inspect_err(|_| self.discard(&new))?;
+            .inspect_err(|_| self.discard_failed_write(&new))?;
         if let Err(error) = self.disk.sync_dir(&dir) {
             old.iter_mut().for_each(|old| old.poison());
-            return Err(failed("sync", &dir)(error));
+            return Err(io_error_context("sync", &dir)(error));
         }
-        let end = self.publish(owner, page, log);
+        let end = self.activate_log(owner, page, log);
         owner.with_index(|index| {
-            index.forget(page)?;
-            if reason == Reason::Shortened {
-                index.set_short(page);
+            index.remove_page(page)?;
+            if reason == LogReplaceReason::Shortened {
+                index.set_memory_only(page);
             }
             index.add(page, &named, &end)
         });

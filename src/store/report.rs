@@ -73,7 +73,7 @@ pub enum StoreError {
     path.display()
 )]
 pub struct LogFault {
-    #[serde(serialize_with = "lossy_path")]
+    #[serde(serialize_with = "serialize_path_lossy")]
     pub path: PathBuf,
     /// Offset of the first invalid frame.
     pub offset: u64,
@@ -122,18 +122,18 @@ pub enum Notice {
     #[error("the index had page {0}, whose log is missing")]
     PageGone(Id),
     #[error("{} was left by an interrupted change. It was removed", .0.display())]
-    Leftover(#[serde(serialize_with = "lossy_path")] PathBuf),
+    Leftover(#[serde(serialize_with = "serialize_path_lossy")] PathBuf),
     #[error("{} is not a djdns file and was left unchanged", .0.display())]
-    Stray(#[serde(serialize_with = "lossy_path")] PathBuf),
+    Stray(#[serde(serialize_with = "serialize_path_lossy")] PathBuf),
 }
 
 /// Writes a path also if it is not UTF-8.
-pub(crate) fn lossy_path<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn serialize_path_lossy<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(&path.display())
 }
 
 /// Adds operation and file to an I/O error. A full disk and missing permissions have errors of their own.
-pub(crate) fn failed(what: &'static str, path: &Path) -> impl Fn(io::Error) -> StoreError + use<> {
+pub(crate) fn io_error_context(what: &'static str, path: &Path) -> impl Fn(io::Error) -> StoreError + use<> {
     let path = path.to_owned();
     move |source| {
         let path = path.clone();

@@ -11,9 +11,9 @@ use std::{
 use super::{
     Record, Store, atomic_file,
     disk::Access,
-    frame::{self, DIGEST_BYTES, FileHead, Head, LogPosition, Records},
-    report::{StoreError, failed},
-    scan::CHUNK_STREAM,
+    frame::{self, DIGEST_BYTES, FileHead, FrameHead, LogPosition, FrameRecords},
+    report::{StoreError, io_error_context},
+    scan::SEQUENTIAL_READ_BYTES,
 };
 use crate::{
     id::Id,
@@ -26,7 +26,7 @@ const DAMAGED_PREFIX: &str = "log.damaged-";
 
 /// The records of a log, as far as they can be read.
 #[derive(Debug, Default)]
-pub(crate) struct Salvaged {
+pub(crate) struct SalvagedRecords {
     /// The records before the first fault.
     pub whole: Vec<Record>,
     /// The records from there on, each with whether its frame matches its checksum.
@@ -40,9 +40,9 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn salvage(&self, page: &Id) -> Result<Salvaged, StoreError> {
+    pub(crate) fn salvage_log(&self, page: &Id) -> Result<SalvagedRecords, StoreError> {
         let path = self.log_path(page);
-        let io = failed("read", &path);
+        let io = io_error_context("read", &path);
         let file = self.disk.open(&path, Access::Read).map_err(&io)?;
         let length =
             Some(file.length().map_err(&io)?).filter(|length| *length < SALVAGED_BYTES_MAX);
@@ -52,7 +52,7 @@ impl Store {
         };
         let mut bytes = vec![0; length];
         let count = file.read_at(0, &mut bytes).map_err(&io)?;
-        Ok(salvage(page, &bytes[..count]))
+        Ok(salvage_records(page, &bytes[..count]))
     }
 
     /// Copies a page's log aside, and then replaces it like [`Store::replace`], even if it is
@@ -60,27 +60,27 @@ impl Store {
     ///
     /// # Errors
     /// As [`Store::replace`].
-    pub(crate) fn replace_damaged(
+    pub(crate) fn replace_damaged_log(
         &self,
         page: &Id,
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
         let dir = self.page_dir(page);
-        let names = self.disk.list(&dir).map_err(failed("list", &dir))?;
+        let names = self.disk.list(&dir).map_err(io_error_context("list", &dir))?;
         let number = |name: &String| name.strip_prefix(DAMAGED_PREFIX)?.parse().ok();
         let mut earlier: Vec<u64> = names.iter().filter_map(number).collect();
         earlier.order();
         let path = |number: u64| dir.join(format!("{DAMAGED_PREFIX}{number}"));
         let copy = path(earlier.last().map_or(1, |last| last.saturating_add(1)));
         let copied = self.copy_file(&self.log_path(page), &copy);
-        let copied = copied.and_then(|()| self.disk.sync_dir(&dir).map_err(failed("sync", &dir)));
+        let copied = copied.and_then(|()| self.disk.sync_dir(&dir).map_err(io_error_context("sync", &dir)));
         if copied.is_err() {
             // Frees the space on a full disk.
             let _ = self.disk.remove(&copy);
         }
-        self.note_disk_space(copied.and_then(|()| {
-            self.try_replace(page, nonce, records, super::replace::Reason::Damaged)
+        self.record_disk_full_status(copied.and_then(|()| {
+            self.try_replace_log(page, nonce, records, super::replace::LogReplaceReason::Damaged)
         }))?;
         for number in earlier.into_iter().rev().skip(DAMAGED_LOGS_KEPT - 1) {
             // The next repair tries again.
@@ -93,39 +93,39 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn set_contradicted_aside(&self, page: &Id) -> Result<PathBuf, StoreError> {
+    pub(crate) fn back_up_contradicted_log(&self, page: &Id) -> Result<PathBuf, StoreError> {
         let copy = self.dir.join(format!("{page}.contradicted"));
-        atomic_file::remove_if_there(&*self.disk, &copy)?;
+        atomic_file::remove_if_exists(&*self.disk, &copy)?;
 
         self.copy_file(&self.log_path(page), &copy)?;
-        self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
+        self.disk.sync_dir(&self.dir).map_err(io_error_context("sync", &self.dir))?;
         Ok(copy)
     }
 
     fn copy_file(&self, from: &Path, to: &Path) -> Result<(), StoreError> {
-        let source = self.disk.open(from, Access::Read).map_err(failed("read", from))?;
-        let copy = self.disk.open(to, Access::Create).map_err(failed("create", to))?;
-        let mut buffer = vec![0; CHUNK_STREAM];
+        let source = self.disk.open(from, Access::Read).map_err(io_error_context("read", from))?;
+        let copy = self.disk.open(to, Access::Create).map_err(io_error_context("create", to))?;
+        let mut buffer = vec![0; SEQUENTIAL_READ_BYTES];
         let mut offset = 0;
         loop {
-            let count = source.read_at(offset, &mut buffer).map_err(failed("read", from))?;
+            let count = source.read_at(offset, &mut buffer).map_err(io_error_context("read", from))?;
             if count == 0 {
-                return copy.sync().map_err(failed("sync", to));
+                return copy.sync().map_err(io_error_context("sync", to));
             }
-            copy.write_at(offset, &buffer[..count]).map_err(failed("write to", to))?;
+            copy.write_at(offset, &buffer[..count]).map_err(io_error_context("write to", to))?;
             offset += count as u64;
         }
     }
 }
 
-fn salvage(page: &Id, log: &[u8]) -> Salvaged {
-    let mut salvaged = Salvaged::default();
+fn salvage_records(page: &Id, log: &[u8]) -> SalvagedRecords {
+    let mut salvaged = SalvagedRecords::default();
     let Some(nonce) = FileHead::nonce_unchecked(log) else { return salvaged };
-    let mut place = FileHead { page: *page, nonce }.start();
+    let mut place = FileHead { page: *page, nonce }.first_frame_position();
     while let Some(rest) = log.get(place.offset as usize..).filter(|rest| !rest.is_empty()) {
-        let frame = Head::decode(&nonce, rest).and_then(|head| rest.get(..head.frame_bytes()));
-        let next = frame.and_then(|frame| frame::follow(&place, frame));
-        let records = frame.and_then(|frame| Records::of(frame).collect::<Result<_, _>>().ok());
+        let frame = FrameHead::decode(&nonce, rest).and_then(|head| rest.get(..head.frame_bytes()));
+        let next = frame.and_then(|frame| frame::verify_and_advance(&place, frame));
+        let records = frame.and_then(|frame| FrameRecords::from_frame(frame).collect::<Result<_, _>>().ok());
         if let (Some(next), Some::<Vec<Record>>(records)) = (next, records) {
             match salvaged.has_fault {
                 false => salvaged.whole.extend(records),
@@ -135,13 +135,13 @@ fn salvage(page: &Id, log: &[u8]) -> Salvaged {
             continue;
         }
         salvaged.has_fault = true;
-        let length = Head::find_later(&nonce, place.sequence, &rest[1..]).map(|at| at + 1);
-        let damaged = Records::of(&rest[..length.unwrap_or(rest.len())]);
+        let length = FrameHead::find_later(&nonce, place.sequence, &rest[1..]).map(|at| at + 1);
+        let damaged = FrameRecords::from_frame(&rest[..length.unwrap_or(rest.len())]);
         salvaged.later.extend(damaged.map_while(Result::ok).map(|record| (record, false)));
         let Some(length) = length else { break };
         let offset = place.offset as usize + length;
         let digest = log[..offset].last_chunk::<DIGEST_BYTES>().copied().unwrap_or_default();
-        let sequence = Head::decode(&nonce, &log[offset..]).map_or(0, |head| head.sequence);
+        let sequence = FrameHead::decode(&nonce, &log[offset..]).map_or(0, |head| head.sequence);
         place = LogPosition { offset: offset as u64, sequence, digest };
     }
     salvaged
@@ -175,18 +175,18 @@ mod tests {
         let (disk, store) = store();
         let log = disk.bytes(&store.log_path(&PAGE));
         let all: Vec<Record> = (0..5).map(record).collect();
-        assert_eq!(salvage(&PAGE, &log).whole, all);
+        assert_eq!(salvage_records(&PAGE, &log).whole, all);
         // Without its nonce no frame can be recognised.
         for at in (0..log.len()).filter(|at| !(44..52).contains(at)) {
             let mut damaged = log.clone();
             damaged[at] ^= 1;
-            let Salvaged { whole, later, .. } = salvage(&PAGE, &damaged);
+            let SalvagedRecords { whole, later, .. } = salvage_records(&PAGE, &damaged);
             assert!(all.starts_with(&whole), "{at}");
             assert!(later.iter().all(|(record, is_checked)| !is_checked || all.contains(record)));
             let found = whole.iter().chain(later.iter().map(|(record, _)| record));
             assert!(found.filter(|record| all.contains(record)).count() >= 4, "{at}");
         }
-        (0..log.len()).for_each(|end| assert!(all.starts_with(&salvage(&PAGE, &log[..end]).whole)));
+        (0..log.len()).for_each(|end| assert!(all.starts_with(&salvage_records(&PAGE, &log[..end]).whole)));
     }
 
     #[test]
@@ -195,7 +195,7 @@ mod tests {
         let copy = |n: usize| store.page_dir(&PAGE).join(format!("{DAMAGED_PREFIX}{n}"));
         for n in 1..=DAMAGED_LOGS_KEPT + 2 {
             let before = disk.bytes(&store.log_path(&PAGE));
-            store.replace_damaged(&PAGE, [n as u8; 8], [record(9)]).unwrap();
+            store.replace_damaged_log(&PAGE, [n as u8; 8], [record(9)]).unwrap();
             assert_eq!(disk.bytes(&copy(n)), before);
         }
         let is_kept = |n: &usize| store.disk.exists(&copy(*n)).unwrap();

@@ -8,8 +8,8 @@ use super::{
     Store,
     atomic_file::{self, NEW_SUFFIX},
     disk::Disk,
-    files::{self, Declared, FileHooks, Loss, ledger::Found},
-    report::{StoreError, failed},
+    files::{self, FileSpec, FileHooks, FileLossKind, ledger::FileOnDisk},
+    report::{StoreError, io_error_context},
 };
 use crate::hooks::Features;
 
@@ -31,12 +31,12 @@ pub enum StateFile {
 }
 
 impl StateFile {
-    fn declared(self) -> &'static Declared {
+    fn file_spec(self) -> &'static FileSpec {
         match self {
             StateFile::Peers => files::PEERS,
             StateFile::Wishes => files::FOLLOW_POLICIES,
             StateFile::Asked => files::ASKED,
-            StateFile::Keeps => Features::KEEPS,
+            StateFile::Keeps => Features::KEEPS_FILE,
             StateFile::Announced => files::ANNOUNCED,
             StateFile::Dht => files::DHT,
         }
@@ -47,9 +47,9 @@ impl Store {
     /// A directory in the data directory, which is created durably if it is missing.
     pub(super) fn ensure_dir(&self, name: &str) -> Result<PathBuf, StoreError> {
         let dir = self.dir.join(name);
-        if !self.disk.exists(&dir).map_err(failed("look for", &dir))? {
-            self.disk.create_dir(&dir).map_err(failed("create", &dir))?;
-            self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
+        if !self.disk.exists(&dir).map_err(io_error_context("look for", &dir))? {
+            self.disk.create_dir(&dir).map_err(io_error_context("create", &dir))?;
+            self.disk.sync_dir(&self.dir).map_err(io_error_context("sync", &self.dir))?;
         }
         Ok(dir)
     }
@@ -60,7 +60,7 @@ impl Store {
     /// [`StoreError::NoteDamaged`], after which [`Store::set_note`] starts with an empty file, or a disk
     /// error.
     pub fn note(&self, note: StateFile) -> Result<Vec<u8>, StoreError> {
-        let file = note.declared();
+        let file = note.file_spec();
         self.read_file(file, |path| StoreError::NoteDamaged { path, held: file.holds })
     }
 
@@ -69,7 +69,7 @@ impl Store {
     /// # Errors
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
     pub fn set_note(&self, note: StateFile, content: &[u8]) -> Result<(), StoreError> {
-        self.save(note.declared(), content)
+        self.save(note.file_spec(), content)
     }
 
     /// The bytes of the last [`Store::set_anchors`], or none.
@@ -85,23 +85,23 @@ impl Store {
     /// # Errors
     /// [`StoreError`]. The old anchors are still there.
     pub fn set_anchors(&self, anchors: &[u8]) -> Result<(), StoreError> {
-        self.owner()?;
-        self.note_disk_space(self.save(files::ANCHORS, anchors))
+        self.require_writer()?;
+        self.record_disk_full_status(self.save(files::ANCHORS, anchors))
     }
 
     pub(crate) fn read_file(
         &self,
-        file: &Declared,
+        file: &FileSpec,
         damaged: impl FnOnce(PathBuf) -> StoreError,
     ) -> Result<Vec<u8>, StoreError> {
         let path = self.dir.join(file.name);
-        match Found::at(&*self.disk, &path, file) {
-            Found::Sound(bytes) => Ok(bytes[atomic_file::HEAD_BYTES..].to_vec()),
-            Found::Lost(Loss::Missing) => Ok(Vec::new()),
-            Found::Lost(Loss::Unreadable(why)) => {
-                Err(failed("read", &path)(std::io::Error::other(why)))
+        match FileOnDisk::read(&*self.disk, &path, file) {
+            FileOnDisk::Sound(bytes) => Ok(bytes[atomic_file::HEAD_BYTES..].to_vec()),
+            FileOnDisk::Lost(FileLossKind::Missing) => Ok(Vec::new()),
+            FileOnDisk::Lost(FileLossKind::Unreadable(why)) => {
+                Err(io_error_context("read", &path)(std::io::Error::other(why)))
             }
-            Found::Lost(_) => Err(damaged(path)),
+            FileOnDisk::Lost(_) => Err(damaged(path)),
         }
     }
 }
@@ -110,11 +110,11 @@ impl Store {
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    let is_ours = |name: &String| name.strip_suffix(NEW_SUFFIX).and_then(Declared::of).is_some();
-    for name in disk.list(dir).map_err(failed("list", dir))?.into_iter().filter(is_ours) {
+pub(crate) fn remove_temp_files(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+    let is_ours = |name: &String| name.strip_suffix(NEW_SUFFIX).and_then(FileSpec::for_path).is_some();
+    for name in disk.list(dir).map_err(io_error_context("list", dir))?.into_iter().filter(is_ours) {
         let new = dir.join(name);
-        disk.remove(&new).map_err(failed("remove", &new))?;
+        disk.remove(&new).map_err(io_error_context("remove", &new))?;
     }
     Ok(())
 }

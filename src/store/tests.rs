@@ -15,7 +15,7 @@ fn a_log_is_read_only_under_its_page_id() {
     let page = Id::hash(&[b"page"]);
     let store = store_with(&page, b"one");
     let fault = |id: &Id| {
-        let scan = Scan::open(&*store.disk, &store.log_path(&page), id, 1024);
+        let scan = LogScanner::open(&*store.disk, &store.log_path(&page), id, 1024);
         scan.err().map(|fault| fault.what)
     };
     assert_eq!(fault(&page), None);

@@ -13,25 +13,25 @@ use super::{
     report::StoreError,
 };
 
-const VERIFIED: &str = "verified";
+const VERIFIED_FILE: &str = "verified";
 const MAGIC: Magic = *b"djdnsvf1";
 
 /// The first bytes of a log, which consist of its header and of valid frames.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Verified {
+pub(crate) struct VerifiedPrefix {
     pub bytes: u64,
     pub frames: u64,
     pub crc: u32,
 }
 
-impl Verified {
+impl VerifiedPrefix {
     /// Reads the file in a page's directory. Nothing is verified if the file is missing or damaged.
-    pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Verified {
-        let content = atomic_file::read(disk, &dir.join(VERIFIED), &MAGIC).ok().flatten();
+    pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> VerifiedPrefix {
+        let content = atomic_file::read(disk, &dir.join(VERIFIED_FILE), &MAGIC).ok().flatten();
         let decode = |content: Vec<u8>| {
             let ([bytes, frames], crc) = content.as_chunks::<8>() else { return None };
             let [bytes, frames] = [*bytes, *frames].map(u64::from_le_bytes);
-            Some(Verified { bytes, frames, crc: u32::from_le_bytes(crc.try_into().ok()?) })
+            Some(VerifiedPrefix { bytes, frames, crc: u32::from_le_bytes(crc.try_into().ok()?) })
         };
         content.and_then(decode).unwrap_or_default()
     }
@@ -43,7 +43,7 @@ impl Verified {
     pub(crate) fn write(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
         let content =
             [&self.bytes.to_le_bytes()[..], &self.frames.to_le_bytes(), &self.crc.to_le_bytes()];
-        atomic_file::write(disk, dir, VERIFIED, &MAGIC, &content.concat())
+        atomic_file::write(disk, dir, VERIFIED_FILE, &MAGIC, &content.concat())
     }
 
     /// Adds the next bytes of the log, and the number of frames in them.
@@ -64,7 +64,7 @@ mod tests {
     use crate::{
         id::Id,
         limits::LOG_VERIFIED_GROWTH_BYTES,
-        store::{LOG, Notice, Record, Store, disk::Access, fake::FakeDisk},
+        store::{LOG_FILE, Notice, Record, Store, disk::Access, fake::FakeDisk},
     };
 
     const PAGE: Id = Id::from_bytes([7; 32]);
@@ -94,7 +94,7 @@ mod tests {
     }
 
     fn log_bytes(disk: &FakeDisk) -> u64 {
-        disk.open(&dir().join(LOG), Access::Read).unwrap().length().unwrap()
+        disk.open(&dir().join(LOG_FILE), Access::Read).unwrap().length().unwrap()
     }
 
     fn overwrite(disk: &FakeDisk, name: &str, offset: u64) {
@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn a_log_continues_after_its_verified_part() {
         let disk = verified_log();
-        let verified = Verified::read(&disk, &dir());
+        let verified = VerifiedPrefix::read(&disk, &dir());
         assert_eq!((verified.bytes, verified.frames), (log_bytes(&disk), FRAMES));
         for filler in [8, 9] {
             let (store, notices) = open(&disk);
@@ -115,23 +115,23 @@ mod tests {
         let mut fillers = Vec::new();
         open(&disk).0.read_after(&PAGE, None, &mut |record| fillers.push(record.bytes[0])).unwrap();
         assert_eq!(fillers, [0, 1, 2, 3, 8, 9]);
-        assert_eq!(Verified::read(&disk, &dir()), verified, "the log has grown too little");
+        assert_eq!(VerifiedPrefix::read(&disk, &dir()), verified, "the log has grown too little");
     }
 
     #[test]
     fn damage_in_the_verified_part_is_found() {
         let disk = verified_log();
-        overwrite(&disk, LOG, log_bytes(&disk) / 3);
+        overwrite(&disk, LOG_FILE, log_bytes(&disk) / 3);
         assert!(matches!(open(&disk).1[..], [Notice::Damaged { page: PAGE, .. }]));
     }
 
     #[test]
     fn frames_of_the_verified_part_are_not_hashed() {
         let disk = verified_log();
-        overwrite(&disk, LOG, log_bytes(&disk) / 3);
+        overwrite(&disk, LOG_FILE, log_bytes(&disk) / 3);
         let mut bytes = vec![0; log_bytes(&disk) as usize];
-        disk.open(&dir().join(LOG), Access::Read).unwrap().read_at(0, &mut bytes).unwrap();
-        let mut forged = Verified::default();
+        disk.open(&dir().join(LOG_FILE), Access::Read).unwrap().read_at(0, &mut bytes).unwrap();
+        let mut forged = VerifiedPrefix::default();
         forged.extend(&bytes, FRAMES);
         forged.write(&disk, &dir()).unwrap();
         let (store, notices) = open(&disk);
@@ -145,7 +145,7 @@ mod tests {
     fn a_replay_finds_damage_since_the_opening() {
         let disk = verified_log();
         let (store, _) = open(&disk);
-        overwrite(&disk, LOG, log_bytes(&disk) / 3);
+        overwrite(&disk, LOG_FILE, log_bytes(&disk) / 3);
         assert!(store.read_after(&PAGE, None, &mut drop).is_err());
     }
 
@@ -153,24 +153,24 @@ mod tests {
     fn a_long_log_is_verified_when_it_is_founded() {
         let disk = FakeDisk::new();
         open(&disk).0.found(&PAGE, [1; 8], (0..9).map(record)).unwrap();
-        let founded = Verified::read(&disk, &dir());
+        let founded = VerifiedPrefix::read(&disk, &dir());
         assert_eq!(founded.bytes, log_bytes(&disk));
 
-        disk.remove(&dir().join(VERIFIED)).unwrap();
+        disk.remove(&dir().join(VERIFIED_FILE)).unwrap();
         assert_eq!(open(&disk).1, []);
-        assert_eq!(Verified::read(&disk, &dir()), founded);
+        assert_eq!(VerifiedPrefix::read(&disk, &dir()), founded);
     }
 
     #[test]
     fn a_file_that_does_not_fit_is_replaced() {
         let disk = verified_log();
-        let expect = Verified::read(&disk, &dir());
-        let longer = Verified { bytes: expect.bytes + 1, ..expect };
-        for wrong in [longer, Verified { crc: !expect.crc, frames: 99, ..expect }] {
+        let expect = VerifiedPrefix::read(&disk, &dir());
+        let longer = VerifiedPrefix { bytes: expect.bytes + 1, ..expect };
+        for wrong in [longer, VerifiedPrefix { crc: !expect.crc, frames: 99, ..expect }] {
             wrong.write(&disk, &dir()).unwrap();
-            assert_eq!((open(&disk).1, Verified::read(&disk, &dir())), (vec![], expect));
+            assert_eq!((open(&disk).1, VerifiedPrefix::read(&disk, &dir())), (vec![], expect));
         }
-        overwrite(&disk, VERIFIED, 44);
-        assert_eq!((open(&disk).1, Verified::read(&disk, &dir())), (vec![], expect));
+        overwrite(&disk, VERIFIED_FILE, 44);
+        assert_eq!((open(&disk).1, VerifiedPrefix::read(&disk, &dir())), (vec![], expect));
     }
 }

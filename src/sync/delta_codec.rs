@@ -24,7 +24,7 @@ use crate::{
         Page, codec,
         name::Owner,
         origin_version,
-        trie_codec::{PartsRefusal, read_length, take, write_length},
+        trie_codec::{PartsRefusal, read_length, take_bytes, write_length},
     },
 };
 
@@ -312,7 +312,7 @@ fn decode_step(packed: &mut &[u8], history: &mut CompressionHistory, end: usize)
         return Err(PackRefusal::NoCopy);
     }
     match kind {
-        LITERAL_TAG => history.bytes.extend(take(packed, count)?),
+        LITERAL_TAG => history.bytes.extend(take_bytes(packed, count)?),
         COPY_TAG => {
             let distance = read_length(packed)?;
             let from = history.bytes.len().checked_sub(distance);

@@ -15,7 +15,7 @@ use super::{message::Address, peer_rates::PeerRateLimiter};
 use crate::{
     beacon::{
         Beacon, Short,
-        scope::{is_global, is_shared},
+        scope::{is_global, is_carrier_grade_nat},
     },
     key::{PublicKey, RawKey},
     limits::*,
@@ -201,7 +201,7 @@ pub(crate) fn is_relayed(address: SocketAddr) -> bool {
 fn address_scope(ip: IpAddr) -> Option<u8> {
     let ip = ip.to_canonical();
     let is_private = match ip {
-        IpAddr::V4(ip) => ip.is_private() || ip.is_link_local() || is_shared(ip),
+        IpAddr::V4(ip) => ip.is_private() || ip.is_link_local() || is_carrier_grade_nat(ip),
         IpAddr::V6(ip) => ip.is_unique_local() || ip.is_unicast_link_local(),
     };
     let is_broadcast = matches!(ip, IpAddr::V4(ip) if ip.is_broadcast() || ip.octets()[0] == 0);

@@ -39,7 +39,7 @@ use crate::{
         owner_key,
         trie::{
             Path, Want,
-            partial::{BucketUpdate, PartialTrie, Prefix},
+            partial::{BucketUpdate, PartialTrie, KeyPrefix},
         },
         trie_codec,
     },
@@ -113,7 +113,7 @@ struct WantedBucket {
     /// In ticks.
     until: Tick,
     /// Chosen once, so that a better estimate of the page's size does not restart the fetch.
-    prefix: Option<Prefix>,
+    prefix: Option<KeyPrefix>,
 }
 
 /// A request without a response so far.
@@ -210,7 +210,7 @@ impl LightSync {
         manager: &mut PeerManager,
     ) -> Result<bool, SnapshotNextStep> {
         if let Some(proof) = offer.proofs.last() {
-            return Ok(deciding_excerpt(proof).sample().leaves() >= LIGHT_ABOVE_NAMES);
+            return Ok(deciding_excerpt(proof).sample_paths().leaves() >= LIGHT_ABOVE_NAMES);
         }
         // Such a peer has probably sealed the page by now.
         if let Some(peer) = self.missed.pop_first() {
@@ -347,7 +347,7 @@ impl LightSync {
             keys.order();
             for (_, key) in keys.into_iter().take(LIGHT_FETCHED_MAX) {
                 let Some(one) = wanted.get_mut(&key) else { continue };
-                let prefix = *one.prefix.get_or_insert_with(|| Prefix::among(&key, names));
+                let prefix = *one.prefix.get_or_insert_with(|| KeyPrefix::among(&key, names));
                 let update = match copy.buckets.covers(&key) {
                     true => BucketUpdate::Done,
                     false => Arc::make_mut(&mut copy.buckets).update(prefix, trie, unix),
@@ -510,7 +510,7 @@ impl LightSync {
         let mut by_peer: BTreeMap<PublicKey, Vec<Part>> = BTreeMap::new();
         let mut chosen: BTreeMap<u8, Option<PublicKey>> = BTreeMap::new();
         for (path, part) in parts {
-            let nibble = path.first().unwrap_or(16);
+            let nibble = path.first_nibble().unwrap_or(16);
             let rank =
                 |peer: &PublicKey| Id::hash(&[&salt.to_be_bytes(), &[nibble], peer.as_bytes()]);
             let first = || peers.iter().copied().max_by_key(rank);

@@ -18,7 +18,7 @@ use crate::{
         entry_key,
         genesis::Genesis,
         name::{Name, Owner},
-        trie::partial::{Buckets, Prefix},
+        trie::partial::{StoredBuckets, KeyPrefix},
     },
     time::Timestamp,
 };
@@ -37,7 +37,7 @@ pub(crate) const APEX_WILDCARD: &[u8] = b"\x01*";
 pub struct LightCopy {
     pub name: Name,
     pub seal: Arc<LightSealState>,
-    pub buckets: Arc<Buckets>,
+    pub buckets: Arc<StoredBuckets>,
     pub seats: LightSeats,
     /// The number of the page's leaves by a sample. None until a page that was never sealed has been sampled.
     pub sampled: Option<u64>,
@@ -106,7 +106,7 @@ struct StoredCopy {
     outdated_since: Timestamp,
     forked: Vec<u64>,
     /// Prefix, digest, time of the last use, and whether it is current.
-    buckets: Vec<(Prefix, Id, Timestamp, bool)>,
+    buckets: Vec<(KeyPrefix, Id, Timestamp, bool)>,
 }
 
 impl LightCopy {
@@ -157,7 +157,7 @@ impl LightCopy {
         for prefix in idle.map(|(prefix, _)| *prefix).collect::<Vec<_>>() {
             buckets.remove(prefix);
         }
-        self.sampled = proofs.last().map(|proof| deciding_excerpt(proof).sample().leaves());
+        self.sampled = proofs.last().map(|proof| deciding_excerpt(proof).sample_paths().leaves());
         self.seats = proofs.last().map(LightSeats::of).unwrap_or_default();
         self.attested_until = seal.attested_until(&[], now);
         self.seal = Arc::new(seal);
@@ -215,16 +215,16 @@ impl LightCopy {
     }
 
     /// The leaves of a bucket, for the disk.
-    pub fn encode_bucket(&self, prefix: Prefix) -> Vec<u8> {
+    pub fn encode_bucket(&self, prefix: KeyPrefix) -> Vec<u8> {
         let leaves = self.buckets.leaves_of(prefix).into_iter();
         codec::encode(&leaves.map(|(key, value)| (key, Rdata(value))).collect::<Vec<_>>())
     }
 
     /// Reads a copy that this node has written. A bucket that is missing is left out. A bucket that was written before
     /// or after the rest, around a crash, is compared with a peer again.
-    pub fn decode(bytes: &[u8], read: &dyn Fn(Prefix) -> Option<Vec<u8>>) -> Option<LightCopy> {
+    pub fn decode(bytes: &[u8], read: &dyn Fn(KeyPrefix) -> Option<Vec<u8>>) -> Option<LightCopy> {
         let stored: StoredCopy = codec::decode(bytes, bytes.len()).ok()?;
-        let mut buckets = Buckets::default();
+        let mut buckets = StoredBuckets::default();
         for (prefix, digest, used, is_current) in stored.buckets {
             let leaves: Option<Vec<(Id, Rdata)>> =
                 read(prefix).and_then(|bytes| codec::decode(&bytes, bytes.len()).ok());

@@ -10,7 +10,7 @@ use crate::{
     key::PublicKey,
     page::{
         name::{Name, Owner},
-        renaming::Leftover,
+        renaming::OldNameDependency,
     },
     util::plural::counted,
 };
@@ -62,22 +62,22 @@ pub(crate) fn describe_sealer_replaced(page: Id, sealer: &PublicKey) -> String {
 }
 
 /// What a renaming leaves to people.
-pub(crate) fn describe_renaming_leftovers(old: &Name, new: &Name, leftovers: &[(Leftover, Owner)]) -> String {
-    let line = |(kind, owner): &(Leftover, Owner)| {
+pub(crate) fn describe_renaming_leftovers(old: &Name, new: &Name, leftovers: &[(OldNameDependency, Owner)]) -> String {
+    let line = |(kind, owner): &(OldNameDependency, Owner)| {
         let at =
             |page: &Name| owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_host());
         match kind {
-            Leftover::Link => format!(
+            OldNameDependency::Link => format!(
                 "{} is a subpage or claimed name. It needs a successor or a new claim as {}",
                 at(old),
                 at(new)
             ),
-            Leftover::Delegation => format!(
+            OldNameDependency::Delegation => format!(
                 "{} is delegated. Its name servers and DS records have to change to {}",
                 at(old),
                 at(new)
             ),
-            Leftover::Text => {
+            OldNameDependency::Text => {
                 format!("{} has text with the old name, which stays as it is", at(old))
             }
         }

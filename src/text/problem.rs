@@ -35,7 +35,7 @@ use crate::{
     limits::TOO_LARGE,
     os::platform::Platform,
     page::name::Name,
-    store::files::Declared,
+    store::files::FileSpec,
     text::{
         advice::{Advice, advice},
         display_domain,
@@ -544,7 +544,7 @@ fn describe_restore_step(step: &RestoreStep, command: &str) -> Advice {
              If the old machine is permanently lost, add --old-node-lost", shell_quote(page)
         ),
         RestoreStep::SecretMissing { file } => {
-            let declared = Declared::of(file);
+            let declared = FileSpec::for_path(file);
             advice!(
                 "the backup was made without --keys, so it lacked {}",
                 declared.map_or(file.as_str(), |file| file.holds)

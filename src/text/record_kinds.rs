@@ -162,7 +162,7 @@ pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<RecordDescripti
         (_, RecordType::SITE) => {
             let files =
                 |site: SiteRecord| format!("{}, {}", counted(site.files, "file"), size(site.bytes));
-            ("Site", SiteRecord::read(data).map_or("Unreadable".to_owned(), files))
+            ("Site", SiteRecord::from_rdata(data).map_or("Unreadable".to_owned(), files))
         }
         (_, RecordType::ALBUM) => {
             ("Album", Album::from_rdata(data).map_or("Unreadable".to_owned(), describe_album))

@@ -325,11 +325,11 @@ fn describe_name_change(old_name: &Name, stored: &StoredSuccessor) -> Vec<CardLi
             "A page cannot be renamed from or to the root, so you cannot switch to it.".to_owned(),
         ));
     }
-    if let Some(usage) = OutsideUse::of(&stored.name).filter(|_| stored.name != *old_name) {
+    if let Some(usage) = OutsideUse::for_name(&stored.name).filter(|_| stored.name != *old_name) {
         lines.push(CardLine::Warning(format!(
             "The name {name} {}. A switch would replace all {} at and below it on this machine.",
-            usage.fact(),
-            usage.names()
+            usage.describe_use(),
+            usage.describe_replaced_names()
         )));
     }
     if let Some(page) = stored.displaces {

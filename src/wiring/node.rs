@@ -8,7 +8,7 @@ use crate::{
     hooks::{Extensions, Features},
     id::Id,
     node::{Node, hooks::NodeHooks, state::NodeState},
-    page::{Page, change::Change},
+    page::{Page, change::RecordUpdate},
     store::Store,
 };
 
@@ -63,7 +63,7 @@ impl NodeHooks for Features {
         node.agent_state().wake();
     }
 
-    fn apply_own_changes(node: &Node, page: &Id, changes: Vec<Change>) -> Result<(), String> {
+    fn apply_own_changes(node: &Node, page: &Id, changes: Vec<RecordUpdate>) -> Result<(), String> {
         node.apply_updates(page, changes).map(drop).map_err(|refusal| refusal.to_string())
     }
 }

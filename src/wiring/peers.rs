@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::{
     beacon::web_address::WebAddress,
-    content::claims::Offer,
+    content::claims::StorageOffer,
     features::{services, sites},
     governance::Governance,
     hooks::{Extensions, Features},
@@ -76,7 +76,7 @@ impl PeerHooks for Features {
         node.read_site_part(&sites::Part { root, size })
     }
 
-    fn content_offer(node: &Node, page: &Id) -> Offer {
+    fn content_offer(node: &Node, page: &Id) -> StorageOffer {
         node.copy_offer(page)
     }
 }

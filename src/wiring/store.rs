@@ -7,13 +7,13 @@ use crate::{
     hooks::Features,
     store::{
         Store, StoreError,
-        files::{Declared, FileHooks},
+        files::{FileSpec, FileHooks},
         hooks::StoreHooks,
     },
 };
 
 impl FileHooks for Features {
-    const TABLES: &[&[Declared]] = &[
+    const TABLES: &[&[FileSpec]] = &[
         updates::store::FILES,
         agents::store::FILES,
         music::store::FILES,
@@ -21,8 +21,8 @@ impl FileHooks for Features {
         sites::store::FILES,
         gateway::store::FILES,
     ];
-    const KEEPS: &Declared = music::store::KEEPS;
-    const SITE_VERSIONS: &Declared = sites::store::SITE_VERSIONS;
+    const KEEPS_FILE: &FileSpec = music::store::KEEPS;
+    const SITE_VERSIONS_FILE: &FileSpec = sites::store::SITE_VERSIONS;
 }
 
 impl StoreHooks for Features {

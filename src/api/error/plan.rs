@@ -3,7 +3,7 @@
 use super::client::ClientError;
 use crate::{
     api::failure::Failure,
-    page::{name::Name, record::RecordType, relations::Reference},
+    page::{name::Name, record::RecordType, relations::NameReference},
 };
 
 #[derive(Debug)]
@@ -30,7 +30,7 @@ pub(crate) enum PlanError {
 #[derive(Debug)]
 pub(crate) enum PlanNote {
     /// A record of this page points to a name that loses its addresses.
-    DeadTarget(Name, Reference),
+    DeadTarget(Name, NameReference),
     /// The names below a renamed name that have not moved, as a list.
     NotRenamed { below: Name, names: String },
 }

@@ -27,7 +27,7 @@ use crate::{
     id::Id,
     key::SecretKey,
     page::{entry::Rdata, name::Name},
-    store::lock::{Lock, LockError},
+    store::lock::{DataDirLock, LockError},
     text::error::action::WATCHER_LOCK_HOLDER,
     time::Tick,
 };
@@ -122,7 +122,7 @@ impl AutoApprover {
         }
 
         let file = client.create_notices_dir()?.join("approvals.lock");
-        let _lock = match Lock::take(&file, WATCHER_LOCK_HOLDER) {
+        let _lock = match DataDirLock::acquire(&file, WATCHER_LOCK_HOLDER) {
             Ok(lock) => lock,
             Err(LockError::Held(_)) => return Ok(Duration::ZERO),
             Err(LockError::Io(error)) => return Err(ClientError::from_file_error("written", &file, &error)),

@@ -14,7 +14,7 @@ use crate::{
     client::{Client, ClientError, Result},
     clock,
     os::{launcher, platform::Platform, process},
-    store::lock::{Holder, Lock, LockError},
+    store::lock::{LockHolder, DataDirLock, LockError},
     text::error::action::WATCHER_LOCK_HOLDER,
 };
 
@@ -35,7 +35,7 @@ struct WatcherState {
 
 /// Held by the watcher of the login.
 pub(super) struct LoginWatcherLock {
-    lock: Lock,
+    lock: DataDirLock,
     published: Option<Vec<NoticeProblem>>,
 }
 
@@ -46,7 +46,7 @@ impl LoginWatcherLock {
         let file = client.login_lock_file()?;
 
         for _ in 0..LOCK_POLLS {
-            match Lock::take(&file, WATCHER_LOCK_HOLDER) {
+            match DataDirLock::acquire(&file, WATCHER_LOCK_HOLDER) {
                 Ok(lock) => {
                     let mut login = LoginWatcherLock { lock, published: None };
                     login.publish_problems(Vec::new());
@@ -69,7 +69,7 @@ impl LoginWatcherLock {
 
         let state = WatcherState { version: VERSION.to_owned(), problems };
         let is_written =
-            serde_json::to_string(&state).is_ok_and(|json| self.lock.publish(&json).is_ok());
+            serde_json::to_string(&state).is_ok_and(|json| self.lock.publish_state(&json).is_ok());
         self.published = is_written.then_some(state.problems);
     }
 }
@@ -119,7 +119,7 @@ impl Client {
         self.wait_for_watcher(|holder| holder.is_some_and(|holder| holder.state.is_some()));
     }
 
-    fn wait_for_watcher(&self, is_done: impl Fn(Option<Holder>) -> bool) -> bool {
+    fn wait_for_watcher(&self, is_done: impl Fn(Option<LockHolder>) -> bool) -> bool {
         for _ in 0..PROCESS_POLLS {
             if self.find_login_watcher().is_ok_and(&is_done) {
                 return true;
@@ -129,9 +129,9 @@ impl Client {
         false
     }
 
-    fn find_login_watcher(&self) -> Result<Option<Holder>> {
+    fn find_login_watcher(&self) -> Result<Option<LockHolder>> {
         let file = self.login_lock_file()?;
-        Lock::holder(&file).map_err(|error| ClientError::from_file_error("read", &file, &error))
+        DataDirLock::read_holder(&file).map_err(|error| ClientError::from_file_error("read", &file, &error))
     }
 
     fn login_lock_file(&self) -> Result<PathBuf> {
@@ -140,7 +140,7 @@ impl Client {
 }
 
 /// The problems of the watcher that holds the lock, as a command of this version sees them.
-fn diagnose_watcher(holder: Option<&Holder>, own_version: &str) -> Vec<NoticeProblem> {
+fn diagnose_watcher(holder: Option<&LockHolder>, own_version: &str) -> Vec<NoticeProblem> {
     let Some(holder) = holder else { return vec![NoticeProblem::WatcherStopped] };
     let Some(state) = &holder.state else {
         // Without any text the disk is full, which `status` reports by itself.
@@ -165,9 +165,9 @@ fn diagnose_watcher(holder: Option<&Holder>, own_version: &str) -> Vec<NoticePro
 mod tests {
     use super::*;
 
-    fn holder(version: &str) -> Holder {
+    fn holder(version: &str) -> LockHolder {
         let state = WatcherState { version: version.to_owned(), problems: Vec::new() };
-        Holder { process: Some(7), state: serde_json::to_string(&state).ok() }
+        LockHolder { process: Some(7), state: serde_json::to_string(&state).ok() }
     }
 
     #[test]
@@ -177,7 +177,7 @@ mod tests {
         };
 
         assert_eq!(diagnose_watcher(None, "0.10.0"), [NoticeProblem::WatcherStopped]);
-        assert_eq!(diagnose_watcher(Some(&Holder { state: None, ..holder("") }), "0.10.0"), outdated(None));
+        assert_eq!(diagnose_watcher(Some(&LockHolder { state: None, ..holder("") }), "0.10.0"), outdated(None));
         assert_eq!(diagnose_watcher(Some(&holder("0.9.1")), "0.10.0"), outdated(Some("0.9.1")));
         assert!(diagnose_watcher(Some(&holder("0.10.0")), "0.10.0").is_empty());
         assert!(diagnose_watcher(Some(&holder("1.0.0")), "0.10.0").is_empty());
@@ -187,13 +187,13 @@ mod tests {
     fn the_newest_state_is_read_back() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("lock");
-        assert_eq!(Lock::holder(&file).unwrap(), None);
+        assert_eq!(DataDirLock::read_holder(&file).unwrap(), None);
 
-        let mut lock = Lock::take(&file, WATCHER_LOCK_HOLDER).unwrap();
-        lock.publish("a long state").unwrap();
-        lock.publish("short").unwrap();
+        let mut lock = DataDirLock::acquire(&file, WATCHER_LOCK_HOLDER).unwrap();
+        lock.publish_state("a long state").unwrap();
+        lock.publish_state("short").unwrap();
 
-        let holder = Holder { process: Some(std::process::id()), state: Some("short".to_owned()) };
-        assert_eq!(Lock::holder(&file).unwrap(), Some(holder));
+        let holder = LockHolder { process: Some(std::process::id()), state: Some("short".to_owned()) };
+        assert_eq!(DataDirLock::read_holder(&file).unwrap(), Some(holder));
     }
 }

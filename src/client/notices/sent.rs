@@ -16,7 +16,7 @@ use crate::{
     },
     client::user_files::{format_id_lines, parse_id_lines},
     id::Id,
-    store::lock::{Lock, LockError},
+    store::lock::{DataDirLock, LockError},
     text::error::action::WATCHER_LOCK_HOLDER,
 };
 
@@ -30,7 +30,7 @@ pub(super) struct SentNoticeLog {
     entries: HashSet<Id>,
     is_changed: bool,
     /// Keeps a second process from sending through the same channel.
-    _lock: Lock,
+    _lock: DataDirLock,
 }
 
 fn dedup_key(item: &NewsItem) -> Id {
@@ -50,7 +50,7 @@ fn dedup_key(item: &NewsItem) -> Id {
 impl SentNoticeLog {
     /// Locks and reads a file. Damaged lines are skipped.
     pub(crate) fn open(key_dir: &Path, file: UserFile) -> Result<SentNoticeLog, LockError> {
-        let lock = Lock::take(&file.path(key_dir).with_extension("lock"), WATCHER_LOCK_HOLDER)?;
+        let lock = DataDirLock::acquire(&file.path(key_dir).with_extension("lock"), WATCHER_LOCK_HOLDER)?;
         let (key_dir, order) = (key_dir.to_owned(), parse_id_lines(&file.read(key_dir)));
         let entries = order.iter().copied().collect();
         Ok(SentNoticeLog { key_dir, file, order, entries, is_changed: false, _lock: lock })

@@ -2,7 +2,7 @@
 
 use crate::{
     api::error::action::ActionError,
-    beacon::{Code, Invitation, InvitationRefusal, hints::Hints, web_address::WebAddress},
+    beacon::{Code, Invitation, InvitationRefusal, hints::ConnectionHints, web_address::WebAddress},
     client::{
         Client, ClientError, NoteKind, Result, Silent, TrustedPage, dht_entry,
         keys::{
@@ -310,8 +310,8 @@ fn start_inviter_search(client: &mut Client, invitation: &Invitation, line: &str
     if invitation.beacon.is_some() {
         client.show_note("looking for the machine that invited you");
     }
-    let web = WebAddress::find(line).map(|address| address.word()).unwrap_or_default();
-    let line = format!("{invitation} {} {web}", Hints::find(line));
+    let web = WebAddress::find_in_text(line).map(|address| address.to_invitation_word()).unwrap_or_default();
+    let line = format!("{invitation} {} {web}", ConnectionHints::find_in_text(line));
     if client.call(calls::accept_invitation(line))? {
         return Ok(true);
     }

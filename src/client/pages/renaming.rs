@@ -43,7 +43,7 @@ impl Client {
         let contents = export::fetch_all_records(self, &page.to_string())?;
         let old = contents.name;
         let renamed =
-            renaming::rename(contents.entries, &old, name).map_err(ClientError::refused)?;
+            renaming::rename_entries(contents.entries, &old, name).map_err(ClientError::refused)?;
 
         if old != *name {
             if let Some(taken) = create::check_name_exists_outside(name) {

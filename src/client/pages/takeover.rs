@@ -16,15 +16,15 @@ impl Client {
     /// # Errors
     /// [`ClientError::WouldReplacePublicNames`] without that consent.
     pub(crate) fn confirm_name_takeover(&mut self, name: &Name, replace: bool) -> Result<()> {
-        let Some(usage) = OutsideUse::of(name).filter(|_| !replace) else { return Ok(()) };
+        let Some(usage) = OutsideUse::for_name(name).filter(|_| !replace) else { return Ok(()) };
         if self.has_anchor_at_or_above(name)? {
             return Ok(());
         }
         let facts = format!(
             "{name} {}\n\
              On this machine the page would replace all {} at and below {name}",
-            usage.fact(),
-            usage.names()
+            usage.describe_use(),
+            usage.describe_replaced_names()
         );
         let message = if !self.may_ask(QuestionKind::Consent) {
             format!(
@@ -72,7 +72,7 @@ impl Client {
 
     /// Warns if the page that is now trusted for a name takes over public or special names.
     pub(crate) fn warn_of_name_takeover(&mut self, name: &Name) {
-        let Some(usage) = OutsideUse::of(name) else { return };
+        let Some(usage) = OutsideUse::for_name(name) else { return };
         if name.parent().is_some_and(|above| self.has_anchor_at_or_above(&above).unwrap_or(false)) {
             return;
         }

@@ -13,7 +13,7 @@ use crate::{
     page::{
         entry::Rdata,
         name::Name,
-        zonefile::{self, Each, ZoneContents, ZoneError},
+        zonefile::{self, EntryCallback, ZoneContents, ZoneError},
     },
     text::name_lists,
     util::text_file,
@@ -50,7 +50,7 @@ impl ZoneFile {
 /// The first errors, with line and column.
 pub(crate) fn parse(client: &Client, file: &Path, text: &[u8], name: &Name) -> Result<ZoneContents> {
     let mut entries = Vec::new();
-    let mut keep = |entry: &[u8]| entries.push(zonefile::decoded(entry));
+    let mut keep = |entry: &[u8]| entries.push(zonefile::decode_entry(entry));
     let rest = parse_encoded(client, file, text, name, &mut keep)?;
     Ok(ZoneContents { entries, ..rest })
 }
@@ -74,7 +74,7 @@ fn parse_encoded(
     file: &Path,
     text: &[u8],
     name: &Name,
-    each: Each,
+    each: EntryCallback,
 ) -> Result<ZoneContents> {
     if let Some(max) = PAGES_MEMORY_MAX {
         check_size(file, text, max)?;

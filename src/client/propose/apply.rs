@@ -17,7 +17,7 @@ use crate::{
         timeline::PossiblyStaleInput,
     },
     governance::corrections::import_reason,
-    page::{delta::set_of, entry::RecordSets, name::Owner, zonefile},
+    page::{delta::find_record_set, entry::RecordSets, name::Owner, zonefile},
     text::change::undone_work,
     util::plural::{agree, texts},
 };
@@ -198,7 +198,7 @@ fn diff_hosts_additions(
     for ((owner, added), before) in hosts.into_iter().zip(plan.fetch_records(client, &owners)?) {
         let mut after = before.clone();
         for set in added.iter() {
-            let ttl = set_of(&before, set.rtype).map_or(set.ttl, |present| present.ttl);
+            let ttl = find_record_set(&before, set.rtype).map_or(set.ttl, |present| present.ttl);
             for data in &set.rdata {
                 entry::add_record(&mut after, set.rtype, Some(ttl), data.clone())?;
             }

@@ -9,7 +9,7 @@ use crate::{
     key::PublicKey,
     page::{
         change::ChangeKind,
-        delta::set_of,
+        delta::find_record_set,
         entry::{RecordSet, RecordSets},
         name::{Name, Owner},
         record::RecordType,
@@ -99,7 +99,7 @@ pub(crate) fn diff_page_with_zone(
             let Err(place) = after.binary_search_by_key(&set.rtype, |other| other.rtype) else {
                 continue;
             };
-            if set_of(&after, RecordType::CNAME).is_some() {
+            if find_record_set(&after, RecordType::CNAME).is_some() {
                 return Err(ActionError::ZoneFileDisplaces { owner, rtype: set.rtype });
             }
             after.insert(place, set.clone());

@@ -3,7 +3,7 @@
 pub(crate) use crate::governance::owners::plan::linked_page;
 use crate::{
     api::error::{action::ActionError, link::LinkError},
-    beacon::{Code, joined_strings, texts_of_record, web_address::WebAddress},
+    beacon::{Code, join_link_strings, texts_of_record, web_address::WebAddress},
     client::{Client, ClientError, Result},
     governance::known_seal::KnownSeal,
     id::Id,
@@ -104,7 +104,7 @@ pub(crate) fn warn_of_invalid_beacons(client: &Client, rtype: RecordType, data: 
     let texts = match rtype {
         RecordType::BEACON => texts_of_record(&data.0),
         RecordType::PAGE => {
-            PageLink::from_rdata(&data.0).map_or(Vec::new(), |link| joined_strings(&link.beacons))
+            PageLink::from_rdata(&data.0).map_or(Vec::new(), |link| join_link_strings(&link.beacons))
         }
         _ => return,
     };

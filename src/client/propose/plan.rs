@@ -29,10 +29,10 @@ use crate::{
     governance::petition::request::{PARTS_MAX, RequestedEntry},
     key::{PublicKey, SecretKey},
     page::{
-        delta::{Delta, set_of},
+        delta::{EntryDelta, find_record_set},
         name::{Name, Owner},
         record::RecordType,
-        relations::hiding_type,
+        relations::find_occluding_type,
     },
     util::plural::counted,
 };
@@ -210,7 +210,7 @@ impl EditPlan {
         let path: Vec<Owner> = std::iter::successors(Some(owner.clone()), Owner::parent).collect();
 
         for (above, sets) in path.iter().zip(self.fetch_records(client, &path)?).rev() {
-            if let Some(by) = hiding_type(above, &sets, owner, rtype)
+            if let Some(by) = find_occluding_type(above, &sets, owner, rtype)
                 && self.is_served(client, above, by)?
             {
                 let name = owner.at(&self.page.name).map_err(ClientError::invalid)?;
@@ -227,7 +227,7 @@ impl EditPlan {
             return Ok(true);
         }
         let drafts = self.fetch_entry_drafts(client, std::slice::from_ref(owner))?;
-        Ok(drafts.iter().any(|draft| set_of(&draft.ratified, rtype).is_some()))
+        Ok(drafts.iter().any(|draft| find_record_set(&draft.ratified, rtype).is_some()))
     }
 
     /// Changes one name, and sends a request if the user has no vote.
@@ -308,7 +308,7 @@ impl EditPlan {
         let mut changes = Vec::new();
         for EntryPlanStep { change, .. } in &steps {
             batch.changes.push(NameChange::from_diff(change));
-            changes.push((change.owner.clone(), Delta::new(&change.before, &change.after)));
+            changes.push((change.owner.clone(), EntryDelta::new(&change.before, &change.after)));
         }
         if changes.is_empty() {
             return Ok(batch);

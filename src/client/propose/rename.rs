@@ -135,14 +135,14 @@ impl RenamePlan<'_> {
     /// The name that takes the place of a name below the old name. `None` if it would be too long.
     fn map_to_new_name(&self, owner: &Owner) -> Option<Owner> {
         let page = &self.plan.page.name;
-        let name = renaming::rename_name(&owner.at(page).ok()?, &self.old, &self.new)?;
+        let name = renaming::rebase_name(&owner.at(page).ok()?, &self.old, &self.new)?;
         name.relative_to(page).ok()
     }
 
     /// Lets moved records that point to the old name point to the new name, as `*.nas` does if it is an alias of `nas`.
     fn rewrite_targets(&self, moves: &mut [RecordMove]) {
         for set in moves.iter_mut().flat_map(|record_move| &mut record_move.sets) {
-            renaming::replace_name(set, &self.old, &self.new);
+            renaming::replace_name_in_set(set, &self.old, &self.new);
         }
     }
 }

@@ -22,7 +22,7 @@ use crate::{
     governance::{operation::RosterChange, owners::owned_name_for_record, petition::Joining},
     key::PublicKey,
     page::{
-        delta::{Delta, set_of},
+        delta::{EntryDelta, find_record_set},
         name::Owner,
         record::RecordType,
     },
@@ -221,12 +221,12 @@ fn reapply_change(change: &EntryChange, added: &[RecordType], present: &mut Entr
 
     let before = change.known_before().as_slice();
     let earlier = present.clone();
-    Delta::new(before, change.after.as_slice()).merge(present, added);
+    EntryDelta::new(before, change.after.as_slice()).merge(present, added);
 
     let mut undone = Vec::new();
     for set in &earlier {
         for record in &set.rdata {
-            let has = |sets| set_of(sets, set.rtype).is_some_and(|record_set| record_set.rdata.contains(record));
+            let has = |sets| find_record_set(sets, set.rtype).is_some_and(|record_set| record_set.rdata.contains(record));
             if !has(before) && !has(present) {
                 let data = truncate_with_length(format_rdata(set.rtype, &record.0), RECORD_CHARS_MAX);
                 undone.push(format!("{} {} {data}", change.owner, set.rtype));

@@ -157,7 +157,7 @@ pub(crate) fn qualify_targets(
     let mut position = 0;
     for word in words {
         // The parser reports bad quotes, and reads the generic form.
-        let Some(fields) = rdata::fields_of(word) else { return Ok(words.to_vec()) };
+        let Some(fields) = rdata::tokenize_fields(word) else { return Ok(words.to_vec()) };
 
         // From the last field on, so that the offsets of the earlier fields stay right.
         let mut word = word.clone();

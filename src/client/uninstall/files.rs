@@ -13,8 +13,8 @@ use crate::{
     os::file_system,
     store::{
         atomic_file::NEW_SUFFIX,
-        files::Declared,
-        lock::{Lock, LockError},
+        files::FileSpec,
+        lock::{DataDirLock, LockError},
     },
     text::error::action::UNINSTALLER_LOCK_HOLDER,
 };
@@ -68,7 +68,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
     let lock_file = dir.join("lock");
     let mut tries = 0;
     let lock = loop {
-        match Lock::take(&lock_file, UNINSTALLER_LOCK_HOLDER) {
+        match DataDirLock::acquire(&lock_file, UNINSTALLER_LOCK_HOLDER) {
             Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => clock::pause(LOCK_RETRY_DELAY),
             taken => break taken,
         }
@@ -81,7 +81,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
         LockError::Io(error) => ClientError::from_file_error("locked", &lock_file, &error),
     })?;
     let is_declared = |folder: &str| {
-        let mut tops = Declared::all().filter_map(|file| file.name.split_once('/'));
+        let mut tops = FileSpec::all().filter_map(|file| file.name.split_once('/'));
         folder.starts_with("restore.") || tops.any(|(top, _)| top == folder)
     };
     delete_own_files(dir, "", &is_declared, &|path| path != "lock" && is_data_file(path))?;
@@ -94,7 +94,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
 /// The data directory may be a folder that has other things too, so a declared pattern alone is not enough.
 fn is_data_file(path: &str) -> bool {
     let path = path.strip_suffix(NEW_SUFFIX).unwrap_or(path);
-    let Some(declared) = Declared::of(path) else { return path == "mail.damaged" };
+    let Some(declared) = FileSpec::for_path(path) else { return path == "mail.damaged" };
     let original =
         || path.split_once(".damaged-").map(|(name, _)| name).or(path.strip_suffix(".repaired"));
     match path.split_once('/') {

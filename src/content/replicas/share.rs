@@ -12,16 +12,16 @@ use std::{
     collections::{BTreeMap, VecDeque},
 };
 
-use crate::{content::claims::Claim, id::Id, key::PublicKey, util::sort::Order as _};
+use crate::{content::claims::FileClaim, id::Id, key::PublicKey, util::sort::Order as _};
 
 /// The files that are fetched before the peers are asked again (choice: a few albums).
 pub(crate) const COPIES_PER_CHECK: usize = 64;
 /// A file with fewer copies is rare: the loss of one machine would lose the file.
-const RARE_BELOW: usize = 2;
+const RARE_COPIES_THRESHOLD: usize = 2;
 
 /// A file that the page lists.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct File {
+pub(crate) struct ListedFile {
     pub root: Id,
     pub size: u64,
     pub is_cover: bool,
@@ -31,7 +31,7 @@ pub(crate) struct File {
 
 /// This node or a peer, with its claims about the page's files.
 #[derive(Clone, Debug)]
-pub(crate) struct Keeper {
+pub(crate) struct ReplicaHolder {
     pub key: PublicKey,
     /// The number of copies that it aims at. 0 if it keeps none.
     pub copies: usize,
@@ -42,12 +42,12 @@ pub(crate) struct Keeper {
     /// Whether the page names it. A stranger's false claim must not delete a last copy.
     pub is_member: bool,
     /// By root. Absent files may be left out.
-    pub claims: BTreeMap<Id, Claim>,
+    pub claims: BTreeMap<Id, FileClaim>,
 }
 
 /// How many bytes this node's copies of the page may take in all.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Capacity {
+pub(crate) struct ReplicaCapacity {
     /// The user's limit.
     pub limit: u64,
     /// What the disk allows if caches give way.
@@ -58,7 +58,7 @@ pub(crate) struct Capacity {
 
 /// What a keeper does next. Files are named by their roots.
 #[derive(Debug, Default)]
-pub(crate) struct Share {
+pub(crate) struct ReplicationPlan {
     /// The copies to delete, before any file is taken.
     pub drop: Vec<Id>,
     /// The files to keep from now on, with the rarest first.
@@ -73,7 +73,7 @@ pub(crate) struct Share {
 
 /// The copies that exceed a limit which the user has just lowered.
 #[derive(Debug, Default)]
-pub(crate) struct Excess {
+pub(crate) struct ExcessCopies {
     /// The copies of files that a member keeps too.
     pub replicated: Vec<Id>,
     /// The copies that may be the last.
@@ -81,8 +81,8 @@ pub(crate) struct Excess {
 }
 
 /// A file of which this node should keep a copy.
-struct Wanted {
-    file: File,
+struct WantedCopy {
+    file: ListedFile,
     /// The copies that exist, or that keepers with a better rank are about to make.
     copies: usize,
     /// The same with all keepers that have free space, whatever their rank.
@@ -93,57 +93,57 @@ struct Wanted {
 
 /// A copy on this node that can be fetched again from a member.
 #[derive(Clone, Copy)]
-struct Spare {
-    file: File,
+struct SpareCopy {
+    file: ListedFile,
     /// The promised copies on online peers.
     others: usize,
     /// Whether this node ranks last among the keepers of the file.
     is_last_in_rank: bool,
 }
 
-impl Keeper {
+impl ReplicaHolder {
     /// An online node without files and without free space.
-    pub(crate) fn new(key: PublicKey, copies: usize) -> Keeper {
-        Keeper { key, copies, room: 0, is_online: true, is_member: false, claims: BTreeMap::new() }
+    pub(crate) fn new(key: PublicKey, copies: usize) -> ReplicaHolder {
+        ReplicaHolder { key, copies, room: 0, is_online: true, is_member: false, claims: BTreeMap::new() }
     }
 
-    pub(crate) fn claim(&self, root: &Id) -> Claim {
-        self.claims.get(root).copied().unwrap_or(Claim::Absent)
+    pub(crate) fn claim_for(&self, root: &Id) -> FileClaim {
+        self.claims.get(root).copied().unwrap_or(FileClaim::Absent)
     }
 
     /// The bytes of its copies. Pinned files do not count.
-    pub(crate) fn kept_bytes(&self, files: &[File]) -> u64 {
-        let kept = files.iter().filter(|file| self.claim(&file.root) == Claim::Copy);
+    pub(crate) fn replica_bytes(&self, files: &[ListedFile]) -> u64 {
+        let kept = files.iter().filter(|file| self.claim_for(&file.root) == FileClaim::Copy);
         kept.fold(0, |sum, file| sum.saturating_add(file.size))
     }
 
     /// Whether it would take a file that has this many copies, if it were its turn.
-    fn would_take(&self, file: &File, copies: usize) -> bool {
+    fn would_take(&self, file: &ListedFile, copies: usize) -> bool {
         self.is_online
             && copies < self.copies
             && file.size <= self.room
-            && matches!(self.claim(&file.root), Claim::Absent | Claim::Cached)
+            && matches!(self.claim_for(&file.root), FileClaim::Absent | FileClaim::Cached)
     }
 }
 
 /// The copies of a file on these nodes, as users are told. A file on an older node counts, because most such files are kept.
-pub(crate) fn known_copies(root: &Id, nodes: &[Keeper]) -> usize {
-    let claims = nodes.iter().map(|node| node.claim(root));
-    claims.filter(|claim| claim.is_promise() || *claim == Claim::Unspecified).count()
+pub(crate) fn count_known_copies(root: &Id, nodes: &[ReplicaHolder]) -> usize {
+    let claims = nodes.iter().map(|node| node.claim_for(root));
+    claims.filter(|claim| claim.is_promise() || *claim == FileClaim::Unspecified).count()
 }
 
 /// The copies of a file that members have promised to keep. Only these allow a deletion without a question.
-pub(crate) fn member_copies(root: &Id, peers: &[Keeper]) -> usize {
-    peers.iter().filter(|peer| peer.is_member && peer.claim(root).is_promise()).count()
+pub(crate) fn count_member_copies(root: &Id, peers: &[ReplicaHolder]) -> usize {
+    peers.iter().filter(|peer| peer.is_member && peer.claim_for(root).is_promise()).count()
 }
 
 /// Decides what this node does next.
-pub(crate) fn compute(me: &Keeper, capacity: Capacity, files: &[File], peers: &[Keeper]) -> Share {
-    let mut share = Share::default();
-    let mut kept = me.kept_bytes(files);
+pub(crate) fn plan_replication(me: &ReplicaHolder, capacity: ReplicaCapacity, files: &[ListedFile], peers: &[ReplicaHolder]) -> ReplicationPlan {
+    let mut share = ReplicationPlan::default();
+    let mut kept = me.replica_bytes(files);
 
     // The most common files give way first.
-    let mut spares: Vec<Spare> = files.iter().filter_map(|file| spare(me, file, peers)).collect();
+    let mut spares: Vec<SpareCopy> = files.iter().filter_map(|file| find_spare_copy(me, file, peers)).collect();
     spares.order_by_key(|spare| Reverse(spare.others));
 
     let mut exchangeable = VecDeque::new();
@@ -154,31 +154,31 @@ pub(crate) fn compute(me: &Keeper, capacity: Capacity, files: &[File], peers: &[
             continue;
         }
         share.spare.push(spare.file.root);
-        if spare.is_last_in_rank && spare.others >= RARE_BELOW {
+        if spare.is_last_in_rank && spare.others >= RARE_COPIES_THRESHOLD {
             exchangeable.push_back(spare);
         }
     }
     share.room = capacity.limit.min(capacity.disk).saturating_sub(kept);
 
-    let mut queue: Vec<Wanted> = Vec::new();
+    let mut queue: Vec<WantedCopy> = Vec::new();
     for file in files {
-        let is_only_here = me.claim(&file.root) == Claim::Cached
-            && !peers.iter().any(|peer| peer.claim(&file.root).has_file());
+        let is_only_here = me.claim_for(&file.root) == FileClaim::Cached
+            && !peers.iter().any(|peer| peer.claim_for(&file.root).has_file());
         if is_only_here && me.copies > 0 {
             // The last known copy stays, also beyond the limit.
             kept = kept.saturating_add(file.size);
             share.take.push(file.root);
         } else {
-            queue.extend(wanted(me, file, peers));
+            queue.extend(find_wanted_copy(me, file, peers));
         }
     }
     // Keepers that start together break ties differently, so they take different files.
     queue.sort_by_cached_key(|wanted| {
-        (wanted.copies, !wanted.file.is_cover, wanted.other_holders, rank(me, &wanted.file))
+        (wanted.copies, !wanted.file.is_cover, wanted.other_holders, rendezvous_hash(me, &wanted.file))
     });
 
     for wanted in queue {
-        let disk = if wanted.copies < RARE_BELOW { capacity.disk_for_rare } else { capacity.disk };
+        let disk = if wanted.copies < RARE_COPIES_THRESHOLD { capacity.disk_for_rare } else { capacity.disk };
         let size = wanted.file.size;
         let lacking = kept.saturating_add(size).saturating_sub(capacity.limit.min(disk));
         if lacking > 0 {
@@ -200,15 +200,15 @@ pub(crate) fn compute(me: &Keeper, capacity: Capacity, files: &[File], peers: &[
 }
 
 /// Selects the copies to delete so that the rest fits in `limit` bytes. The most common files go first.
-pub(crate) fn excess(me: &Keeper, limit: u64, files: &[File], peers: &[Keeper]) -> Excess {
+pub(crate) fn select_excess_copies(me: &ReplicaHolder, limit: u64, files: &[ListedFile], peers: &[ReplicaHolder]) -> ExcessCopies {
     let mut copies = Vec::new();
-    for file in files.iter().filter(|file| me.claim(&file.root) == Claim::Copy && !file.is_shared) {
-        copies.push((member_copies(&file.root, peers), file));
+    for file in files.iter().filter(|file| me.claim_for(&file.root) == FileClaim::Copy && !file.is_shared) {
+        copies.push((count_member_copies(&file.root, peers), file));
     }
     copies.order_by_key(|(others, file)| (Reverse(*others), file.is_cover));
 
-    let mut excess = Excess::default();
-    let mut kept = me.kept_bytes(files);
+    let mut excess = ExcessCopies::default();
+    let mut kept = me.replica_bytes(files);
     for (others, file) in copies {
         if kept <= limit {
             break;
@@ -223,28 +223,28 @@ pub(crate) fn excess(me: &Keeper, limit: u64, files: &[File], peers: &[Keeper]) 
 }
 
 /// `None` if this node has promised the file, cannot get it, or leaves it to other keepers.
-fn wanted(me: &Keeper, file: &File, peers: &[Keeper]) -> Option<Wanted> {
-    let has_source = match me.claim(&file.root) {
-        Claim::Cached => true,
-        Claim::Absent => {
-            peers.iter().any(|peer| peer.is_online && peer.claim(&file.root).has_file())
+fn find_wanted_copy(me: &ReplicaHolder, file: &ListedFile, peers: &[ReplicaHolder]) -> Option<WantedCopy> {
+    let has_source = match me.claim_for(&file.root) {
+        FileClaim::Cached => true,
+        FileClaim::Absent => {
+            peers.iter().any(|peer| peer.is_online && peer.claim_for(&file.root).has_file())
         }
         _ => false,
     };
-    let promised = peers.iter().filter(|peer| peer.claim(&file.root).is_promise()).count();
+    let promised = peers.iter().filter(|peer| peer.claim_for(&file.root).is_promise()).count();
     if !has_source || promised >= me.copies {
         return None;
     }
 
-    let own_rank = rank(me, file);
+    let own_rank = rendezvous_hash(me, file);
     let takers = || peers.iter().filter(|peer| peer.would_take(file, promised));
-    let copies = promised + takers().filter(|peer| rank(peer, file) < own_rank).count();
+    let copies = promised + takers().filter(|peer| rendezvous_hash(peer, file) < own_rank).count();
     if copies >= me.copies {
         return None;
     }
 
-    let holders = peers.iter().filter(|peer| peer.claim(&file.root).has_file()).count();
-    Some(Wanted {
+    let holders = peers.iter().filter(|peer| peer.claim_for(&file.root).has_file()).count();
+    Some(WantedCopy {
         file: *file,
         copies,
         copies_without_exchange: promised + takers().count(),
@@ -253,20 +253,20 @@ fn wanted(me: &Keeper, file: &File, peers: &[Keeper]) -> Option<Wanted> {
 }
 
 /// `None` unless this node has a copy of the file, and may drop it.
-fn spare(me: &Keeper, file: &File, peers: &[Keeper]) -> Option<Spare> {
-    if me.claim(&file.root) != Claim::Copy || file.is_shared {
+fn find_spare_copy(me: &ReplicaHolder, file: &ListedFile, peers: &[ReplicaHolder]) -> Option<SpareCopy> {
+    if me.claim_for(&file.root) != FileClaim::Copy || file.is_shared {
         return None;
     }
 
-    let own_rank = rank(me, file);
-    let mut spare = Spare { file: *file, others: 0, is_last_in_rank: true };
+    let own_rank = rendezvous_hash(me, file);
+    let mut spare = SpareCopy { file: *file, others: 0, is_last_in_rank: true };
     let mut stays_with_member = false;
     for peer in peers {
-        let claim = peer.claim(&file.root);
+        let claim = peer.claim_for(&file.root);
         if !peer.is_online || !claim.is_promise() {
             continue;
         }
-        let stays_longer = claim == Claim::Pinned || rank(peer, file) < own_rank;
+        let stays_longer = claim == FileClaim::Pinned || rendezvous_hash(peer, file) < own_rank;
         spare.others += 1;
         spare.is_last_in_rank &= stays_longer;
         stays_with_member |= stays_longer && peer.is_member;
@@ -275,7 +275,7 @@ fn spare(me: &Keeper, file: &File, peers: &[Keeper]) -> Option<Spare> {
 }
 
 /// How many of the first copies give way to free `lacking` bytes for a file. `None` if that is not possible, or gains nothing.
-fn count_to_drop(spares: &VecDeque<Spare>, wanted: &Wanted, lacking: u64) -> Option<usize> {
+fn count_to_drop(spares: &VecDeque<SpareCopy>, wanted: &WantedCopy, lacking: u64) -> Option<usize> {
     let mut freed: u64 = 0;
     for (position, spare) in spares.iter().enumerate() {
         if spare.others <= wanted.copies_without_exchange {
@@ -290,7 +290,7 @@ fn count_to_drop(spares: &VecDeque<Spare>, wanted: &Wanted, lacking: u64) -> Opt
 }
 
 /// The lower hash comes first.
-fn rank(keeper: &Keeper, file: &File) -> Id {
+fn rendezvous_hash(keeper: &ReplicaHolder, file: &ListedFile) -> Id {
     Id::hash(&[b"djdns/1/copy/", file.root.as_bytes(), keeper.key.as_bytes()])
 }
 

@@ -9,10 +9,10 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{
-        delta::Delta,
+        delta::EntryDelta,
         name::{Name, Owner},
         record::RecordType,
-        relations::Reference,
+        relations::NameReference,
     },
 };
 
@@ -41,8 +41,8 @@ declare_calls! {
         InternalAnswer::Plan(PlanAnswer::AddedTypes(types)) => types;
     next_seal(page: Id, author: PublicKey) -> NextSealEffects
         = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
-    references(page: Id, targets: Vec<Owner>) -> Vec<Reference>
+    references(page: Id, targets: Vec<Owner>) -> Vec<NameReference>
         = InternalRequest::Plan(PlanRequest::References(page, targets)), InternalAnswer::Plan(PlanAnswer::References(found)) => found;
-    write(page: Id, changes: Vec<(Owner, Delta)>) -> Vec<Id>
+    write(page: Id, changes: Vec<(Owner, EntryDelta)>) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::Write(page, changes)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
 }

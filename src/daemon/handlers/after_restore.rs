@@ -13,7 +13,7 @@ use crate::{
     hooks::Features,
     key::PublicKey,
     peers::Peers,
-    store::files::{Declared, OLD_MACHINE},
+    store::files::{FileSpec, OLD_MACHINE},
 };
 
 /// The steps that are left. The old machine is forgotten when none is left.
@@ -45,8 +45,8 @@ fn step_to_problem(step: RestoreStep, remedy: Remedy) -> Problem {
 pub(super) fn missing_secrets(
     api: Api<'_>,
     old: &OldMachineSetup,
-) -> impl Iterator<Item = &'static Declared> {
-    let left_out = old.left_out.iter().filter_map(|name| Declared::of(name));
+) -> impl Iterator<Item = &'static FileSpec> {
+    let left_out = old.left_out.iter().filter_map(|name| FileSpec::for_path(name));
     left_out.filter(move |file| !api.node.store.has_file(file))
 }
 

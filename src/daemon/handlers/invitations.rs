@@ -3,7 +3,7 @@
 use super::Api;
 use crate::{
     api::request::{Answer, Failure, PageSelector},
-    beacon::{Invitation, hints::Hints, web_address::WebAddress},
+    beacon::{Invitation, hints::ConnectionHints, web_address::WebAddress},
     id::Id,
     limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     node::{dht_memory::PublicDhtPermission, known_seals},
@@ -51,7 +51,7 @@ pub(crate) fn create_invitation(api: Api<'_>, page: &PageSelector) -> Result<Ans
         line = format!("{line} {}", known.word());
     }
     if let Some(address) = api.peers().and_then(|peers| peers.web_address_for(&held)) {
-        line = format!("{line} {}", address.word());
+        line = format!("{line} {}", address.to_invitation_word());
     }
     Ok(Answer::Invitation { line, has_address })
 }
@@ -65,8 +65,8 @@ pub(crate) fn accept_invitation(api: Api<'_>, line: &str) -> Result<Answer, Fail
     }
     let Some(peers) = api.peers() else { return Ok(Answer::Accepted { is_searching: false }) };
 
-    let mut is_searching = peers.accept_invitation(&invitation, Hints::find(line));
-    if let Some(address) = WebAddress::find(line) {
+    let mut is_searching = peers.accept_invitation(&invitation, ConnectionHints::find_in_text(line));
+    if let Some(address) = WebAddress::find_in_text(line) {
         peers.add_invited_address(address);
         is_searching = true;
     }

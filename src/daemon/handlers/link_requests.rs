@@ -36,7 +36,7 @@ pub(super) fn record_requested_seal(node: &Node, page: &Id, known: KnownSeal) ->
 }
 
 fn last_requested_seal(node: &Node, page: &Id) -> Option<KnownSeal> {
-    let text = node.store.page_file(page, PageFile::AskedSeal)?;
+    let text = node.store.read_page_file(page, PageFile::AskedSeal)?;
     str::from_utf8(&text).ok()?.parse().ok()
 }
 

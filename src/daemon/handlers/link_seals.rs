@@ -54,7 +54,7 @@ pub(super) fn find_link_weakness(node: &Node, page: &Governance) -> Option<LinkW
     let own = ladder.known_seal()?;
 
     let Some(linked) = KnownSeal::in_link(&link.beacons) else {
-        if has_former_quorum(&Roll::of_genesis(page.page().genesis()), page) {
+        if has_former_quorum(&Roll::from_genesis(page.page().genesis()), page) {
             return Some(LinkWeakness::FormerQuorum);
         }
         return node.migrated_from(&id).map(|_| LinkWeakness::Relinked);

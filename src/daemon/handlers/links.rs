@@ -13,7 +13,7 @@ use crate::{
         },
         request::Failure,
     },
-    beacon::{Invitation, beacons_among, hints::Hints, link_strings},
+    beacon::{Invitation, beacons_among, hints::ConnectionHints, split_into_link_strings},
     clock,
     dns::query_name::QueryName,
     governance::{Governance, known_seal::KnownSeal, statement::Statement},
@@ -80,7 +80,7 @@ fn build_link_strings(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<
     if let Some(line) = line {
         let invitation: Invitation = line.parse().map_err(Failure::refused)?;
         if let Some(peers) = api.peers().filter(|_| stored.is_none()) {
-            peers.accept_invitation(&invitation, Hints::find(line));
+            peers.accept_invitation(&invitation, ConnectionHints::find_in_text(line));
         }
         known = KnownSeal::find(line).map_err(Failure::refused)?.or(known);
         texts.extend(invitation.beacon.map(|beacon| beacon.to_string()));
@@ -96,7 +96,7 @@ fn build_link_strings(api: Api<'_>, page: Id, line: Option<&str>) -> Result<Vec<
     }
 
     let beacons = beacons_among(texts, &mut api.node.verified_beacons());
-    let strings = beacons.iter().take(LINK_HOSTS_MAX).flat_map(link_strings);
+    let strings = beacons.iter().take(LINK_HOSTS_MAX).flat_map(split_into_link_strings);
     Ok(strings.chain(known.map(KnownSeal::word)).collect())
 }
 

@@ -22,7 +22,7 @@ use crate::{
         sentence,
     },
     page::{
-        change::Change,
+        change::RecordUpdate,
         entry::RecordSets,
         name::{Name, Owner},
         record::RecordType,
@@ -147,7 +147,7 @@ fn delete_page_entries(node: &Node, key: &NameKey) -> Result<(), Failure> {
     let owners = contents.iter().filter(|(_, sets)| sets.page_link().is_none());
     let names: Vec<Name> = owners.filter_map(|(owner, _)| owner.at(key.name()).ok()).collect();
     for part in names.chunks(OPEN_OPERATIONS_DEFAULT as usize) {
-        let changes = part.iter().cloned().map(Change::DeleteName).collect();
+        let changes = part.iter().cloned().map(RecordUpdate::DeleteName).collect();
         Features::apply_own_changes(node, &key.page(), changes).map_err(|refusal| {
             Failure::refused(format!(
                 "{} is not released, because its records cannot be deleted\n{refusal}",
@@ -254,7 +254,7 @@ pub(super) fn find_problems(node: &Node) -> Vec<Problem> {
     let mut problems = Vec::new();
     match node.name_keys() {
         // The list of lost files has this problem.
-        Err(_) if node.store.is_lost(files::NAME_KEYS) => {}
+        Err(_) if node.store.is_file_lost(files::NAME_KEYS) => {}
         Err(failure) => {
             problems.push(NameProblem::KeysUnreadable { cause: failure.message }.into());
         }

@@ -19,8 +19,8 @@ use crate::{
         Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_grant, select::find_answering_page,
     },
     page::{
-        change::Change,
-        delta::{Delta, set_of},
+        change::RecordUpdate,
+        delta::{EntryDelta, find_record_set},
         name::{Name, Owner},
     },
 };
@@ -143,7 +143,7 @@ fn outdated_grants(node: &Node, page: &Governance, author: &PublicKey) -> Vec<Id
 /// Changes entries with the name key, and returns their operations.
 ///
 /// Only the changed types are written, so that a dynamic update of another type is not lost.
-fn write_with_name_key(node: &Node, page: &Id, changes: &[(Owner, Delta)]) -> Result<Vec<Id>, Failure> {
+fn write_with_name_key(node: &Node, page: &Id, changes: &[(Owner, EntryDelta)]) -> Result<Vec<Id>, Failure> {
     let origin = require_stored_page(node, page)?.page().name().clone();
 
     let mut updates = Vec::new();
@@ -152,12 +152,12 @@ fn write_with_name_key(node: &Node, page: &Id, changes: &[(Owner, Delta)]) -> Re
 
         // Deletions come first, because an update ignores an alias beside other records.
         for rtype in delta.types() {
-            updates.push(Change::DeleteSet(name.clone(), rtype));
+            updates.push(RecordUpdate::DeleteSet(name.clone(), rtype));
         }
         for rtype in delta.types() {
-            let Some(set) = set_of(&delta.after, rtype) else { continue };
+            let Some(set) = find_record_set(&delta.after, rtype) else { continue };
             for data in &set.rdata {
-                updates.push(Change::Add {
+                updates.push(RecordUpdate::Add {
                     name: name.clone(),
                     rtype,
                     ttl: set.ttl,

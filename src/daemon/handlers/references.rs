@@ -7,7 +7,7 @@ use crate::{
     page::{
         name::Owner,
         rdata::has_target,
-        relations::{Reference, references},
+        relations::{NameReference, find_references},
     },
 };
 
@@ -16,7 +16,7 @@ const SEARCHED_NAMES_MAX: usize = 20_000;
 
 /// The references in the served records, by their target.
 #[derive(Default)]
-pub(super) struct NameReferences(HashMap<Owner, Vec<Reference>>);
+pub(super) struct NameReferences(HashMap<Owner, Vec<NameReference>>);
 
 impl NameReferences {
     pub(crate) fn from_page(page: &Governance) -> NameReferences {
@@ -30,14 +30,14 @@ impl NameReferences {
             if !types.into_iter().any(has_target) {
                 continue;
             }
-            for reference in references(page.page().name(), &owner, entry.sets().as_slice()) {
+            for reference in find_references(page.page().name(), &owner, entry.sets().as_slice()) {
                 found.0.entry(reference.target.clone()).or_default().push(reference);
             }
         }
         found
     }
 
-    pub(crate) fn find_by_target(&self, target: &Owner) -> &[Reference] {
+    pub(crate) fn find_by_target(&self, target: &Owner) -> &[NameReference] {
         self.0.get(target).map_or(&[], Vec::as_slice)
     }
 }

@@ -128,7 +128,7 @@ impl NodeSession {
                 let peers = require_peers(api)?;
                 Answer::Connected(match PublicKey::parse(&to) {
                     Ok(key) => peers.connect_known(&key)?,
-                    Err(_) if WebAddress::is_meant(&to) => {
+                    Err(_) if WebAddress::looks_like_url(&to) => {
                         peers.connect_web(to.parse().map_err(Failure::refused)?)?
                     }
                     Err(_) => {

@@ -7,7 +7,7 @@ use crate::{
         report::replacement::NameSource,
     },
     governance::Governance,
-    page::{name::Name, outside_use::RESERVED},
+    page::{name::Name, outside_use::RESERVED_TLDS},
 };
 
 /// One problem for all pages that name this node, and that the user did not choose.
@@ -35,7 +35,7 @@ pub(super) fn find_special_name_problems(survey: &NodeSurvey<'_>) -> Vec<Problem
         let source = survey.node.name_source(name);
         matches!(source, Some((_, NameSource::Link | NameSource::Records)))
     };
-    let labels = RESERVED.iter().filter(|label| **label != "localhost");
+    let labels = RESERVED_TLDS.iter().filter(|label| **label != "localhost");
     let names: Vec<Name> =
         labels.filter_map(|label| Name::parse(label).ok()).filter(is_from_root).collect();
     Vec::from_iter(

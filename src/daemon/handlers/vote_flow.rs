@@ -143,7 +143,7 @@ impl<'p> PageFlows<'p> {
         let roster = self.page.page().roster();
         let departed = delegates
             .into_iter()
-            .filter(|raw| roster.power(&PublicKey::admitted_before(*raw)).is_none())
+            .filter(|raw| roster.power(&PublicKey::from_prevalidated(*raw)).is_none())
             .filter_map(|raw| PublicKey::admit(raw).ok());
         let departed = departed.take(LOAN_NAMES_MAX).map(LoanFault::Departed);
 

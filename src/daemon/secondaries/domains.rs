@@ -20,7 +20,7 @@ use crate::{
     limits::{NOTE_BYTES_MAX, PUBLIC_FETCHES_MAX, PUBLIC_SAVED_BYTES_MAX},
     node::{Node, sentence, transferred::IntendedPage},
     page::{apex::Nameservers, codec, entry::Rdata, name::Name},
-    store::files::{self, Declared},
+    store::files::{self, FileSpec},
 };
 
 /// The public domains that the transfer key covers.
@@ -197,7 +197,7 @@ impl PublicDomainZone {
 /// A domain's row in a file.
 fn load_domain_row<T: Serialize + DeserializeOwned>(
     node: &Node,
-    file: &'static Declared,
+    file: &'static FileSpec,
     domain: &Name,
 ) -> Option<T> {
     let rows: Vec<(Name, T)> = codec::decode(&node.store.load(file), NOTE_BYTES_MAX).ok()?;
@@ -205,7 +205,7 @@ fn load_domain_row<T: Serialize + DeserializeOwned>(
 }
 
 /// A full disk does not stop the transfers: the next serial follows the clock.
-fn save_domain_rows<T: Serialize>(node: &Node, file: &'static Declared, rows: &[(&Name, T)]) {
+fn save_domain_rows<T: Serialize>(node: &Node, file: &'static FileSpec, rows: &[(&Name, T)]) {
     let content = codec::encode(rows);
     if let Err(error) = node.store.save(file, &content) {
         tracing::debug!("cannot save the file `{}`: {}", file.name, sentence(error));

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use crate::{
-    beacon::ticket::Proof,
+    beacon::ticket::TicketProof,
     id::Id,
     key::{PublicKey, RawKey, SecretKey, Signature},
     time::Timestamp,
@@ -37,7 +37,7 @@ pub(crate) struct Note {
     pub nonce: Nonce,
     /// The recipient's nonce, once the sender has read it.
     pub echo: Option<Nonce>,
-    pub proof: Option<Proof>,
+    pub proof: Option<TicketProof>,
 }
 
 /// A note for this node, with a valid signature.
@@ -68,7 +68,7 @@ impl Note {
             self.proof.as_ref().map_or(&[][..], |proof| &proof.0),
         ]
         .concat();
-        [&body[..], &sender.sign_note(to, &body).0].concat()
+        [&body[..], &sender.sign_port_search_note(to, &body).0].concat()
     }
 }
 
@@ -87,9 +87,9 @@ impl Signed {
             date: Timestamp(u64::from_be_bytes(take(rest)?)),
             nonce: take(rest)?,
             echo: Some(take(rest)?).filter(|echo| *echo != Nonce::default()),
-            proof: take(rest).map(Proof),
+            proof: take(rest).map(TicketProof),
         };
-        sender.verify_note(own, body, &Signature(*signature)).ok()?;
+        sender.verify_port_search_note(own, body, &Signature(*signature)).ok()?;
         (ip == from && sender != *own).then_some(Signed { sender, note })
     }
 

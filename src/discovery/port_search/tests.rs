@@ -48,7 +48,7 @@ impl Node {
 
     fn guest(n: u8, inviter: &Node) -> Node {
         let mut node = Node::new(n, !inviter.place.is_symmetric);
-        node.ties.ticket = Some(Ticket::issue(&inviter.key, &PAGE, date(Tick(0))));
+        node.ties.ticket = Some(InvitationTicket::issue(&inviter.key, &PAGE, date(Tick(0))));
         node
     }
 

@@ -17,7 +17,7 @@ use crate::{
         view::PageView,
     },
     id::Id,
-    page::{name::Name, record::RecordType, trie::partial::Buckets},
+    page::{name::Name, record::RecordType, trie::partial::StoredBuckets},
 };
 
 impl Answer<'_> {
@@ -76,7 +76,7 @@ impl<'v> LookupState<'v> {
             encloser = label;
         }
         // A page that is so small that all its buckets are here has no unknown names.
-        if page.buckets().is_some_and(Buckets::is_complete) {
+        if page.buckets().is_some_and(StoredBuckets::is_complete) {
             return Ok(self.descend_labels(at));
         }
         for above in 1..=encloser {

@@ -251,7 +251,7 @@ fn leaf_owner(leaf: &[u8]) -> Option<&[u8]> {
 }
 
 fn decode_leaf_entry(leaf: &[u8]) -> Option<Entry> {
-    Page::entry_of(leaf).map(Entry::decode_admitted)
+    Page::entry_of(leaf).map(Entry::decode_validated)
 }
 
 /// Gives an entry of the page at `labels` these sets in the zone, unless a link hides the entry.

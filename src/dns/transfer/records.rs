@@ -69,7 +69,7 @@ fn synthesize_record(owner: &[u8], rtype: RecordType, rdata: &[u8]) -> TransferR
 
 /// Decodes the entry of a leaf.
 fn decode_leaf_entry(value: &[u8]) -> Option<Entry> {
-    Page::entry_of(value).map(Entry::decode_admitted)
+    Page::entry_of(value).map(Entry::decode_validated)
 }
 
 impl<'z> PageAsZone<'z> {

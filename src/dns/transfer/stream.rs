@@ -219,7 +219,7 @@ impl Transfer {
             let name = Name::from_wire(&[&item.owner[..], zone.wire()].concat());
             name.is_ok_and(|name| name.is_at_or_below(&grant.name))
         };
-        grant.allows(item.rtype) && (grant.name == *zone || is_below())
+        grant.allows_type(item.rtype) && (grant.name == *zone || is_below())
     }
 
     /// Queues more records, or returns `None` at the end.

@@ -9,7 +9,7 @@ use crate::{
     page::{
         icann,
         name::Name,
-        reverse_name::{self, Network},
+        reverse_name::{self, AddressPrefix},
     },
     util::sort::Order as _,
 };
@@ -19,7 +19,7 @@ use crate::{
 pub(crate) struct ReverseConsent {
     pub root: Id,
     /// The networks of this machine, which the consent does not cover.
-    pub own_networks: Vec<Network>,
+    pub own_networks: Vec<AddressPrefix>,
 }
 
 impl View {
@@ -42,7 +42,7 @@ impl View {
     }
 
     fn has_reverse_entry(&self, consent: &ReverseConsent, path: &QueryName) -> bool {
-        let Some(network) = Network::of_name(path.wire()) else { return false };
+        let Some(network) = AddressPrefix::from_reverse_name(path.wire()) else { return false };
         let Some(root) = self.page(&consent.root) else { return false };
         if self.root != Some(consent.root) || network.is_within(&consent.own_networks) {
             return false;
@@ -70,7 +70,7 @@ impl View {
         // The root may have far more names than the public DNS has top-level domains.
         let has =
             |label: &str| root.node(&[&[label.len() as u8], label.as_bytes()].concat()).is_some();
-        if !icann::listed().any(has) {
+        if !icann::delegated_tlds().any(has) {
             return Vec::new();
         }
 

@@ -72,7 +72,7 @@ impl View {
 
     /// Whether a name belongs to this network and is reserved for such use. Any other search domain may be a page's name.
     pub(in crate::dns) fn is_reserved_for_network(&self, name: &QueryName) -> bool {
-        self.is_in_network_zone(name) && OutsideUse::of(&name.to_name()).is_some()
+        self.is_in_network_zone(name) && OutsideUse::for_name(&name.to_name()).is_some()
     }
 }
 

@@ -138,7 +138,7 @@ impl Agents {
             next.retain(|recipient| !tried(recipient));
             // An agent of this node gets it when its inbox has space.
             let has_capacity = |recipient: &Recipient| {
-                let agent = PublicKey::admitted_before(recipient.agent);
+                let agent = PublicKey::from_prevalidated(recipient.agent);
                 !self.own.contains_key(&agent) || self.has_capacity_for_job(asked.from)
             };
             if !next.is_empty() && !next.iter().any(has_capacity) {
@@ -165,7 +165,7 @@ impl Agents {
 
     /// Whether the node of an agent has not answered.
     fn is_away(&self, agent: &RawKey) -> bool {
-        let known = self.cards.get(&PublicKey::admitted_before(*agent));
+        let known = self.cards.get(&PublicKey::from_prevalidated(*agent));
         known.is_some_and(|known| self.retries.is_silent(&known.card.home().key))
     }
 
@@ -185,7 +185,7 @@ impl Agents {
         let capability = asked.capability.clone();
         let deadline = asked.deadline;
         let order = Order { id, capability, input, deadline };
-        let from = PublicKey::admitted_before(asked.from);
+        let from = PublicKey::from_prevalidated(asked.from);
         // Noted first: an agent of this node answers immediately.
         let state = None;
         let words = String::new();
@@ -263,7 +263,7 @@ impl Agents {
 
     /// Notifies an agent that a task and its result are not needed any longer.
     fn send_cancel(&mut self, asked: &Asked, past: &Attempt, now: Timestamp) {
-        let from = PublicKey::admitted_before(asked.from);
+        let from = PublicKey::from_prevalidated(asked.from);
         let id = Id::hash(&[b"djdns/1/cancel/", past.task.as_bytes()]);
         let cancel = Body::Cancel(past.task);
         // Without it the agent only works in vain.
@@ -325,7 +325,7 @@ impl Agents {
             let content = asked.result.as_ref()?.content()?.clone();
             let done = |past: &&Attempt| past.state == Some(TaskState::Completed);
             let agent = asked.attempts.iter().find(done).map(|past| past.to.agent);
-            let card = agent.and_then(|agent| self.card_of(&PublicKey::admitted_before(agent)));
+            let card = agent.and_then(|agent| self.card_of(&PublicKey::from_prevalidated(agent)));
             let from = card.map(|card| card.home().clone());
             Some(WantedResult { asked: asked.id, content, from })
         };

@@ -205,7 +205,7 @@ fn work_in(
             ));
         }
         Attachment::Content(content) => {
-            let giver = PublicKey::admitted_before(job.from);
+            let giver = PublicKey::from_prevalidated(job.from);
             let from =
                 node.with_agents(|agents| agents.card_of(&giver).map(|card| card.home().clone()));
             let from = from.unwrap_or_default();

@@ -488,7 +488,7 @@ fn inbox(
     let letter = |agents: &Agents, row: &Received| Letter {
         id: row.id.to_string(),
         agent: own_name(agents, &row.to),
-        from: PublicKey::admitted_before(row.from).to_string(),
+        from: PublicKey::from_prevalidated(row.from).to_string(),
         name: names.get(&row.from).and_then(|names| names.first().cloned()),
         created: row.created,
         received: row.received,
@@ -528,7 +528,7 @@ fn inbox(
 
 /// The name of an agent of this node.
 fn own_name(agents: &Agents, agent: &RawKey) -> String {
-    let own = agents.own_agent(&PublicKey::admitted_before(*agent));
+    let own = agents.own_agent(&PublicKey::from_prevalidated(*agent));
     own.map(|own| own.name.clone()).unwrap_or_default()
 }
 
@@ -568,7 +568,7 @@ fn not_offered(capability: &str) -> Failure {
 /// node may take all that the protocol allows.
 fn input_limit(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, Failure> {
     let candidates: Vec<PublicKey> = match to {
-        Some(to) => vec![PublicKey::admitted_before(recipient(node, to)?.agent)],
+        Some(to) => vec![PublicKey::from_prevalidated(recipient(node, to)?.agent)],
         None => {
             let listed = node.agents_in_pages().into_iter().map(|agent| agent.entry);
             let offering =
@@ -618,7 +618,7 @@ fn received(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -
         agent: own_name(agents, &job.agent),
         is_given: false,
         capability: job.order.capability.clone(),
-        others: vec![from.unwrap_or_else(|| PublicKey::admitted_before(job.from).to_string())],
+        others: vec![from.unwrap_or_else(|| PublicKey::from_prevalidated(job.from).to_string())],
         created: job.received,
         deadline: job.order.deadline,
         state: job.state.word().to_owned(),
@@ -631,7 +631,7 @@ fn received(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -
 
 /// Whether an agent runs on this node and belongs to the user.
 fn is_owned(agents: &Agents, user: User, agent: &RawKey) -> bool {
-    agents.own_agent(&PublicKey::admitted_before(*agent)).is_some_and(|own| user.owns(own))
+    agents.own_agent(&PublicKey::from_prevalidated(*agent)).is_some_and(|own| user.owns(own))
 }
 
 fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {

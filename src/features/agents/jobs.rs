@@ -102,7 +102,7 @@ impl Agents {
     fn report(&mut self, job: &Job, words: String, now: Timestamp) {
         let result = job.result.iter().cloned().collect();
         let report = Report { task: job.task, state: job.state, words, result };
-        let agent = PublicKey::admitted_before(job.agent);
+        let agent = PublicKey::from_prevalidated(job.agent);
         let to = Recipient { agent: job.from, name: String::new(), hints: Vec::new() };
         // The same state again is the same message.
         let id = Id::hash(&[b"djdns/1/report/", job.task.as_bytes(), &[job.state as u8]]);
@@ -122,7 +122,7 @@ impl Agents {
         let is_next = |(id, job): &(&Id, &Arc<Job>)| !job.state.is_final() && !busy.contains(id);
         let next = self.jobs.iter().filter(is_next).min_by_key(|(id, job)| (job.received, **id));
         let (id, job) = next.map(|(id, job)| (*id, job.clone()))?;
-        let own = self.own.get(&PublicKey::admitted_before(job.agent));
+        let own = self.own.get(&PublicKey::from_prevalidated(job.agent));
         let program = own.and_then(|own| own.program.clone());
         let (Some(program), true) = (program, now < job.order.deadline) else {
             let words = "the agent did not handle the task in time".to_owned();

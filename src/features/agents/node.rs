@@ -135,7 +135,7 @@ impl Node {
         let log = match self.read_mail(&mut agents) {
             Err(error @ StoreError::Damaged(_)) => {
                 tracing::warn!("{error}");
-                self.store.give_up_file(MAIL).map_err(sentence)?;
+                self.store.quarantine_file(MAIL).map_err(sentence)?;
                 let own = agents.encode_own();
                 agents = Agents::default();
                 agents.restore_own(&own).map_err(Failure::refused)?;

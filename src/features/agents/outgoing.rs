@@ -166,7 +166,7 @@ impl Agents {
     pub fn on_the_way(&self, agent: &PublicKey) -> usize {
         let raw = agent.raw();
         let is_everywhere = |row: &Outgoing| {
-            let card = self.cards.get(&PublicKey::admitted_before(row.to.agent));
+            let card = self.cards.get(&PublicKey::from_prevalidated(row.to.agent));
             card.is_some_and(|known| {
                 let mut others = known.card.body().nodes.iter().skip(1).peekable();
                 others.peek().is_some()
@@ -247,7 +247,7 @@ impl Agents {
 
     /// Adds the requests for one message.
     fn deliver(&mut self, row: &Outgoing, seal: &mut Seal, round: &mut Round) {
-        let agent = PublicKey::admitted_before(row.to.agent);
+        let agent = PublicKey::from_prevalidated(row.to.agent);
         let card = self.cards.get(&agent).map(|known| known.card.clone());
         let hosts = self.hosts_of(&row.to);
         let Some(card) = card.filter(|card| card.is_usable(round.now)) else {
@@ -303,7 +303,7 @@ impl Agents {
         if let Some(sealed) = row.sealed.as_ref().filter(|sealed| *sealed.mail_key.0 == mail_key) {
             return Some(sealed.message.clone());
         }
-        let from = PublicKey::admitted_before(row.from);
+        let from = PublicKey::from_prevalidated(row.from);
         let mut own = OwnAgent::clone(self.own.get(&from)?);
         // The receiver's nodes keep the answer while this one is away.
         if own.write_to(card, now.0).ok()? {
@@ -500,7 +500,7 @@ impl Agents {
         let Some(row) = self.outgoing.get(id).cloned() else {
             return self.note_passed(id, *host, &verdict, now);
         };
-        let agent = PublicKey::admitted_before(row.to.agent);
+        let agent = PublicKey::from_prevalidated(row.to.agent);
         let is_home = self.cards.get(&agent).is_some_and(|known| known.card.home().key == *host);
         match verdict {
             Verdict::Taken if is_home => self.drop_outgoing(id),

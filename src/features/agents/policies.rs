@@ -51,7 +51,7 @@ impl Agents {
     ) {
         let mut stored: Option<Vec<Governance>> = None;
         let mut refusal = |job: &Job| {
-            let agent = self.own_agent(&PublicKey::admitted_before(job.agent))?;
+            let agent = self.own_agent(&PublicKey::from_prevalidated(job.agent))?;
             let senders = &self.policies.get(&job.agent)?.only_from;
             let mut admits = |sender: &Sender| {
                 self.admits(agent, *sender, job.from, stored.get_or_insert_with(pages))
@@ -71,7 +71,7 @@ impl Agents {
     }
 
     fn admits(&self, agent: &OwnAgent, sender: Sender, from: RawKey, pages: &[Governance]) -> bool {
-        let from = PublicKey::admitted_before(from);
+        let from = PublicKey::from_prevalidated(from);
         let home = self.home_of(&from);
         match sender {
             Sender::Participants => {
@@ -81,7 +81,7 @@ impl Agents {
                     || page.zip(home).is_some_and(|(page, home)| page.is_members_machine(&home))
             }
             Sender::Key(key) => {
-                let key = PublicKey::admitted_before(key);
+                let key = PublicKey::from_prevalidated(key);
                 from == key
                     || home
                         .is_some_and(|home| home == key || people_of(&home, pages).contains(&key))

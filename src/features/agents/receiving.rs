@@ -147,7 +147,7 @@ impl Agents {
         let Outgoing { id, created, number, answers, .. } = *row;
         let is_read = false;
         let is_returned = true;
-        let known = known_as(&PublicKey::admitted_before(from), &id);
+        let known = known_as(&PublicKey::from_prevalidated(from), &id);
         let row = Received {
             id,
             from,
@@ -177,7 +177,7 @@ impl Agents {
         self.inbox_places += places(row.text.len());
         let source = Source::read(&row.source.0).unwrap_or(Source::Local);
         let taken = places(row.text.len());
-        self.inbox_from.add(&PublicKey::admitted_before(row.from), source, taken);
+        self.inbox_from.add(&PublicKey::from_prevalidated(row.from), source, taken);
         self.inbox.insert(known, Arc::new(row));
     }
 
@@ -186,7 +186,7 @@ impl Agents {
         self.inbox_places -= places(row.text.len());
         let source = Source::read(&row.source.0).unwrap_or(Source::Local);
         let taken = places(row.text.len());
-        self.inbox_from.remove(&PublicKey::admitted_before(row.from), source, taken);
+        self.inbox_from.remove(&PublicKey::from_prevalidated(row.from), source, taken);
         self.changes.push(Change::Remove(Row::Received, *known));
     }
 
@@ -206,7 +206,7 @@ impl Agents {
     /// Notes that these messages were read.
     pub fn note_read(&mut self, rows: &[Arc<Received>]) {
         for row in rows.iter().filter(|row| !row.is_read) {
-            let known = known_as(&PublicKey::admitted_before(row.from), &row.id);
+            let known = known_as(&PublicKey::from_prevalidated(row.from), &row.id);
             let row = Received { is_read: true, ..Received::clone(row) };
             self.store(Row::Received, known, &row);
             self.inbox.insert(known, Arc::new(row));

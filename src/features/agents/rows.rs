@@ -140,7 +140,7 @@ impl HeldMessage {
     /// The node that delivered it, and its address.
     pub(super) fn sender(&self) -> (PublicKey, Source) {
         let source = Source::read(&self.source.0).unwrap_or(Source::Local);
-        (PublicKey::admitted_before(self.peer), source)
+        (PublicKey::from_prevalidated(self.peer), source)
     }
 }
 

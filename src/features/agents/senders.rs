@@ -38,7 +38,7 @@ impl Agents {
 
     /// The node that has confirmed the sender of a message or task as its own.
     pub(crate) fn home_of(&self, sender: &PublicKey) -> Option<PublicKey> {
-        self.homes.get(&id_of(sender)).copied().map(PublicKey::admitted_before)
+        self.homes.get(&id_of(sender)).copied().map(PublicKey::from_prevalidated)
     }
 
     /// Remembers the node in a sender's card, if the node has confirmed it.

@@ -11,11 +11,11 @@ use crate::{
         Record, Store,
         files::files,
         frame::FileHead,
-        log::{Log, new_path},
+        log::{WriteAheadLog, temp_path},
         read_only, read_records,
-        report::{StoreError, failed},
-        scan::{CHUNK_STREAM, Scan},
-        verified::Verified,
+        report::{StoreError, io_error_context},
+        scan::{SEQUENTIAL_READ_BYTES, LogScanner},
+        verified::VerifiedPrefix,
     },
     util::mutex::lock,
 };
@@ -32,7 +32,7 @@ const SPARE_BYTES: u64 = 4 << 20;
 /// The open log of messages and tasks.
 #[derive(Debug)]
 pub struct MailLog {
-    log: Log,
+    log: WriteAheadLog,
     /// Its length when it was rewritten.
     compact_bytes: u64,
 }
@@ -49,7 +49,7 @@ impl Store {
     /// A disk error.
     pub fn has_mail(&self) -> Result<bool, StoreError> {
         let path = self.mail_path();
-        self.disk.exists(&path).map_err(failed("look for", &path))
+        self.disk.exists(&path).map_err(io_error_context("look for", &path))
     }
 
     /// Opens the log of messages, reads its records, and removes a change that was interrupted. Creates it if there is none.
@@ -65,21 +65,21 @@ impl Store {
         if !self.has_mail()? {
             return self.rewrite_mail(nonce, std::iter::empty());
         }
-        let mut scan = Scan::open(&*self.disk, &path, &mail_id(), CHUNK_STREAM)?;
+        let mut scan = LogScanner::open(&*self.disk, &path, &mail_id(), SEQUENTIAL_READ_BYTES)?;
         read_records(&mut scan, |_, record| visit(record))?;
         let (log, opened) =
-            Log::open(&*self.disk, &path, &mail_id(), None, Verified::default(), &mut |_| {})?;
+            WriteAheadLog::open(&*self.disk, &path, &mail_id(), None, VerifiedPrefix::default(), &mut |_| {})?;
         if opened.torn_bytes > 0 {
-            read_only::optional(log.cut(&*self.disk))?;
+            read_only::ignore_read_only_error(log.truncate_to_end(&*self.disk))?;
         }
         Ok(MailLog { log, compact_bytes: 0 })
     }
 
     /// Reads the log of messages, and checks every byte. Returns the length without a change that is being written.
     pub(crate) fn verify_mail(&self) -> Result<u64, StoreError> {
-        let mut scan = Scan::open(&*self.disk, &self.mail_path(), &mail_id(), CHUNK_STREAM)?;
+        let mut scan = LogScanner::open(&*self.disk, &self.mail_path(), &mail_id(), SEQUENTIAL_READ_BYTES)?;
         read_records(&mut scan, |_, _| {})?;
-        Ok(scan.place().offset)
+        Ok(scan.position().offset)
     }
 
     /// Appends records durably, as one change.
@@ -99,20 +99,20 @@ impl Store {
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<MailLog, StoreError> {
-        let _one_at_a_time = lock(&self.owner()?.structure);
+        let _one_at_a_time = lock(&self.require_writer()?.structure);
         let path = self.mail_path();
-        let new = new_path(&self.dir);
+        let new = temp_path(&self.dir);
         let head = FileHead { page: mail_id(), nonce };
-        let written = Log::found(&*self.disk, &new, head, records).and_then(|(log, _)| {
-            self.disk.rename(&new, &path).map_err(failed("replace", &path))?;
+        let written = WriteAheadLog::create(&*self.disk, &new, head, records).and_then(|(log, _)| {
+            self.disk.rename(&new, &path).map_err(io_error_context("replace", &path))?;
             Ok(log)
         });
         if written.is_err() {
             // Frees the space on a full disk.
             let _ = self.disk.remove(&new);
         }
-        let log = written?.moved_to(path);
-        self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))?;
+        let log = written?.with_path(path);
+        self.disk.sync_dir(&self.dir).map_err(io_error_context("sync", &self.dir))?;
         let compact_bytes = log.end().offset;
         Ok(MailLog { log, compact_bytes })
     }
@@ -124,7 +124,7 @@ impl Store {
     pub fn set_mail_aside(&self) -> Result<PathBuf, StoreError> {
         let path = self.mail_path();
         let aside = self.dir.join("mail.damaged");
-        self.disk.rename(&path, &aside).map_err(failed("rename", &path))?;
+        self.disk.rename(&path, &aside).map_err(io_error_context("rename", &path))?;
         Ok(aside)
     }
 

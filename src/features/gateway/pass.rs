@@ -97,7 +97,7 @@ impl Pass {
         Pass {
             key: public,
             issued,
-            signature: key.sign_pass(&signed_body(&public, issued, domain)),
+            signature: key.sign_gateway_pass(&signed_body(&public, issued, domain)),
         }
     }
 
@@ -129,7 +129,7 @@ impl Pass {
     fn verify(&self, domain: &Name) -> Result<PublicKey, PassRefusal> {
         let key = PublicKey::admit(self.key).map_err(|_| PassRefusal::Invalid)?;
         let body = signed_body(&self.key, self.issued, domain);
-        key.verify_pass(&body, &self.signature).map_err(|_| PassRefusal::Invalid)?;
+        key.verify_gateway_pass(&body, &self.signature).map_err(|_| PassRefusal::Invalid)?;
         Ok(key)
     }
 }

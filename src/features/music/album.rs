@@ -9,7 +9,7 @@ use super::{
 use crate::{
     id::Id,
     page::{
-        entry::{RecordSet, data},
+        entry::{RecordSet, rdata_for_type},
         name::Owner,
         rdata::{Album, TagsRecord, Track},
         record::RecordType,
@@ -59,7 +59,7 @@ impl ListedAlbum {
 
 /// The tracks that an entry records.
 pub(super) fn tracks(sets: &[RecordSet]) -> Vec<Track> {
-    data(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
+    rdata_for_type(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
 }
 
 /// An entry with its records, and its [`tracks`].
@@ -79,7 +79,7 @@ pub(super) fn read<'e, 's>(
         let find = |content: &Id| tracks.get(content).copied().or_else(|| elsewhere(content));
         let mut reader = Reader::new(sets);
         let first = reader.first_entry();
-        for record in data(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
+        for record in rdata_for_type(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
             let mut items = Vec::with_capacity(record.tracks.len());
             for (content, subject) in record.tracks.iter().zip(details::subjects(&record.tracks)) {
                 if let Some(track) = find(content) {
@@ -133,8 +133,8 @@ struct Reader<'e> {
 impl<'e> Reader<'e> {
     fn new(sets: &'e [RecordSet]) -> Reader<'e> {
         let mut records = BTreeMap::new();
-        for rdata in data(sets, RecordType::TAGS) {
-            if let Some(TagsRecord { subject, tags }) = TagsRecord::read(rdata) {
+        for rdata in rdata_for_type(sets, RecordType::TAGS) {
+            if let Some(TagsRecord { subject, tags }) = TagsRecord::from_rdata(rdata) {
                 records.insert(subject, (rdata.len(), tags));
             }
         }

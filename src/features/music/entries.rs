@@ -12,7 +12,7 @@ use super::{
 use crate::{
     id::Id,
     page::{
-        entry::{RecordSet, data},
+        entry::{RecordSet, rdata_for_type},
         name::{Name, Owner},
         rdata::{Album, Track},
         record::RecordType,
@@ -38,7 +38,7 @@ const OCCUPYING: [RecordType; 6] = [
 pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
     let mut unlisted: BTreeMap<&Owner, Vec<Track>> = BTreeMap::new();
     for (owner, sets) in entries {
-        let records: Vec<&[u8]> = data(sets, RecordType::ALBUM).collect();
+        let records: Vec<&[u8]> = rdata_for_type(sets, RecordType::ALBUM).collect();
         let [record] = records[..] else { continue };
         let Some(album) = Album::from_rdata(record) else { continue };
         let mut tracks = album::tracks(sets);
@@ -91,7 +91,7 @@ pub(crate) fn write(
 /// The files of an entry that are not audio, and that neither its ALBUM record nor the `new` album's cover names.
 fn extra_pictures(sets: &[RecordSet], new: &ListedAlbum) -> Vec<Track> {
     let mut named: BTreeSet<Id> = new.cover.iter().map(|cover| cover.content).collect_tree();
-    for old in data(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
+    for old in rdata_for_type(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
         named.extend(old.cover);
         named.extend(old.tracks);
     }

@@ -267,7 +267,7 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
     // A command would have to read the whole directory of contents first.
     let Some(daemon) = api.daemon else { return Vec::new() };
     let files = match api.node.content() {
-        Ok(store) => lost_files(api.node, store.lost()),
+        Ok(store) => lost_files(api.node, store.lost_pinned_contents()),
         Err(failure) => Some(MusicProblem::StoreUnreadable { cause: failure.message }),
     };
     files.into_iter().chain(default_port_problem(api.node, daemon)).map(Problem::from).collect()

@@ -29,7 +29,7 @@ use crate::{
         record::RecordType,
         trie::Trie,
     },
-    store::{StoreError, files::Declared},
+    store::{StoreError, files::FileSpec},
     util::{collect::CollectTree as _, mutex::lock},
 };
 
@@ -274,8 +274,8 @@ impl Node {
     }
 }
 
-fn declared(file: PlayerFile) -> &'static Declared {
-    Declared::of(file.name()).expect("the table has every file of players")
+fn declared(file: PlayerFile) -> &'static FileSpec {
+    FileSpec::for_path(file.name()).expect("the table has every file of players")
 }
 
 impl Node {

@@ -19,10 +19,10 @@ use tokio::{
 use crate::{
     clock,
     content::{
-        claims::{self, Claim, Claims},
+        claims::{self, FileClaim, ClaimsResponse},
         message::{Inventory, InventoryOf, Request},
         pieces::Pieces,
-        replicas::share::{COPIES_PER_CHECK, Keeper},
+        replicas::share::{COPIES_PER_CHECK, ReplicaHolder},
     },
     features::music::{library::Shelf, node::copies::KeptMusic},
     id::Id,
@@ -44,7 +44,7 @@ const ASKED_AT_ONCE: usize = 16;
 #[derive(Default)]
 struct Known {
     /// Each peer, with the time of its last response.
-    peers: BTreeMap<PublicKey, (Tick, Keeper)>,
+    peers: BTreeMap<PublicKey, (Tick, ReplicaHolder)>,
     /// The files whose download has failed.
     failed: BTreeSet<Id>,
     /// The number of all copies at the last check, and the pause since then.
@@ -79,7 +79,7 @@ impl Peers {
     }
 
     /// Asks the connected peers which of these files they keep, and waits a few seconds for their responses.
-    pub(crate) fn survey(&self, roots: &[Id]) -> Vec<Keeper> {
+    pub(crate) fn survey(&self, roots: &[Id]) -> Vec<ReplicaHolder> {
         self.shared.runtime.block_on(self.shared.ask_keepers(Id::ZERO, roots, CONTENT_ASKED_EVERY))
     }
 }
@@ -156,7 +156,7 @@ impl Shared {
         }
 
         let node = self.node.clone();
-        let peers: Vec<Keeper> = known.peers.values().map(|(_, peer)| peer.clone()).collect();
+        let peers: Vec<ReplicaHolder> = known.peers.values().map(|(_, peer)| peer.clone()).collect();
         let Ok(Some(share)) = spawn_blocking(move || share::apply(&node, &music, peers)).await
         else {
             return CONTENT_COPIES_EVERY;
@@ -211,7 +211,7 @@ impl Shared {
         page: Id,
         roots: &[Id],
         patience: Duration,
-    ) -> Vec<Keeper> {
+    ) -> Vec<ReplicaHolder> {
         let roots: Arc<[Id]> = roots.into();
         let shared = self.clone();
         let peers = self.able_peers(Family::Content);
@@ -238,14 +238,14 @@ impl Shared {
     }
 
     /// Asks a peer which of these files it keeps. `None` for a peer before 0.7.
-    async fn ask_claims(&self, peer: PublicKey, page: Id, roots: &[Id]) -> Option<Keeper> {
-        let mut keeper = Keeper::new(peer, 0);
+    async fn ask_claims(&self, peer: PublicKey, page: Id, roots: &[Id]) -> Option<ReplicaHolder> {
+        let mut keeper = ReplicaHolder::new(peer, 0);
         for part in roots.chunks(CONTENT_INVENTORY_MAX) {
             let request = claims::encode_request(inventory_of(page, part));
             let most = claims::RESPONSE_BYTES_MAX;
             let bytes =
                 self.ask_newer(&peer, Family::Claims, request, most, CONTENT_PATIENCE).await?;
-            let response: Claims = codec::decode(&bytes, most).ok()?;
+            let response: ClaimsResponse = codec::decode(&bytes, most).ok()?;
             if response.claims.0.len() != part.len() {
                 return None;
             }
@@ -253,27 +253,27 @@ impl Shared {
             keeper.copies = response.copies as usize;
             keeper.room = response.room;
             let all = part.iter().zip(&response.claims.0);
-            let all = all.map(|(root, octet)| (*root, Claim::from_octet(*octet)));
-            keeper.claims.extend(all.filter(|(_, claim)| *claim != Claim::Absent));
+            let all = all.map(|(root, octet)| (*root, FileClaim::from_octet(*octet)));
+            keeper.claims.extend(all.filter(|(_, claim)| *claim != FileClaim::Absent));
         }
         Some(keeper)
     }
 
     /// Asks a peer of any version which of these files it has. No share is left to such a peer, since it may count caches as copies.
-    async fn ask_inventory(&self, peer: PublicKey, roots: &[Id]) -> Option<Keeper> {
-        let mut keeper = Keeper::new(peer, 0);
+    async fn ask_inventory(&self, peer: PublicKey, roots: &[Id]) -> Option<ReplicaHolder> {
+        let mut keeper = ReplicaHolder::new(peer, 0);
         for part in roots.chunks(CONTENT_INVENTORY_MAX) {
             let request = Request::Inventory(inventory_of(Id::ZERO, part));
             let answer = self.ask_content(&peer, &request).await?;
             let answer: Inventory = codec::decode(&answer, request.answer_bytes_max()).ok()?;
             let held = Pieces::read(&answer.held.0, part.len() as u32)?;
             let here = part.iter().enumerate().filter(|(n, _)| held.has(*n as u32));
-            keeper.claims.extend(here.map(|(_, root)| (*root, Claim::Unspecified)));
+            keeper.claims.extend(here.map(|(_, root)| (*root, FileClaim::Unspecified)));
         }
         Some(keeper)
     }
 }
 
 fn inventory_of(page: Id, roots: &[Id]) -> InventoryOf {
-    InventoryOf { page, roots: Rdata(roots.iter().flat_map(claims::head).collect()) }
+    InventoryOf { page, roots: Rdata(roots.iter().flat_map(claims::root_prefix).collect()) }
 }

@@ -22,8 +22,8 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{
-        delta::set_of,
-        entry::{Rdata, data},
+        delta::find_record_set,
+        entry::{Rdata, rdata_for_type},
         name::Name,
         rdata::ServiceRecord,
         record::RecordType,
@@ -226,7 +226,7 @@ fn will_be_named(client: &mut Client, report: &ShareReport, options: &ProposeOpt
         return report.is_named;
     };
     let own = ServiceRecord { node: report.node }.to_rdata();
-    data(&records, RecordType::SERVICE).any(|record| *record == own[..])
+    rdata_for_type(&records, RecordType::SERVICE).any(|record| *record == own[..])
 }
 
 fn remove_record(
@@ -246,7 +246,7 @@ fn remove_record(
         .ok_or(ClientError::UnexpectedResponse)?;
     plan.change_name(client, &owner, &|sets| {
         sets.retain(|set| set.rtype != RecordType::SERVICE);
-        sets.extend(set_of(&draft.ratified, RecordType::SERVICE).cloned());
+        sets.extend(find_record_set(&draft.ratified, RecordType::SERVICE).cloned());
         sets.order_by_key(|set| set.rtype);
         Ok(())
     })

@@ -31,7 +31,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     node::{Node, sentence},
-    page::{name::Name, renaming::rename_name},
+    page::{name::Name, renaming::rebase_name},
     store::Store,
     time::Tick,
     util::{collect::CollectTree as _, mutex::lock},
@@ -159,7 +159,7 @@ impl Table {
 
         let (new, old) = self.earlier.iter().find(|(_, old)| old.page().id() == request.page)?;
         let name =
-            rename_name(&request.name, old.page().name(), self.pages.get(new)?.page().name())?;
+            rebase_name(&request.name, old.page().name(), self.pages.get(new)?.page().name())?;
         self.shares.get(&name).filter(|share| share.page == *new)
     }
 

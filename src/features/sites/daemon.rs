@@ -138,7 +138,7 @@ impl Sites {
 
     /// Makes the preview of a proposal available now. Otherwise that takes up to [`SITE_KEEPING_REST`].
     pub(crate) fn add_proposed(&self, record: SiteRecord) {
-        lock(&self.proposed).insert(record.label(), record);
+        lock(&self.proposed).insert(record.preview_label(), record);
     }
 }
 

@@ -44,7 +44,7 @@ use crate::{
         name::{Name, Owner},
         rdata::SiteRecord,
         record::RecordType,
-        relations::hiding_type,
+        relations::find_occluding_type,
         zonefile::TTL_DEFAULT,
     },
     text::change::diff,
@@ -59,7 +59,7 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
     Ok(match request {
         SiteRequest::Locate(name) => SiteAnswer::Located(place(api.node, &name)?),
         SiteRequest::Begin { page, owner, record, manifest } => {
-            let record = SiteRecord::read(&record.0)
+            let record = SiteRecord::from_rdata(&record.0)
                 .ok_or_else(|| Failure::refused("the SITE record is malformed"))?;
             SiteAnswer::Missing(api.node.begin_site_version(page, owner, record, &manifest.0)?)
         }
@@ -70,8 +70,8 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
         // Only clients of version 0.5 send this.
         SiteRequest::Set { name, record } => {
             let page = place(api.node, &name)?.page;
-            let mut changes = vec![change::Change::DeleteSet(name.clone(), RecordType::SITE)];
-            changes.extend(record.map(|record| change::Change::Add {
+            let mut changes = vec![change::RecordUpdate::DeleteSet(name.clone(), RecordType::SITE)];
+            changes.extend(record.map(|record| change::RecordUpdate::Add {
                 name,
                 rtype: RecordType::SITE,
                 ttl: TTL_DEFAULT,
@@ -94,7 +94,7 @@ fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
     let (page, owner) = find_page_and_owner(node, name)?;
     for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
         if let Some(by) =
-            hiding_type(&above, page.ratified(&above).0.as_slice(), &owner, RecordType::SITE)
+            find_occluding_type(&above, page.ratified(&above).0.as_slice(), &owner, RecordType::SITE)
         {
             let at = above.at(page.page().name()).map_err(Failure::refused)?;
             return Err(PlanError::Hidden { name: name.clone(), at, by }.into());
@@ -171,7 +171,7 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
 pub(crate) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     let daemon = api.daemon?;
     daemon.sites()?.add_proposed(record);
-    Some(host::preview_url(&record.label(), daemon.web()?.port()))
+    Some(host::preview_url(&record.preview_label(), daemon.web()?.port()))
 }
 
 /// The address of the preview of an entry's site, if the change has a new version.
@@ -179,7 +179,7 @@ pub(crate) fn entry_preview(
     api: Api<'_>,
     entry: &crate::api::change::EntryChange,
 ) -> Option<String> {
-    preview_url(api, entry.after.site().filter(|new| entry.known_before().site() != Some(*new))?)
+    preview_url(api, entry.after.site_record().filter(|new| entry.known_before().site_record() != Some(*new))?)
 }
 
 /// The versions of a site before and after a proposal.
@@ -207,8 +207,8 @@ pub(crate) fn add_changed_files(
 fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
     let proposal = page.proposal(id)?;
     let Change::SetEntry(set) = &proposal.operation().change else { return None };
-    let before = find_records_at_version(page, &set.owner, set.parent).site();
-    let after = proposal.sets()?.site();
+    let before = find_records_at_version(page, &set.owner, set.parent).site_record();
+    let after = proposal.sets()?.site_record();
     if before == after {
         return None;
     }

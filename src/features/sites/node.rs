@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     api::request::Failure,
-    content::budget::Priority,
+    content::budget::RetentionPriority,
     demo,
     features::music::node::Listing,
     governance::{Governance, State, operation::Register},
@@ -65,7 +65,7 @@ struct PageSites {
 struct Kept {
     versions: Vec<Version>,
     /// The priorities that the store was given last.
-    priorities: Option<Vec<(SiteRecord, Priority)>>,
+    priorities: Option<Vec<(SiteRecord, RetentionPriority)>>,
 }
 
 /// The result of [`Node::tidy_sites`].
@@ -129,7 +129,7 @@ impl Node {
         bytes: &[u8],
     ) -> Result<(), SiteStoreError> {
         // An earlier version of a site gives way only within the limit for sites.
-        let highest = self.site_store().priority(&part.root).min(Priority::Spare);
+        let highest = self.site_store().priority(&part.root).min(RetentionPriority::Spare);
         let _space = self.make_space(bytes.len() as u64, highest)?;
         self.write_site_part(part, bytes)
     }
@@ -237,7 +237,7 @@ impl Node {
         // A page that is still loading would look as if it had no sites.
         self.wait_until_loaded();
         // Without these files it is unknown which sites the user wants.
-        let keeps_all = self.store.is_lost(SITE_VERSIONS) || !self.are_page_choices_known();
+        let keeps_all = self.store.is_file_lost(SITE_VERSIONS) || !self.are_page_choices_known();
         let mut kept = self.kept_sites();
         let mut listed = self.listed_sites();
         // The program has these files, and a restore replaces only a data directory without sites.
@@ -261,7 +261,7 @@ impl Node {
             }
             let priority = |version: &Version| {
                 if self.is_damaged(&version.page) {
-                    Priority::Needed
+                    RetentionPriority::Needed
                 } else {
                     version.priority(&hosted, now)
                 }
@@ -343,11 +343,11 @@ fn list(page: &Governance, listing: &Listing) -> Vec<Listed> {
         is_of_subpage: false,
     };
     let served =
-        listing.entries().filter_map(|(_, owner, sets)| Some(listed(owner, sets.site()?, None)));
+        listing.entries().filter_map(|(_, owner, sets)| Some(listed(owner, sets.site_record()?, None)));
     let proposed = page.proposals().filter_map(|proposal| {
-        let record = proposal.sets()?.site()?;
+        let record = proposal.sets()?.site_record()?;
         let Register::Entry(owner) = proposal.register() else { return None };
-        let is_new = page.ratified(&owner).0.site() != Some(record);
+        let is_new = page.ratified(&owner).0.site_record() != Some(record);
         let is_open = || matches!(page.state(proposal), State::Open | State::Outvoted(_));
         (is_new && is_open() && !proposal.is_taken_back())
             .then(|| listed(&owner, record, Some(proposal.statement().id())))

@@ -9,7 +9,7 @@ use super::limits::{
     SITE_UNUSED_KEPT, SITE_VERSIONS_MAX,
 };
 use crate::{
-    content::budget::Priority,
+    content::budget::RetentionPriority,
     id::Id,
     page::{name::Owner, rdata::SiteRecord},
     time::Timestamp,
@@ -54,13 +54,13 @@ impl Version {
     }
 
     /// The priority of its parts. `hosted` is the result of [`to_fetch`].
-    pub(crate) fn priority(&self, hosted: &[SiteRecord], now: Timestamp) -> Priority {
+    pub(crate) fn priority(&self, hosted: &[SiteRecord], now: Timestamp) -> RetentionPriority {
         let is_recent = !self.was_served && now < self.unused_since + SITE_DRAFT_NEEDED;
         let is_previous = self.unused().is_some() && !is_recent;
         match self.is_own || hosted.contains(&self.record) {
-            _ if is_previous => Priority::Previous,
-            true => Priority::Needed,
-            false => Priority::Cached,
+            _ if is_previous => RetentionPriority::Previous,
+            true => RetentionPriority::Needed,
+            false => RetentionPriority::Cached,
         }
     }
 
@@ -199,7 +199,7 @@ mod tests {
         }
         assert_eq!(numbers(&known), [4, 3, 2]);
         assert_eq!(update(&known, &[listed(4, false)], day(30)), known);
-        assert_eq!(known[1].priority(&[], day(1)), Priority::Previous);
+        assert_eq!(known[1].priority(&[], day(1)), RetentionPriority::Previous);
         assert_eq!(numbers(&update(&known, &[listed(3, false)], day(2))), [3, 4, 2]);
         known = update(&known, &[listed(4, false)], day(400));
         assert_eq!(numbers(&known), [4, 3]);
@@ -216,9 +216,9 @@ mod tests {
         known = update(&known, &[listed(1, false)], day(1));
         assert_eq!(
             (numbers(&known), known[1].priority(&[], day(1))),
-            (vec![1, 2], Priority::Needed)
+            (vec![1, 2], RetentionPriority::Needed)
         );
-        assert_eq!(known[1].priority(&[], day(2)), Priority::Previous);
+        assert_eq!(known[1].priority(&[], day(2)), RetentionPriority::Previous);
         assert_eq!(numbers(&update(&known, &[listed(1, false)], day(31))), [1]);
     }
 

@@ -22,16 +22,16 @@ use super::{
     retention::Version,
 };
 use crate::{
-    content::budget::{self, ItemKind, NoSpace, Priority, StoredItem},
+    content::budget::{self, ItemKind, NoSpace, RetentionPriority, StoredItem},
     id::Id,
     limits::NOTE_BYTES_MAX,
     os::{file_system, permissions},
     page::{codec, rdata::SiteRecord},
     store::{
         atomic_file,
-        backup::{SITES, VERSIONS},
+        backup::{SITES_DIR, SITE_VERSIONS_FILE},
         disk::{RealDisk, sync_dir},
-        files::{files, ledger::Found},
+        files::{files, ledger::FileOnDisk},
     },
     util::{mutex::lock, plural::size},
 };
@@ -69,7 +69,7 @@ pub(crate) struct PartStore {
 struct State {
     parts: HashMap<Id, Stored>,
     /// The parts of the versions that are kept, also the missing parts.
-    kept: HashMap<Id, Priority>,
+    kept: HashMap<Id, RetentionPriority>,
     /// Whether `kept` was computed from the pages.
     is_planned: bool,
     /// The disk space of all parts.
@@ -101,7 +101,7 @@ impl State {
         self.bytes -= self.parts.remove(root).map_or(0, |stored| disk_bytes(stored.size));
     }
 
-    fn priority(&self, root: &Id) -> Priority {
+    fn priority(&self, root: &Id) -> RetentionPriority {
         self.kept.get(root).copied().unwrap_or_default()
     }
 
@@ -120,7 +120,7 @@ impl State {
 impl PartStore {
     /// Lists the stored parts, and removes interrupted writes. The directory is created with the first part.
     pub(crate) fn open(data_dir: &Path) -> PartStore {
-        let dir = data_dir.join(SITES);
+        let dir = data_dir.join(SITES_DIR);
         let mut state = State::default();
         let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten();
         for file in entries(&dir).flat_map(|folder| entries(&folder.path())) {
@@ -146,14 +146,14 @@ impl PartStore {
     }
 
     /// Why a part is kept, or would be kept.
-    pub(crate) fn priority(&self, root: &Id) -> Priority {
+    pub(crate) fn priority(&self, root: &Id) -> RetentionPriority {
         lock(&self.state).priority(root)
     }
 
     /// Removes a part, unless it has become needed since it was selected.
     pub(crate) fn evict(&self, root: &Id) {
         let mut state = lock(&self.state);
-        if state.priority(root) != Priority::Needed {
+        if state.priority(root) != RetentionPriority::Needed {
             self.remove(&mut state, root);
         }
     }
@@ -210,7 +210,7 @@ impl PartStore {
             let lacking = (state.bytes + disk_bytes(part.size)).saturating_sub(max);
             if lacking > 0 {
                 let eviction =
-                    budget::evict(state.items(), state.priority(&part.root), lacking, max / 16);
+                    budget::plan_eviction(state.items(), state.priority(&part.root), lacking, max / 16);
                 if !eviction.is_enough {
                     return Err(SiteStoreError::Full(max));
                 }
@@ -218,7 +218,7 @@ impl PartStore {
                     self.remove(&mut state, &item.id);
                 }
             }
-            state.priority(&part.root) == Priority::Needed
+            state.priority(&part.root) == RetentionPriority::Needed
         };
         let path = path(&self.dir, &part.root);
         let folder = path.parent().unwrap_or(&self.dir);
@@ -241,14 +241,14 @@ impl PartStore {
     /// Marks a version's manifest and parts as needed, until the next [`PartStore::keep`].
     pub(crate) fn need(&self, record: &SiteRecord, manifest: &Manifest) {
         let roots = manifest.parts().map(|part| part.root).chain([record.root]);
-        lock(&self.state).kept.extend(roots.map(|root| (root, Priority::Needed)));
+        lock(&self.state).kept.extend(roots.map(|root| (root, RetentionPriority::Needed)));
     }
 
     /// Checks that a version fits in `max` bytes together with the parts that never give way.
     pub(crate) fn check_space(&self, manifest: &Manifest, max: u64) -> Result<(), SiteStoreError> {
         let state = lock(&self.state);
         let needed =
-            state.parts.iter().filter(|(root, _)| state.priority(root) == Priority::Needed);
+            state.parts.iter().filter(|(root, _)| state.priority(root) == RetentionPriority::Needed);
         let needed = needed.map(|(root, stored)| (*root, stored.size));
         let all: HashMap<Id, u32> =
             needed.chain(manifest.parts().map(|part| (part.root, part.size))).collect();
@@ -262,8 +262,8 @@ impl PartStore {
     }
 
     /// Removes all parts that belong to none of these versions. With `keeps_all` they stay until their space is needed.
-    pub(crate) fn keep(&self, versions: &[(SiteRecord, Priority)], keeps_all: bool) {
-        let mut kept: HashMap<Id, Priority> = HashMap::new();
+    pub(crate) fn keep(&self, versions: &[(SiteRecord, RetentionPriority)], keeps_all: bool) {
+        let mut kept: HashMap<Id, RetentionPriority> = HashMap::new();
         for (record, priority) in versions {
             let manifest = self.manifest(record);
             let is_unreadable = |part: Part| self.has(&part) && self.read(&part).is_none();
@@ -281,7 +281,7 @@ impl PartStore {
         let unused = state.parts.keys().filter(|root| !kept.contains_key(root));
         for root in unused.copied().collect::<Vec<Id>>() {
             if keeps_all {
-                kept.insert(root, Priority::Previous);
+                kept.insert(root, RetentionPriority::Previous);
             } else {
                 self.remove(&mut state, &root);
             }
@@ -317,20 +317,20 @@ pub(crate) fn decode_versions(content: &[u8]) -> Vec<Version> {
 }
 
 fn read_versions(dir: &Path) -> Vec<Version> {
-    match Found::at(&RealDisk, &dir.join(VERSIONS), SITE_VERSIONS) {
-        Found::Sound(bytes) => decode_versions(&bytes[atomic_file::HEAD_BYTES..]),
-        Found::Lost(_) => Vec::new(),
+    match FileOnDisk::read(&RealDisk, &dir.join(SITE_VERSIONS_FILE), SITE_VERSIONS) {
+        FileOnDisk::Sound(bytes) => decode_versions(&bytes[atomic_file::HEAD_BYTES..]),
+        FileOnDisk::Lost(_) => Vec::new(),
     }
 }
 
 /// The paths that a backup saves: the list of versions, and the [`published_files`].
 pub(crate) fn backup_paths(data_dir: &Path) -> Vec<String> {
-    [vec![format!("{SITES}/{VERSIONS}")], published_files(data_dir)].concat()
+    [vec![format!("{SITES_DIR}/{SITE_VERSIONS_FILE}")], published_files(data_dir)].concat()
 }
 
 /// The paths in a data directory of the sites that were published there. Changes nothing, so a daemon may be running.
 pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
-    let dir = data_dir.join(SITES);
+    let dir = data_dir.join(SITES_DIR);
     let mut roots = BTreeSet::new();
     for Version { record, .. } in read_versions(&dir).iter().filter(|version| version.is_own) {
         let bytes = read_file(&dir, &record.root).unwrap_or_default();
@@ -339,7 +339,7 @@ pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
         roots.insert(record.root);
     }
     let parts =
-        roots.iter().map(Id::to_string).map(|name| format!("{SITES}/{}/{name}", &name[..2]));
+        roots.iter().map(Id::to_string).map(|name| format!("{SITES_DIR}/{}/{name}", &name[..2]));
     parts.collect()
 }
 
@@ -380,7 +380,7 @@ mod tests {
         let store = PartStore::open(dir.path());
         let [cached, previous, first, second, third] = ["a", "b", "c", "d", "e"].map(site);
         write(&store, &previous, 24 * KIB).unwrap();
-        store.keep(&[(previous.record, Priority::Previous)], false);
+        store.keep(&[(previous.record, RetentionPriority::Previous)], false);
         write(&store, &cached, 24 * KIB).unwrap();
         for (site, gone) in [(&first, &cached), (&second, &previous)] {
             assert!(has(&store, gone));
@@ -390,7 +390,7 @@ mod tests {
         }
         store.need(&third.record, &third.manifest());
         assert!(matches!(write(&store, &third, 24 * KIB), Err(SiteStoreError::Full(_))));
-        store.keep(&[(second.record, Priority::Cached)], false);
+        store.keep(&[(second.record, RetentionPriority::Cached)], false);
         assert_eq!((PartStore::open(dir.path()).bytes(), has(&store, &second)), (12 * KIB, true));
     }
 

@@ -8,7 +8,7 @@ use crate::{
     limits::OPERATION_BYTES_MAX,
     page::{
         apex,
-        change::Change,
+        change::RecordUpdate,
         codec,
         credential::Credential,
         entry::{EntryRefusal, Rdata, RecordSet, RecordSets},
@@ -58,8 +58,8 @@ impl<'p> Edits<'p> {
                     new.insert(sets)
                 }
             };
-            if let (Change::DeleteName(_), Some(credential)) = (change, credential)
-                && let Some(set) = sets.iter().find(|set| !credential.allows(set.rtype))
+            if let (RecordUpdate::DeleteName(_), Some(credential)) = (change, credential)
+                && let Some(set) = sets.iter().find(|set| !credential.allows_type(set.rtype))
             {
                 return Err(UpdateRefusal::TypeNotGranted(set.rtype));
             }
@@ -108,7 +108,7 @@ impl<'p> Edits<'p> {
     /// The owner of a change, if the credential allows the change.
     fn permitted(
         &self,
-        change: &Change,
+        change: &RecordUpdate,
         credential: Option<&Credential>,
     ) -> Result<Owner, UpdateRefusal> {
         let owner = self.owner(change.name())?;
@@ -121,7 +121,7 @@ impl<'p> Edits<'p> {
         }
         // No update could remove a link again: that takes a Track 2 operation (G4).
         let is_allowed = |rtype: RecordType| {
-            rtype != RecordType::PAGE && credential.is_none_or(|granted| granted.allows(rtype))
+            rtype != RecordType::PAGE && credential.is_none_or(|granted| granted.allows_type(rtype))
         };
         match change.rtype() {
             Some(rtype) if !is_allowed(rtype) => Err(UpdateRefusal::TypeNotGranted(rtype)),
@@ -211,10 +211,10 @@ fn is_generated(is_apex: bool, rtype: RecordType) -> bool {
 }
 
 /// Applies one change to the sorted record sets of its name (RFC 2136 section 3.4.2).
-fn edit(sets: &mut Vec<RecordSet>, change: &Change, is_apex: bool) {
+fn edit(sets: &mut Vec<RecordSet>, change: &RecordUpdate, is_apex: bool) {
     match change {
-        Change::Add { rtype, .. } if is_ignored(sets, *rtype, is_apex) => {}
-        Change::Add { rtype, ttl, rdata, .. } => {
+        RecordUpdate::Add { rtype, .. } if is_ignored(sets, *rtype, is_apex) => {}
+        RecordUpdate::Add { rtype, ttl, rdata, .. } => {
             let place = sets.binary_search_by_key(rtype, |set| set.rtype).unwrap_or_else(|place| {
                 sets.insert(place, RecordSet { rtype: *rtype, ttl: *ttl, rdata: Vec::new() });
                 place
@@ -231,9 +231,9 @@ fn edit(sets: &mut Vec<RecordSet>, change: &Change, is_apex: bool) {
             let place = set.rdata.partition_point(|record| *record.0 < **rdata);
             set.rdata.insert(place, Rdata(rdata.as_slice().into()));
         }
-        Change::DeleteSet(_, rtype) => sets.retain(|set| set.rtype != *rtype),
-        Change::DeleteName(_) => sets.clear(),
-        Change::DeleteRecord(_, rtype, rdata) => sets.retain_mut(|set| {
+        RecordUpdate::DeleteSet(_, rtype) => sets.retain(|set| set.rtype != *rtype),
+        RecordUpdate::DeleteName(_) => sets.clear(),
+        RecordUpdate::DeleteRecord(_, rtype, rdata) => sets.retain_mut(|set| {
             if set.rtype == *rtype {
                 set.rdata.retain(|record| !is_same(*rtype, &record.0, rdata));
             }

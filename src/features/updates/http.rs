@@ -26,7 +26,7 @@ use crate::{
     http::{Answering, Endpoint, plain, proxy::Proxied},
     id::Id,
     limits::REFUSAL_SAID_EVERY,
-    page::{change::Change, credential::Credential, name::Name, record::RecordType},
+    page::{change::RecordUpdate, credential::Credential, name::Name, record::RecordType},
     time::Clock,
     util::{
         mutex::lock,
@@ -214,8 +214,8 @@ fn update(zone: &Name, hosts: &[Name], addresses: &[IpAddr]) -> Update {
         // At an alias the additions would be skipped, and the client would get `nochg`.
         prerequisites.push(Prerequisite::SetAbsent(host.clone(), RecordType::CNAME));
         let records = || addresses.iter().map(record);
-        changes.extend(records().map(|(rtype, _)| Change::DeleteSet(host.clone(), rtype)));
-        changes.extend(records().map(|(rtype, rdata)| Change::Add {
+        changes.extend(records().map(|(rtype, _)| RecordUpdate::DeleteSet(host.clone(), rtype)));
+        changes.extend(records().map(|(rtype, rdata)| RecordUpdate::Add {
             name: host.clone(),
             rtype,
             ttl: DYNDNS_TTL,

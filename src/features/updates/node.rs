@@ -38,7 +38,7 @@ use crate::{
     },
     page::{
         Changes, Page,
-        change::Change,
+        change::RecordUpdate,
         credential::Credential,
         entry::RecordSets,
         name::{Name, Owner},
@@ -79,7 +79,7 @@ impl Node {
     ///
     /// # Errors
     /// [`UpdateRefusal`], with nothing changed.
-    pub(crate) fn apply_updates(&self, page: &Id, changes: Vec<Change>) -> Applied {
+    pub(crate) fn apply_updates(&self, page: &Id, changes: Vec<RecordUpdate>) -> Applied {
         let key = self.name_key(page).ok_or(UpdateRefusal::Revoked)?;
         let update = Update { zone: key.name().clone(), prerequisites: Vec::new(), changes };
         self.commit_update(page, &[Job { update, credential: None }]).remove(0)

@@ -43,11 +43,11 @@ pub(crate) fn look_up_path(view: &View, asked: &QueryName) -> Lookup {
     if answer.rcode == Rcode::NXDOMAIN {
         return Lookup::NoSuchName;
     }
-    if let Some(site) = data_of(&answer, RecordType::SITE).find_map(SiteRecord::read) {
+    if let Some(site) = data_of(&answer, RecordType::SITE).find_map(SiteRecord::from_rdata) {
         return found(view, &target, Destination::Site(site));
     }
     let services = Answer::look_up(view, &target, RecordType::SERVICE);
-    if let Some(service) = data_of(&services, RecordType::SERVICE).find_map(ServiceRecord::read) {
+    if let Some(service) = data_of(&services, RecordType::SERVICE).find_map(ServiceRecord::from_rdata) {
         return found(view, &target, Destination::Service(service));
     }
     // The page of an alias may pin a key itself. Otherwise the records of the target count.

@@ -189,7 +189,7 @@ impl CertificateChain {
                 proof.below.extend(rung);
             }
             proof.below.retain(|(seal, _)| seal.height > own.height());
-            proof.known = own.whole_roll(&self.recent_roll());
+            proof.known = own.full_roll_excerpt(&self.recent_roll());
         }
 
         // The participants in between are unknown, unless nothing changed.
@@ -330,7 +330,7 @@ impl Rung {
             RungProof::Ready(proof) => proof,
             RungProof::Draft(draft) => draft.proof.get_or_init(|| {
                 let below = draft.below.as_ref();
-                let below = below.map(|(seal, page)| (seal.clone(), page.whole_roll(&draft.like)));
+                let below = below.map(|(seal, page)| (seal.clone(), page.full_roll_excerpt(&draft.like)));
                 let known = self.foot.excerpt.clone();
                 Arc::new(CompactProof::new(self.seal.clone(), &draft.certificate, known, below))
             }),
@@ -347,7 +347,7 @@ impl Rung {
 
 impl RungBaseSeats {
     fn from_page(page: &Page, like: &Excerpt) -> RungBaseSeats {
-        RungBaseSeats { height: page.height(), excerpt: page.whole_roll(like), is_whole: true }
+        RungBaseSeats { height: page.height(), excerpt: page.full_roll_excerpt(like), is_whole: true }
     }
 
     fn contains_seat(&self, key: &PublicKey) -> bool {

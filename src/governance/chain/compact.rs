@@ -23,10 +23,10 @@ use crate::{
         Page, Seat,
         codec::{
             self,
-            fields::{Reader, Writer},
+            fields::{FieldReader, FieldWriter},
         },
         entry::Rdata,
-        excerpt_parts, parameters_key, participant_key, participant_leaf, read_seat,
+        excerpt_parts, parameters_key, participant_key, encode_participant_leaf, read_seat,
         trie::Excerpt,
     },
     util::collect::CollectTree as _,
@@ -136,7 +136,7 @@ impl CompactProof {
             if let Some((enclosed, next)) =
                 compact.enclosed.first_mut().zip(proofs.get(position + 1))
             {
-                *enclosed = enclosed.sharing(&next.known);
+                *enclosed = enclosed.share_memory_with(&next.known);
             }
             ladder.push(compact);
         }
@@ -150,7 +150,7 @@ impl CompactProof {
         let mut seats: BTreeMap<RawKey, Vec<RawKey>> = BTreeMap::new();
         for (_, value) in self.newest_seats().leaves() {
             let Ok((key, seat)) = read_seat(value) else { continue };
-            let node = match enclosed.get(&PublicKey::admitted_before(key)) {
+            let node = match enclosed.get(&PublicKey::from_prevalidated(key)) {
                 Some(named) => named.node,
                 None => seat.presence.and_then(|bytes| presence_node(&Statement::reopen(&bytes).ok()?)),
             };
@@ -196,7 +196,7 @@ impl CompactProof {
 
     /// About the bytes of [`CompactProof::to_full_proof`].
     pub(crate) fn full_proof_bytes(&self) -> usize {
-        let excerpts: usize = self.excerpts().map(Excerpt::bytes).sum();
+        let excerpts: usize = self.excerpts().map(Excerpt::approximate_encoded_size).sum();
         excerpts + self.head_bytes() + self.previous_seal_seats().leaf_count() * LISTED_ID_BYTES
     }
 
@@ -219,7 +219,7 @@ impl CompactProof {
 
     /// The same proof, which shares its memory with `like`.
     pub(crate) fn share_memory_with(&self, like: &Excerpt) -> CompactProof {
-        self.map_excerpts(&|excerpt| Some(excerpt.sharing(like))).unwrap_or_else(|| self.clone())
+        self.map_excerpts(&|excerpt| Some(excerpt.share_memory_with(like))).unwrap_or_else(|| self.clone())
     }
 
     pub(crate) fn to_head(&self) -> ProofHead {
@@ -276,18 +276,18 @@ impl ExcerptsByDigest {
 
 /// The seats of an excerpt, or more if its other nodes or its values take as long to read as more seats.
 fn size_in_seats(excerpt: &Excerpt) -> u64 {
-    let by_nodes = (excerpt.bytes() - excerpt.value_bytes()) / SEAT_NODE_BYTES;
+    let by_nodes = (excerpt.approximate_encoded_size() - excerpt.value_bytes()) / SEAT_NODE_BYTES;
     let by_values = excerpt.value_bytes() / SEAT_VALUE_BYTES;
     excerpt.leaf_count().max(by_nodes).max(by_values) as u64
 }
 
 /// Writes a proof into a checkpoint, without its excerpts.
-pub(super) fn write_proof(proof: &CompactProof, to: &mut Writer) {
-    to.bytes(&codec::encode(&proof.to_head()));
+pub(super) fn write_proof(proof: &CompactProof, to: &mut FieldWriter) {
+    to.write_bytes(&codec::encode(&proof.to_head()));
 }
 
-pub(super) fn read_proof(excerpts: &ExcerptsByDigest, from: &mut Reader) -> Option<Arc<CompactProof>> {
-    let head: ProofHead = codec::decode(from.bytes()?, usize::MAX).ok()?;
+pub(super) fn read_proof(excerpts: &ExcerptsByDigest, from: &mut FieldReader) -> Option<Arc<CompactProof>> {
+    let head: ProofHead = codec::decode(from.read_bytes()?, usize::MAX).ok()?;
     Some(Arc::new(excerpts.resolve_proof(&head)?))
 }
 
@@ -295,7 +295,7 @@ pub(super) fn read_proof(excerpts: &ExcerptsByDigest, from: &mut Reader) -> Opti
 pub(crate) fn store_excerpts(excerpts: &mut dyn Iterator<Item = &Excerpt>) -> Vec<u8> {
     let mut seen = BTreeSet::new();
     let different: Vec<Excerpt> = excerpts.filter(|excerpt| seen.insert(excerpt.digest())).cloned().collect();
-    excerpt_parts::write_all(&different)
+    excerpt_parts::encode_excerpts(&different)
 }
 
 /// The excerpts of a verified proof that later proofs and states share much with, the newest last. Empty on a small page.
@@ -306,7 +306,7 @@ pub(crate) fn reusable_seats(proof: &ChainProof) -> Vec<Excerpt> {
     let enclosed = seats.last().and_then(|excerpt| with_presences(excerpt, &proof.certificate.presences));
     seats.extend(enclosed);
 
-    if seats.iter().map(Excerpt::bytes).sum::<usize>() <= PLAIN_LADDER_BYTES_MAX {
+    if seats.iter().map(Excerpt::approximate_encoded_size).sum::<usize>() <= PLAIN_LADDER_BYTES_MAX {
         seats.clear();
     }
     seats
@@ -326,7 +326,7 @@ fn with_presences(deciding: &Excerpt, presences: &[Rdata]) -> Option<Excerpt> {
     let enclosed = deciding.with_values(|leaf, value| {
         let presence = Some(Box::from(*by_leaf.get(leaf)?));
         let (key, seat) = read_seat(value).ok()?;
-        Some(participant_leaf(&PublicKey::admitted_before(key), &Seat { presence, ..seat }))
+        Some(encode_participant_leaf(&PublicKey::from_prevalidated(key), &Seat { presence, ..seat }))
     });
     (extra_presences(deciding, &enclosed) == presences).then_some(enclosed)
 }

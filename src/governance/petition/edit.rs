@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::Asking;
 use crate::{
     limits::REASON_BYTES_MAX,
-    page::{delta::set_of, entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT},
+    page::{delta::find_record_set, entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT},
     util::collect::CollectTree as _,
 };
 
@@ -46,8 +46,8 @@ impl Edit {
         let types: BTreeSet<RecordType> =
             before.iter().chain(after).map(|set| set.rtype).collect_tree();
         let step = |rtype| {
-            let old = set_of(before, rtype);
-            let new = set_of(after, rtype);
+            let old = find_record_set(before, rtype);
+            let new = find_record_set(after, rtype);
             let old_data = old.map_or(&[][..], |old| &old.rdata);
             let grown = new.filter(|new| {
                 (adds || old.is_some()) && old_data.iter().all(|data| new.rdata.contains(data))
@@ -84,8 +84,8 @@ impl Edit {
         let mut sets = present.to_vec();
         for RecordSetEdit { rtype, added, sets_ttl } in &self.0 {
             sets.retain(|set| set.rtype != *rtype);
-            let Some(new) = set_of(asked, *rtype) else { continue };
-            let old = set_of(present, *rtype);
+            let Some(new) = find_record_set(asked, *rtype) else { continue };
+            let old = find_record_set(present, *rtype);
             let rdata = match added {
                 None => new.rdata.clone(),
                 Some(added) => {
@@ -124,7 +124,7 @@ impl Edit {
             let added = match added {
                 None => None,
                 Some(list) => {
-                    let count = set_of(asked, rtype)?.rdata.len();
+                    let count = find_record_set(asked, rtype)?.rdata.len();
                     let position = |n: &str| n.parse().ok().filter(|n| *n < count);
                     Some(list.split_terminator('.').map(position).collect::<Option<_>>()?)
                 }
@@ -166,7 +166,7 @@ impl Edit {
             None => {
                 let edit = Edit::from_diff(&present, asked, false);
                 let is_harmless =
-                    |step: &RecordSetEdit| step.added.is_some() || set_of(&present, step.rtype).is_none();
+                    |step: &RecordSetEdit| step.added.is_some() || find_record_set(&present, step.rtype).is_none();
                 edit.0.iter().all(is_harmless).then_some(edit)
             }
         }
@@ -177,7 +177,7 @@ impl Edit {
         match &self.0[..] {
             [] => false,
             [RecordSetEdit { added: Some(added), .. }] => added.len() <= 1,
-            [RecordSetEdit { rtype, .. }] => set_of(asked, *rtype).is_none_or(|set| set.rdata.len() == 1),
+            [RecordSetEdit { rtype, .. }] => find_record_set(asked, *rtype).is_none_or(|set| set.rdata.len() == 1),
             _ => asked.is_empty(),
         }
     }
@@ -190,8 +190,8 @@ impl Edit {
         present: &[RecordSet],
     ) -> Option<Edit> {
         let is_ambiguous = |RecordSetEdit { rtype, .. }: &RecordSetEdit| {
-            let now = set_of(present, *rtype);
-            set_of(seen, *rtype).is_none() && now.is_some() && now != set_of(asked, *rtype)
+            let now = find_record_set(present, *rtype);
+            find_record_set(seen, *rtype).is_none() && now.is_some() && now != find_record_set(asked, *rtype)
         };
         (!self.0.iter().any(is_ambiguous)).then_some(self)
     }
@@ -201,7 +201,7 @@ impl RecordSetEdit {
     /// The same step for a petition that has the record sets `to` in place of `from`.
     fn rebase(&self, from: &[RecordSet], to: &[RecordSet]) -> RecordSetEdit {
         let (Some(added), Some(from), Some(to)) =
-            (&self.added, set_of(from, self.rtype), set_of(to, self.rtype))
+            (&self.added, find_record_set(from, self.rtype), find_record_set(to, self.rtype))
         else {
             return RecordSetEdit { added: None, ..self.clone() };
         };

@@ -237,7 +237,7 @@ impl Inbox {
 
     /// The rows whose ids start with these hexadecimal digits, ordered by id.
     pub(crate) fn rows_with_id_prefix(&self, prefix: &str) -> impl Iterator<Item = &Row> {
-        let rows = Id::with_hex_prefix(prefix).map(|ids| self.rows.range(ids));
+        let rows = Id::range_for_hex_prefix(prefix).map(|ids| self.rows.range(ids));
         rows.into_iter().flatten().map(|(_, row)| row)
     }
 

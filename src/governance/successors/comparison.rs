@@ -16,7 +16,7 @@ use crate::{
         entry::RecordSet,
         name::Owner,
         origin_version,
-        renaming::{self, Leftover},
+        renaming::{self, OldNameDependency},
     },
 };
 
@@ -212,14 +212,14 @@ struct RecordComparison {
 impl RecordComparison {
     fn compare(old: &Governance, new: &Governance) -> RecordComparison {
         let entries = old.contents().into_iter().map(|(owner, sets)| (owner, sets.into_vec()));
-        let renamed = renaming::rename(entries.collect(), old.page().name(), new.page().name());
+        let renamed = renaming::rename_entries(entries.collect(), old.page().name(), new.page().name());
 
         let is_renaming_invalid = renamed.is_err();
         let (expected, leftovers) = match renamed {
             Ok(renamed) => (renamed.entries, renamed.leftovers),
             Err(_) => (old.contents(), Vec::new()),
         };
-        let links = leftovers.into_iter().filter(|(kind, _)| *kind == Leftover::Link);
+        let links = leftovers.into_iter().filter(|(kind, _)| *kind == OldNameDependency::Link);
 
         let mut expected = BTreeMap::from_iter(expected);
         let mut same_names = 0;

@@ -159,7 +159,7 @@ pub(crate) fn borrowers_successor<'p>(
     lender: &Presence,
     presence_of: impl Fn(&PublicKey) -> Option<&'p Presence>,
 ) -> Option<Id> {
-    let delegate = presence_of(&PublicKey::admitted_before(lender.seat_lent_to()?))?;
+    let delegate = presence_of(&PublicKey::from_prevalidated(lender.seat_lent_to()?))?;
     delegate.successor().filter(|_| delegate.node == lender.node && !delegate.is_seat_lent())
 }
 

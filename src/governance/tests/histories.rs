@@ -14,7 +14,7 @@ use crate::{
         seal::SealRecord,
     },
     key::RawKey,
-    page::codec::fields::{Reader, Writer},
+    page::codec::fields::{FieldReader, FieldWriter},
 };
 
 mod jumps;
@@ -470,9 +470,9 @@ fn delivered_late(history: &History, salt: u64) -> Governance {
 }
 
 fn check_checkpoint(page: &Governance) {
-    let mut written = Writer::default();
+    let mut written = FieldWriter::default();
     page.write_checkpoint(&mut written).expect("its open statements lead to the same page");
-    let mut from = Reader(&written.0);
+    let mut from = FieldReader(&written.0);
     let read = Governance::read_checkpoint(page.page().clone(), &mut from).unwrap();
     assert!(from.0.is_empty() && page.has_same_derived_state(&read));
     assert_eq!((&page.past, &page.apart), (&read.past, &read.apart));
@@ -565,9 +565,9 @@ proptest! {
             chains = chains.map(|chain| chain.climbed(record, page.page(), above.page()));
             page = above;
             check_checkpoint(&page);
-            let mut written = Writer::default();
+            let mut written = FieldWriter::default();
             chains[1].write_checkpoint(&mut written);
-            let from = &mut Reader(&written.0);
+            let from = &mut FieldReader(&written.0);
             chains[1] = CertificateChain::read_checkpoint(page.page(), record.seal.clone(), from).unwrap();
             prop_assert_eq!(chains[0].above(0), chains[1].above(0));
         }

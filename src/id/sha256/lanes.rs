@@ -10,11 +10,11 @@ use super::{Block, Midstate};
 pub(super) const LANES: usize = 16;
 
 /// One word of each message.
-type Words = [u32; LANES];
+type LaneWords = [u32; LANES];
 
 /// The constants of the rounds (FIPS 180-4 section 4.2.2).
 #[rustfmt::skip]
-const K: [u32; 64] = [
+const ROUND_CONSTANTS: [u32; 64] = [
     0x428a_2f98, 0x7137_4491, 0xb5c0_fbcf, 0xe9b5_dba5, 0x3956_c25b, 0x59f1_11f1, 0x923f_82a4, 0xab1c_5ed5,
     0xd807_aa98, 0x1283_5b01, 0x2431_85be, 0x550c_7dc3, 0x72be_5d74, 0x80de_b1fe, 0x9bdc_06a7, 0xc19b_f174,
     0xe49b_69c1, 0xefbe_4786, 0x0fc1_9dc6, 0x240c_a1cc, 0x2de9_2c6f, 0x4a74_84aa, 0x5cb0_a9dc, 0x76f9_88da,
@@ -27,7 +27,7 @@ const K: [u32; 64] = [
 
 /// An instruction set that this processor has.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Vectors(InstructionSet);
+pub(super) struct SimdSupport(InstructionSet);
 
 #[derive(Clone, Copy, Debug)]
 enum InstructionSet {
@@ -39,9 +39,9 @@ enum InstructionSet {
     Baseline,
 }
 
-impl Vectors {
+impl SimdSupport {
     /// The instruction sets of this processor, the fastest first.
-    pub(crate) fn detect() -> impl Iterator<Item = Vectors> {
+    pub(crate) fn detect() -> impl Iterator<Item = SimdSupport> {
         let sets = [
             #[cfg(target_arch = "x86_64")]
             (InstructionSet::Avx512, is_x86_feature_detected!("avx512f")),
@@ -49,7 +49,7 @@ impl Vectors {
             (InstructionSet::Avx2, is_x86_feature_detected!("avx2")),
             (InstructionSet::Baseline, cfg!(any(target_feature = "sse2", target_feature = "neon"))),
         ];
-        sets.into_iter().filter(|(_, is_present)| *is_present).map(|(set, _)| Vectors(set))
+        sets.into_iter().filter(|(_, is_present)| *is_present).map(|(set, _)| SimdSupport(set))
     }
 
     /// The fewest messages that are faster in lanes than one by one. An unused lane takes as long as a used lane.
@@ -66,11 +66,11 @@ impl Vectors {
 
 /// The states of [`LANES`] hashes.
 #[repr(align(64))]
-pub(super) struct States([Words; 8]);
+pub(super) struct LaneStates([LaneWords; 8]);
 
-impl States {
-    pub(crate) fn new() -> States {
-        States(Midstate::INITIAL.0.map(|word| [word; LANES]))
+impl LaneStates {
+    pub(crate) fn new() -> LaneStates {
+        LaneStates(Midstate::INITIAL.0.map(|word| [word; LANES]))
     }
 
     /// Adds the next blocks of each message. All messages have the same number of blocks.
@@ -78,13 +78,13 @@ impl States {
         target_arch = "x86_64",
         expect(unsafe_code, reason = "the instruction set is chosen at run time")
     )]
-    pub(crate) fn update(&mut self, vectors: Vectors, messages: &[&[Block]; LANES]) {
+    pub(crate) fn update(&mut self, vectors: SimdSupport, messages: &[&[Block]; LANES]) {
         match vectors.0 {
             #[cfg(target_arch = "x86_64")]
-            // SAFETY: only `Vectors::detect` creates this value, and only if the processor has AVX-512F.
+            // SAFETY: only `SimdSupport::detect` creates this value, and only if the processor has AVX-512F.
             InstructionSet::Avx512 => unsafe { update_avx512(self, messages) },
             #[cfg(target_arch = "x86_64")]
-            // SAFETY: only `Vectors::detect` creates this value, and only if the processor has AVX2.
+            // SAFETY: only `SimdSupport::detect` creates this value, and only if the processor has AVX2.
             InstructionSet::Avx2 => unsafe { update_avx2(self, messages) },
             InstructionSet::Baseline => update_baseline(self, messages),
         }
@@ -92,7 +92,7 @@ impl States {
 
     /// The state of one message.
     #[inline(always)]
-    pub(crate) fn lane(&self, lane: usize) -> Midstate {
+    pub(crate) fn lane_state(&self, lane: usize) -> Midstate {
         let mut state = [0; 8];
         for (n, words) in self.0.iter().enumerate() {
             state[n] = words[lane];
@@ -103,28 +103,28 @@ impl States {
 
 #[cfg(target_arch = "x86_64")]
 #[target_feature(enable = "avx512f")]
-fn update_avx512(states: &mut States, messages: &[&[Block]; LANES]) {
-    update(states, messages);
+fn update_avx512(states: &mut LaneStates, messages: &[&[Block]; LANES]) {
+    update_generic(states, messages);
 }
 
 #[cfg(target_arch = "x86_64")]
 #[target_feature(enable = "avx2")]
-fn update_avx2(states: &mut States, messages: &[&[Block]; LANES]) {
-    update(states, messages);
+fn update_avx2(states: &mut LaneStates, messages: &[&[Block]; LANES]) {
+    update_generic(states, messages);
 }
 
 #[inline(never)]
-fn update_baseline(states: &mut States, messages: &[&[Block]; LANES]) {
-    update(states, messages);
+fn update_baseline(states: &mut LaneStates, messages: &[&[Block]; LANES]) {
+    update_generic(states, messages);
 }
 
 /// One block of each message, word by word.
 #[repr(align(64))]
-struct Transposed([Words; 16]);
+struct LaneBlocks([LaneWords; 16]);
 
 #[inline(always)]
-fn update(states: &mut States, messages: &[&[Block]; LANES]) {
-    let mut words = Transposed([[0; LANES]; 16]);
+fn update_generic(states: &mut LaneStates, messages: &[&[Block]; LANES]) {
+    let mut words = LaneBlocks([[0; LANES]; 16]);
     for block in 0..messages[0].len() {
         for (lane, message) in messages.iter().enumerate() {
             // Without link-time optimisation, `zip` and `array::from_fn` are calls, which cost more than the copying.
@@ -150,19 +150,19 @@ macro_rules! unrolled {
 }
 
 #[inline(always)]
-fn compress(states: &mut States, words: &Transposed, lane: usize) {
+fn compress(states: &mut LaneStates, words: &LaneBlocks, lane: usize) {
     let mut state = [0; 8];
     let mut schedule = [0; 16];
     unrolled!(n in [0 1 2 3 4 5 6 7] { state[n] = states.0[n][lane] });
 
     unrolled!(n in [0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15] {
         schedule[n] = u32::from_be(words.0[n][lane]);
-        state = round(state, schedule[n].wrapping_add(K[n]));
+        state = compression_round(state, schedule[n].wrapping_add(ROUND_CONSTANTS[n]));
     });
     unrolled!(first in [16 32 48] {
         unrolled!(n in [0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15] {
-            schedule[n] = next_word(&schedule, n);
-            state = round(state, schedule[n].wrapping_add(K[first + n]));
+            schedule[n] = next_schedule_word(&schedule, n);
+            state = compression_round(state, schedule[n].wrapping_add(ROUND_CONSTANTS[first + n]));
         });
     });
 
@@ -173,7 +173,7 @@ fn compress(states: &mut States, words: &Transposed, lane: usize) {
 
 /// The word that replaces word `n` among the last 16 words of the message schedule.
 #[inline(always)]
-fn next_word(schedule: &[u32; 16], n: usize) -> u32 {
+fn next_schedule_word(schedule: &[u32; 16], n: usize) -> u32 {
     let early = schedule[(n + 1) % 16];
     let late = schedule[(n + 14) % 16];
     let sigma0 = early.rotate_right(7) ^ early.rotate_right(18) ^ (early >> 3);
@@ -183,7 +183,7 @@ fn next_word(schedule: &[u32; 16], n: usize) -> u32 {
 
 /// `input` is the sum of the round's word and constant.
 #[inline(always)]
-fn round([a, b, c, d, e, f, g, h]: [u32; 8], input: u32) -> [u32; 8] {
+fn compression_round([a, b, c, d, e, f, g, h]: [u32; 8], input: u32) -> [u32; 8] {
     let sum1 = e.rotate_right(6) ^ e.rotate_right(11) ^ e.rotate_right(25);
     let choice = g ^ (e & (f ^ g));
     let t1 = h.wrapping_add(input).wrapping_add(choice).wrapping_add(sum1);

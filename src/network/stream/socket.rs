@@ -17,7 +17,7 @@ use quinn::{
 use tokio::sync::mpsc;
 
 use crate::{
-    beacon::scope::neighbourhood, limits::*, network::canonical, os::open_files,
+    beacon::scope::rate_limit_subnet, limits::*, network::canonical, os::open_files,
     sync::introduction::STREAM_PORT, util::mutex::lock,
 };
 
@@ -76,7 +76,7 @@ impl OpenStreams {
     }
 
     fn count_of(&self, visitor: IpAddr) -> usize {
-        self.unfinished().filter(|(_, ip)| neighbourhood(*ip) == neighbourhood(visitor)).count()
+        self.unfinished().filter(|(_, ip)| rate_limit_subnet(*ip) == rate_limit_subnet(visitor)).count()
     }
 }
 

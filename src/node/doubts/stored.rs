@@ -9,7 +9,7 @@ use crate::{
     node::{Node, key, sentence},
     os::{file_system, platform::Platform},
     page::codec,
-    store::{Store, StoreError, backup::BEHIND_ON_ALL, files},
+    store::{Store, StoreError, backup::ALL_PAGES_BEHIND_CONTENT, files},
     sync::Book,
     time::Timestamp,
     util::collect::CollectTree as _,
@@ -23,7 +23,7 @@ impl Node {
 
         let stored = self.store.load(files::BEHIND);
         doubts.parse_log_doubts(&stored);
-        if is_copied || stored == BEHIND_ON_ALL || self.store.is_lost(files::BEHIND) {
+        if is_copied || stored == ALL_PAGES_BEHIND_CONTENT || self.store.is_file_lost(files::BEHIND) {
             for page in pages {
                 doubts.doubt_log(page);
             }
@@ -49,7 +49,7 @@ impl Node {
         let (seconds, nanoseconds) = changed.unwrap_or_default();
         let stamp = (seconds as u64, nanoseconds as u64);
 
-        let stored = if store.is_lost(files::RECALL) {
+        let stored = if store.is_file_lost(files::RECALL) {
             // No stamp matches this.
             Some(vec![0])
         } else {
@@ -82,7 +82,7 @@ impl Node {
 
     /// Versions before 0.4 have only the list of peers.
     fn may_have_had_peer(&self) -> bool {
-        if self.store.is_lost(files::MET) || self.store.is_lost(files::PEERS) {
+        if self.store.is_file_lost(files::MET) || self.store.is_file_lost(files::PEERS) {
             return true;
         }
 

@@ -15,7 +15,7 @@ use crate::{
         request::Failure,
         trust::{FalseSeal, HistoryGap, HistoryGapCause},
     },
-    content::budget::{NoSpace, Priority},
+    content::budget::{NoSpace, RetentionPriority},
     governance::{Governance, known_seal::KnownSeal},
     id::{Id, Kind},
     limits::{BACKFILL_BYTES_MAX, LIGHT_ABOVE_BYTES},
@@ -108,7 +108,7 @@ impl<'n> Backfill<'n> {
     }
 
     fn available_bytes(&self) -> u64 {
-        self.node.space_for_download(Priority::Spare)
+        self.node.space_for_download(RetentionPriority::Spare)
     }
 
     /// Keeps the history from being fetched again and again, only to be discarded.
@@ -233,7 +233,7 @@ fn rewrite_log(
     rebuild.add_records(records)?;
 
     let bytes = rebuild.log.records.iter().map(Record::disk_bytes).sum();
-    let _space = node.make_space(bytes, Priority::Spare)?;
+    let _space = node.make_space(bytes, RetentionPriority::Spare)?;
 
     let mut state = node.lock_state();
     let served = state.page(id).filter(|_| !state.is_in_repair(id)).context("the page is busy")?;
@@ -280,7 +280,7 @@ pub(crate) fn find_false_seal(node: &Node, page: &Id) -> Option<FalseSeal> {
     let found = node.lock_state().pages.get(page)?.false_seal.clone();
 
     found.or_else(|| {
-        let bytes = node.store.page_file(page, PageFile::FalseSeal)?;
+        let bytes = node.store.read_page_file(page, PageFile::FalseSeal)?;
         codec::decode(&bytes, bytes.len()).ok()
     })
 }

@@ -65,7 +65,7 @@ impl Node {
         idle_page(&state, &id).context("the page is busy")?;
         self.collect_records_since(&id, &mark, &mut records)?;
         records.splice(1..1, self.local_records(&state, &id, is_claimed));
-        store.shorten(&id, self.new_log_nonce(), records)?;
+        store.replace_with_shortened_log(&id, self.new_log_nonce(), records)?;
         let held = state.entry_or_default(&id);
         held.window = Some(Arc::new(window));
         held.shortened_bytes = snapshot_bytes as u64;

@@ -314,7 +314,7 @@ fn each_peer_sees_its_own_share_of_the_buckets() {
     let mut peers: BTreeMap<u8, BTreeSet<usize>> = BTreeMap::new();
     for exchange in &lab.exchanges {
         let Request::Subtrees(asked) = &exchange.request else { continue };
-        for nibble in asked.parts.iter().filter_map(|part| part.path.first()) {
+        for nibble in asked.parts.iter().filter_map(|part| part.path.first_nibble()) {
             peers.entry(nibble).or_default().insert(exchange.peer);
         }
     }
@@ -365,7 +365,7 @@ fn only_large_pages_for_queries_become_light() {
     let buckets = lab.node.light_copy(&lab.page).unwrap().buckets;
     assert!(buckets.iter().all(|(_, bucket)| bucket.bytes <= BUCKET_BYTES_MAX));
     assert!(!lab.node.store.has(&lab.page));
-    assert!(lab.node.set_light_copies_allowed(false) && lab.node.store.light_files().is_empty());
+    assert!(lab.node.set_light_copies_allowed(false) && lab.node.store.list_light_files().is_empty());
     lab.run(Input::Left { peer: lab.peers[0].key() });
     assert_eq!(fetched(&mut lab, Want::Resolve), (false, true));
 }
@@ -380,7 +380,7 @@ fn a_page_changes_between_light_and_whole() {
     lab.want(Want::Anchor);
     lab.wait(5);
     let whole = lab.node.page(&lab.page).unwrap();
-    assert!(!lab.node.has_light_copy(&lab.page) && lab.node.store.light_files().is_empty());
+    assert!(!lab.node.has_light_copy(&lab.page) && lab.node.store.list_light_files().is_empty());
     assert_eq!([lab.ask("n1.ct"), lab.ask("x.ct")], ["NOERROR 101", "NXDOMAIN"]);
     lab.node.shrink_to_light_copy(&whole).unwrap();
     lab.run(Input::Changed { page: lab.page });
@@ -406,18 +406,18 @@ fn a_paused_copy_requests_nothing() {
 fn damaged_files_are_fetched_again() {
     let mut lab = Lab::with_light_copy(1, hosts(2000));
     let (asked, expect) = unfetched(&lab);
-    let before = lab.node.store.light_files();
+    let before = lab.node.store.list_light_files();
     lab.ask(&asked);
-    let file = lab.node.store.light_files().into_iter().find(|file| !before.contains(file)).unwrap();
+    let file = lab.node.store.list_light_files().into_iter().find(|file| !before.contains(file)).unwrap();
     lab.node.store.set_light_file(&file, b"no bucket").unwrap();
     lab.node.store.set_light_file("stray", b"").unwrap();
     lab.restart();
-    assert_eq!((lab.ask(&asked).as_str(), lab.node.store.light_files()), ("SERVFAIL", before));
+    assert_eq!((lab.ask(&asked).as_str(), lab.node.store.list_light_files()), ("SERVFAIL", before));
     lab.connect(0);
     assert_eq!(lab.ask(&asked), expect);
     lab.node.store.set_light_file(&lab.page.to_string(), b"no copy").unwrap();
     lab.restart();
-    assert!(!lab.node.has_light_copy(&lab.page) && lab.node.store.light_files().is_empty());
+    assert!(!lab.node.has_light_copy(&lab.page) && lab.node.store.list_light_files().is_empty());
     assert_eq!(lab.node.light_choice(&lab.page), Some(true));
 }
 
@@ -434,12 +434,12 @@ fn buckets_and_copies_without_queries_are_removed() {
         lab.wait(80);
     }
     assert_eq!(unfetched(&lab).0, idle);
-    assert_eq!(lab.node.store.light_files().len(), 3);
+    assert_eq!(lab.node.store.list_light_files().len(), 3);
     let evict = |lab: &Lab| lab.node.evict(RetentionLimits { pages: 0, bytes: 0 }, &BTreeSet::new());
     lab.node.set_anchor(&name("ct"), None).unwrap();
     assert_eq!(evict(&lab), []);
     lab.node.set_light_choice(&lab.page, None).unwrap();
-    assert!(evict(&lab) == [lab.page] && lab.node.store.light_files().is_empty());
+    assert!(evict(&lab) == [lab.page] && lab.node.store.list_light_files().is_empty());
 }
 
 #[test]
@@ -447,14 +447,14 @@ fn the_least_recently_used_buckets_are_surplus() {
     let lab = Lab::with_light_copy(1, hosts(1));
     let mut copy = lab.node.light_copy(&lab.page).unwrap();
     copy.buckets = Arc::default();
-    let prefix = |n: usize| Prefix::of(&Id::hash(&[&(n as u64).to_be_bytes()]), 40);
+    let prefix = |n: usize| KeyPrefix::of(&Id::hash(&[&(n as u64).to_be_bytes()]), 40);
     for n in 0..LIGHT_BUCKETS_MAX + 2 {
         Arc::make_mut(&mut copy.buckets).insert(prefix(n), Vec::new(), Timestamp(n as u64));
     }
     lab.node.replace_light_copy(copy);
     let kept = bucket_digests(&lab.node.light_copy(&lab.page).unwrap());
     assert!(!kept.contains_key(&prefix(0)) && !kept.contains_key(&prefix(1)));
-    assert_eq!([kept.len(), lab.node.store.light_files().len() - 1], [LIGHT_BUCKETS_MAX; 2]);
+    assert_eq!([kept.len(), lab.node.store.list_light_files().len() - 1], [LIGHT_BUCKETS_MAX; 2]);
 }
 
 #[test]

@@ -22,7 +22,7 @@ use crate::{
         Page,
         codec::{
             self,
-            fields::{Reader, Writer},
+            fields::{FieldReader, FieldWriter},
         },
         genesis::Genesis,
         trie,
@@ -66,55 +66,55 @@ impl ReplayCheckpoint {
         if state.bytes() as u64 + state.len() as u64 * leaf_bytes > bytes_max {
             return None;
         }
-        let mut to = Writer::default();
-        to.bytes(FORMAT_VERSION.as_bytes());
-        to.number(memory);
-        to.bytes(&page.page().genesis().encode());
-        to.bytes(&codec::encode(seal));
-        to.count(state.len());
+        let mut to = FieldWriter::default();
+        to.write_bytes(FORMAT_VERSION.as_bytes());
+        to.write_u64(memory);
+        to.write_bytes(&page.page().genesis().encode());
+        to.write_bytes(&codec::encode(seal));
+        to.write_list_len(state.len());
         for (key, value) in state.iter() {
-            to.id(key);
-            to.bytes(value);
+            to.write_id(key);
+            to.write_bytes(value);
         }
         page.write_checkpoint(&mut to)?;
         ladder.write_checkpoint(&mut to);
-        to.bytes(&window.as_ref().map(Window::encode).unwrap_or_default());
+        to.write_bytes(&window.as_ref().map(Window::encode).unwrap_or_default());
         write_statements(&mut to, &mut unsealed.values());
         self.origin.write_checkpoint(&mut to);
-        to.count(self.forks.len());
+        to.write_list_len(self.forks.len());
         for record in &self.forks {
-            to.byte(record.kind);
-            to.bytes(&record.bytes);
+            to.write_byte(record.kind);
+            to.write_bytes(&record.bytes);
         }
-        to.bytes(self.last_seal.as_deref().unwrap_or_default());
+        to.write_bytes(self.last_seal.as_deref().unwrap_or_default());
         (to.0.len() as u64 <= bytes_max).then_some(to.0)
     }
 
     /// Reads what [`ReplayCheckpoint::encode`] wrote, and takes the memory of its state from `free`. None if that is too little, or
     /// if the content is not valid for this version.
     pub(crate) fn decode(bytes: &[u8], free: &mut u64) -> Option<ReplayCheckpoint> {
-        let from = &mut Reader(bytes);
-        from.bytes().filter(|format| *format == FORMAT_VERSION.as_bytes())?;
-        *free = free.checked_sub(from.number()?)?;
-        let genesis = Arc::new(Genesis::decode(from.bytes()?).ok()?);
-        let seal: Seal = codec::decode(from.bytes()?, SEAL_BYTES_MAX).ok()?;
+        let from = &mut FieldReader(bytes);
+        from.read_bytes().filter(|format| *format == FORMAT_VERSION.as_bytes())?;
+        *free = free.checked_sub(from.read_u64()?)?;
+        let genesis = Arc::new(Genesis::decode(from.read_bytes()?).ok()?);
+        let seal: Seal = codec::decode(from.read_bytes()?, SEAL_BYTES_MAX).ok()?;
         let mut leaves = trie::Builder::default();
-        for _ in 0..from.number()? {
-            leaves.push(from.id()?, &[from.bytes()?]);
+        for _ in 0..from.read_u64()? {
+            leaves.push(from.read_id()?, &[from.read_bytes()?]);
         }
         let page = Page::at_known_seal(genesis, seal.head(), &seal.state_root, leaves.finish());
         let page = Governance::read_checkpoint(page.ok()?, from)?;
         let ladder = CertificateChain::read_checkpoint(page.page(), seal, from)?;
-        let window = Some(from.bytes()?).filter(|bytes| !bytes.is_empty());
+        let window = Some(from.read_bytes()?).filter(|bytes| !bytes.is_empty());
         let window = window.map(Window::decode).transpose().ok()?;
         let unsealed = read_statements(from)?.into_iter().map(|statement| (statement.id(), statement)).collect();
         let replayed = ResumableReplay { reopened: Reopened { page, ladder, window }, unsealed };
         let origin = Origin::read_checkpoint(from)?;
         let mut forks = Vec::new();
-        for _ in 0..from.number()? {
-            forks.push(Record::unnamed(from.byte()?, from.bytes()?.to_vec()));
+        for _ in 0..from.read_u64()? {
+            forks.push(Record::unnamed(from.read_byte()?, from.read_bytes()?.to_vec()));
         }
-        let last_seal = Some(from.bytes()?.to_vec()).filter(|bytes| !bytes.is_empty());
+        let last_seal = Some(from.read_bytes()?.to_vec()).filter(|bytes| !bytes.is_empty());
         from.0.is_empty().then_some(ReplayCheckpoint { replayed, origin, forks, last_seal })
     }
 }

@@ -34,7 +34,7 @@ impl CheckpointPrefetcher {
             return None;
         }
         let read = move |page: Id| {
-            let (mark, bytes) = store.checkpoint(&page, CHECKPOINT_BYTES_MAX)?;
+            let (mark, bytes) = store.read_checkpoint(&page, CHECKPOINT_BYTES_MAX)?;
             let mut free = u64::MAX;
             Some((page, (mark, ReplayCheckpoint::decode(&bytes, &mut free)?)))
         };

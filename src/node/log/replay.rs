@@ -28,7 +28,7 @@ use crate::{
         Founding, Page, PageRefusal, RawPage, bundle,
         codec::{
             self, CodecRefusal,
-            fields::{Reader, Writer},
+            fields::{FieldReader, FieldWriter},
         },
         entry::Rdata,
         trie::Trie,
@@ -120,15 +120,15 @@ impl Origin {
         self.began_fetched.get_or_insert(cause == Some(Cause::Fetched));
     }
 
-    pub(super) fn write_checkpoint(&self, to: &mut Writer) {
+    pub(super) fn write_checkpoint(&self, to: &mut FieldWriter) {
         let Origin { began_fetched, is_carried, is_used } = *self;
         let flags = [began_fetched.is_some(), began_fetched == Some(true), is_carried, is_used];
-        flags.into_iter().for_each(|flag| to.flag(flag));
+        flags.into_iter().for_each(|flag| to.write_bool(flag));
     }
 
-    pub(super) fn read_checkpoint(from: &mut Reader) -> Option<Origin> {
-        let began_fetched = from.flag()?.then_some(from.flag()?);
-        Some(Origin { began_fetched, is_carried: from.flag()?, is_used: from.flag()? })
+    pub(super) fn read_checkpoint(from: &mut FieldReader) -> Option<Origin> {
+        let began_fetched = from.read_bool()?.then_some(from.read_bool()?);
+        Some(Origin { began_fetched, is_carried: from.read_bool()?, is_used: from.read_bool()? })
     }
 
     /// Whether it came from peers, and was never imported.

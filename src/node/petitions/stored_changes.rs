@@ -56,7 +56,7 @@ impl StoredChangeCache {
             return Some(change.clone());
         }
 
-        let records = store.change_with(page, statement)?;
+        let records = store.read_change_containing(page, statement)?;
         let change = Arc::new(StoredChange::from_records(&records));
 
         let mut known = lock(&self.0);

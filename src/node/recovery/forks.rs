@@ -77,7 +77,7 @@ fn save_ignored_rivals(node: &Node, state: &mut NodeState, id: &Id, forks: Arc<F
 }
 
 pub(in crate::node) fn load_ignored_rivals(node: &Node, id: &Id, forks: &mut Forks) {
-    let Some(bytes) = node.store.page_file(id, PageFile::Rivals) else { return };
+    let Some(bytes) = node.store.read_page_file(id, PageFile::Rivals) else { return };
     let rivals: Vec<(SealRecord, bool)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
 
     for (record, is_dismissed) in rivals {

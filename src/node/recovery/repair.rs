@@ -47,7 +47,7 @@ impl Node {
         if !is_repairable(error, self.stored_genesis(id).as_ref()) {
             return false;
         }
-        let begun = self.store.salvage(id).and_then(|salvaged| {
+        let begun = self.store.salvage_log(id).and_then(|salvaged| {
             let SplitLog { whole, local, repair } = split_damaged_log(id, salvaged, &describe_fault(error));
 
             // Below its known seal, a page would follow keys that have lost their power (T9).
@@ -56,7 +56,7 @@ impl Node {
                 return Ok(false);
             }
             let records = whole.into_iter().chain(local).chain(repair.to_records());
-            self.store.replace_damaged(id, self.new_log_nonce(), records).map(|()| true)
+            self.store.replace_damaged_log(id, self.new_log_nonce(), records).map(|()| true)
         });
         begun.unwrap_or_else(|error| {
             let error = anyhow::Error::from(error);
@@ -84,9 +84,9 @@ impl Node {
         let records = records.into_iter();
         match (fault, begun) {
             (Some(fault), _) => {
-                let SplitLog { local, repair, .. } = split_damaged_log(id, self.store.salvage(id)?, &fault);
+                let SplitLog { local, repair, .. } = split_damaged_log(id, self.store.salvage_log(id)?, &fault);
                 let records = records.chain(local).chain(repair.to_records());
-                self.store.replace_damaged(id, self.new_log_nonce(), records)?;
+                self.store.replace_damaged_log(id, self.new_log_nonce(), records)?;
                 let mut state = self.lock_state();
                 state.notices.retain(|notice| notice.page != Some(*id));
                 let recovery = &mut state.entry_or_default(id).recovery;

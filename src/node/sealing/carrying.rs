@@ -30,7 +30,7 @@ impl RoundMessageFile {
         if *self == RoundMessageFile::Nothing {
             return;
         }
-        *self = match store.page_file(id, PageFile::Carried) {
+        *self = match store.read_page_file(id, PageFile::Carried) {
             None => RoundMessageFile::Nothing,
             Some(stored) if height.restore_messages(&stored) => {
                 height.messages_revision().map_or(RoundMessageFile::Outdated, RoundMessageFile::Current)
@@ -68,7 +68,7 @@ impl Sealer<'_> {
         }
         let Some(page) = self.page() else { return };
 
-        if self.node.store.page_file(&self.id, PageFile::Carried).is_some() {
+        if self.node.store.read_page_file(&self.id, PageFile::Carried).is_some() {
             self.open_height(&page);
         }
         if is_unread(self.sealing_state_mut()) {

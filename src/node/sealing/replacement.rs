@@ -25,7 +25,7 @@ pub(super) struct ReplacementFile {
 impl ReplacementFile {
     pub(super) fn content(&mut self, store: &Store, id: &Id) -> Option<&[u8]> {
         if !std::mem::replace(&mut self.is_read, true) {
-            self.content = store.page_file(id, PageFile::Replacement);
+            self.content = store.read_page_file(id, PageFile::Replacement);
         }
         self.content.as_deref()
     }

@@ -29,22 +29,22 @@ pub struct ReadError(String);
 /// # Errors
 /// If they are not the encoding of such a value. What follows the value is ignored.
 pub(crate) fn from_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
-    T::deserialize(&mut Reader::<false> { rest: bytes, depth: 0 })
+    T::deserialize(&mut MessagePackReader::<false> { rest: bytes, depth: 0 })
 }
 
 /// [`from_slice`] for a value whose structs are maps with the names of their fields.
 pub(crate) fn from_named_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
-    T::deserialize(&mut Reader::<true> { rest: bytes, depth: 0 })
+    T::deserialize(&mut MessagePackReader::<true> { rest: bytes, depth: 0 })
 }
 
-struct Reader<'de, const NAMED: bool> {
+struct MessagePackReader<'de, const NAMED: bool> {
     rest: &'de [u8],
     depth: u8,
 }
 
 /// A value, or the head of one that has elements.
 #[derive(Clone, Copy)]
-enum Token<'de> {
+enum MessagePackToken<'de> {
     Nil,
     Bool(bool),
     Unsigned(u64),
@@ -56,37 +56,37 @@ enum Token<'de> {
     Map(u32),
 }
 
-impl<'de, const NAMED: bool> Reader<'de, NAMED> {
-    fn token(&mut self) -> Result<Token<'de>, ReadError> {
-        Ok(match Marker::from_u8(self.take(1)?[0]) {
-            Marker::Null => Token::Nil,
-            Marker::False => Token::Bool(false),
-            Marker::True => Token::Bool(true),
-            Marker::FixPos(number) => Token::Unsigned(number.into()),
-            Marker::U8 => Token::Unsigned(self.number(1)?),
-            Marker::U16 => Token::Unsigned(self.number(2)?),
-            Marker::U32 => Token::Unsigned(self.number(4)?),
-            Marker::U64 => Token::Unsigned(self.number(8)?),
-            Marker::FixNeg(number) => Token::Signed(number.into()),
-            Marker::I8 => Token::Signed((self.number(1)? as i8).into()),
-            Marker::I16 => Token::Signed((self.number(2)? as i16).into()),
-            Marker::I32 => Token::Signed((self.number(4)? as i32).into()),
-            Marker::I64 => Token::Signed(self.number(8)? as i64),
-            Marker::F32 => Token::Float(f32::from_bits(self.number(4)? as u32).into()),
-            Marker::F64 => Token::Float(f64::from_bits(self.number(8)?)),
-            Marker::FixStr(len) => self.text(len.into())?,
-            Marker::Str8 => self.number(1).and_then(|len| self.text(len))?,
-            Marker::Str16 => self.number(2).and_then(|len| self.text(len))?,
-            Marker::Str32 => self.number(4).and_then(|len| self.text(len))?,
-            Marker::Bin8 => self.number(1).and_then(|len| self.take(len)).map(Token::Bytes)?,
-            Marker::Bin16 => self.number(2).and_then(|len| self.take(len)).map(Token::Bytes)?,
-            Marker::Bin32 => self.number(4).and_then(|len| self.take(len)).map(Token::Bytes)?,
-            Marker::FixArray(len) => Token::Array(len.into()),
-            Marker::Array16 => Token::Array(self.number(2)? as u32),
-            Marker::Array32 => Token::Array(self.number(4)? as u32),
-            Marker::FixMap(len) => Token::Map(len.into()),
-            Marker::Map16 => Token::Map(self.number(2)? as u32),
-            Marker::Map32 => Token::Map(self.number(4)? as u32),
+impl<'de, const NAMED: bool> MessagePackReader<'de, NAMED> {
+    fn read_token(&mut self) -> Result<MessagePackToken<'de>, ReadError> {
+        Ok(match Marker::from_u8(self.take_bytes(1)?[0]) {
+            Marker::Null => MessagePackToken::Nil,
+            Marker::False => MessagePackToken::Bool(false),
+            Marker::True => MessagePackToken::Bool(true),
+            Marker::FixPos(number) => MessagePackToken::Unsigned(number.into()),
+            Marker::U8 => MessagePackToken::Unsigned(self.read_number(1)?),
+            Marker::U16 => MessagePackToken::Unsigned(self.read_number(2)?),
+            Marker::U32 => MessagePackToken::Unsigned(self.read_number(4)?),
+            Marker::U64 => MessagePackToken::Unsigned(self.read_number(8)?),
+            Marker::FixNeg(number) => MessagePackToken::Signed(number.into()),
+            Marker::I8 => MessagePackToken::Signed((self.read_number(1)? as i8).into()),
+            Marker::I16 => MessagePackToken::Signed((self.read_number(2)? as i16).into()),
+            Marker::I32 => MessagePackToken::Signed((self.read_number(4)? as i32).into()),
+            Marker::I64 => MessagePackToken::Signed(self.read_number(8)? as i64),
+            Marker::F32 => MessagePackToken::Float(f32::from_bits(self.read_number(4)? as u32).into()),
+            Marker::F64 => MessagePackToken::Float(f64::from_bits(self.read_number(8)?)),
+            Marker::FixStr(len) => self.read_text(len.into())?,
+            Marker::Str8 => self.read_number(1).and_then(|len| self.read_text(len))?,
+            Marker::Str16 => self.read_number(2).and_then(|len| self.read_text(len))?,
+            Marker::Str32 => self.read_number(4).and_then(|len| self.read_text(len))?,
+            Marker::Bin8 => self.read_number(1).and_then(|len| self.take_bytes(len)).map(MessagePackToken::Bytes)?,
+            Marker::Bin16 => self.read_number(2).and_then(|len| self.take_bytes(len)).map(MessagePackToken::Bytes)?,
+            Marker::Bin32 => self.read_number(4).and_then(|len| self.take_bytes(len)).map(MessagePackToken::Bytes)?,
+            Marker::FixArray(len) => MessagePackToken::Array(len.into()),
+            Marker::Array16 => MessagePackToken::Array(self.read_number(2)? as u32),
+            Marker::Array32 => MessagePackToken::Array(self.read_number(4)? as u32),
+            Marker::FixMap(len) => MessagePackToken::Map(len.into()),
+            Marker::Map16 => MessagePackToken::Map(self.read_number(2)? as u32),
+            Marker::Map32 => MessagePackToken::Map(self.read_number(4)? as u32),
             marker => return Err(Error::custom(format_args!("unknown marker {marker:?}"))),
         })
     }
@@ -100,17 +100,17 @@ impl<'de, const NAMED: bool> Reader<'de, NAMED> {
     }
 
     /// A number of 128 bits, which is written as 16 octets.
-    fn wide(&mut self) -> Result<[u8; 16], ReadError> {
-        match self.token()? {
-            Token::Unsigned(number) => Ok(u128::from(number).to_be_bytes()),
-            Token::Signed(number) => Ok(i128::from(number).to_be_bytes()),
-            Token::Bytes(bytes) => bytes.try_into().map_err(Error::custom),
-            other => Err(other.refused(&"a number of 128 bits")),
+    fn read_128_bits(&mut self) -> Result<[u8; 16], ReadError> {
+        match self.read_token()? {
+            MessagePackToken::Unsigned(number) => Ok(u128::from(number).to_be_bytes()),
+            MessagePackToken::Signed(number) => Ok(i128::from(number).to_be_bytes()),
+            MessagePackToken::Bytes(bytes) => bytes.try_into().map_err(Error::custom),
+            other => Err(other.invalid_type_error(&"a number of 128 bits")),
         }
     }
 
     #[inline]
-    fn take(&mut self, len: u64) -> Result<&'de [u8], ReadError> {
+    fn take_bytes(&mut self, len: u64) -> Result<&'de [u8], ReadError> {
         let cut = usize::try_from(len).ok().and_then(|len| self.rest.split_at_checked(len));
         let (taken, rest) = cut.ok_or_else(|| ReadError("the data ends too early".to_owned()))?;
         self.rest = rest;
@@ -118,51 +118,51 @@ impl<'de, const NAMED: bool> Reader<'de, NAMED> {
     }
 
     #[inline]
-    fn number(&mut self, width: u64) -> Result<u64, ReadError> {
-        Ok(self.take(width)?.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)))
+    fn read_number(&mut self, width: u64) -> Result<u64, ReadError> {
+        Ok(self.take_bytes(width)?.iter().fold(0, |number, byte| number << 8 | u64::from(*byte)))
     }
 
-    fn text(&mut self, len: u64) -> Result<Token<'de>, ReadError> {
-        str::from_utf8(self.take(len)?).map(Token::Text).map_err(Error::custom)
+    fn read_text(&mut self, len: u64) -> Result<MessagePackToken<'de>, ReadError> {
+        str::from_utf8(self.take_bytes(len)?).map(MessagePackToken::Text).map_err(Error::custom)
     }
 
     /// Opens a list or map of this many elements.
     #[inline]
-    fn open(&mut self, len: u32) -> Result<Elements<'_, 'de, NAMED>, ReadError> {
+    fn open_container(&mut self, len: u32) -> Result<ContainerElements<'_, 'de, NAMED>, ReadError> {
         if self.depth == DEPTH_MAX {
             return Err(ReadError(format!("nested deeper than {DEPTH_MAX} levels")));
         }
         self.depth += 1;
-        Ok(Elements { reader: self, len, left: len })
+        Ok(ContainerElements { reader: self, len, left: len })
     }
 
     #[inline]
-    fn array<V: Visitor<'de>>(&mut self, len: u32, visitor: V) -> Result<V::Value, ReadError> {
-        let mut elements = self.open(len)?;
+    fn visit_array<V: Visitor<'de>>(&mut self, len: u32, visitor: V) -> Result<V::Value, ReadError> {
+        let mut elements = self.open_container(len)?;
         let value = visitor.visit_seq(&mut elements)?;
-        elements.close().map(|()| value)
+        elements.close_container().map(|()| value)
     }
 
     #[inline]
-    fn map<V: Visitor<'de>>(&mut self, len: u32, visitor: V) -> Result<V::Value, ReadError> {
-        let mut elements = self.open(len)?;
+    fn visit_map<V: Visitor<'de>>(&mut self, len: u32, visitor: V) -> Result<V::Value, ReadError> {
+        let mut elements = self.open_container(len)?;
         let value = visitor.visit_map(&mut elements)?;
-        elements.close().map(|()| value)
+        elements.close_container().map(|()| value)
     }
 }
 
-impl Token<'_> {
-    fn refused(self, expected: &dyn Expected) -> ReadError {
+impl MessagePackToken<'_> {
+    fn invalid_type_error(self, expected: &dyn Expected) -> ReadError {
         let found = match self {
-            Token::Nil => Unexpected::Unit,
-            Token::Bool(value) => Unexpected::Bool(value),
-            Token::Unsigned(number) => Unexpected::Unsigned(number),
-            Token::Signed(number) => Unexpected::Signed(number),
-            Token::Float(number) => Unexpected::Float(number),
-            Token::Text(text) => Unexpected::Str(text),
-            Token::Bytes(bytes) => Unexpected::Bytes(bytes),
-            Token::Array(_) => Unexpected::Seq,
-            Token::Map(_) => Unexpected::Map,
+            MessagePackToken::Nil => Unexpected::Unit,
+            MessagePackToken::Bool(value) => Unexpected::Bool(value),
+            MessagePackToken::Unsigned(number) => Unexpected::Unsigned(number),
+            MessagePackToken::Signed(number) => Unexpected::Signed(number),
+            MessagePackToken::Float(number) => Unexpected::Float(number),
+            MessagePackToken::Text(text) => Unexpected::Str(text),
+            MessagePackToken::Bytes(bytes) => Unexpected::Bytes(bytes),
+            MessagePackToken::Array(_) => Unexpected::Seq,
+            MessagePackToken::Map(_) => Unexpected::Map,
         };
         Error::invalid_type(found, expected)
     }
@@ -172,11 +172,11 @@ impl Token<'_> {
 macro_rules! numbers {
     ($($method:ident)+) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-            match self.token()? {
-                Token::Unsigned(number) => visitor.visit_u64(number),
-                Token::Signed(number) => visitor.visit_i64(number),
-                Token::Float(number) => visitor.visit_f64(number),
-                other => Err(other.refused(&visitor)),
+            match self.read_token()? {
+                MessagePackToken::Unsigned(number) => visitor.visit_u64(number),
+                MessagePackToken::Signed(number) => visitor.visit_i64(number),
+                MessagePackToken::Float(number) => visitor.visit_f64(number),
+                other => Err(other.invalid_type_error(&visitor)),
             }
         }
     )+};
@@ -185,28 +185,28 @@ macro_rules! numbers {
 macro_rules! texts {
     ($($method:ident)+) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-            match self.token()? {
-                Token::Text(text) => visitor.visit_borrowed_str(text),
-                other => Err(other.refused(&visitor)),
+            match self.read_token()? {
+                MessagePackToken::Text(text) => visitor.visit_borrowed_str(text),
+                other => Err(other.invalid_type_error(&visitor)),
             }
         }
     )+};
 }
 
-impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
+impl<'de, const NAMED: bool> Deserializer<'de> for &mut MessagePackReader<'de, NAMED> {
     type Error = ReadError;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        match self.token()? {
-            Token::Nil => visitor.visit_unit(),
-            Token::Bool(value) => visitor.visit_bool(value),
-            Token::Unsigned(number) => visitor.visit_u64(number),
-            Token::Signed(number) => visitor.visit_i64(number),
-            Token::Float(number) => visitor.visit_f64(number),
-            Token::Text(text) => visitor.visit_borrowed_str(text),
-            Token::Bytes(bytes) => visitor.visit_borrowed_bytes(bytes),
-            Token::Array(len) => self.array(len, visitor),
-            Token::Map(len) => self.map(len, visitor),
+        match self.read_token()? {
+            MessagePackToken::Nil => visitor.visit_unit(),
+            MessagePackToken::Bool(value) => visitor.visit_bool(value),
+            MessagePackToken::Unsigned(number) => visitor.visit_u64(number),
+            MessagePackToken::Signed(number) => visitor.visit_i64(number),
+            MessagePackToken::Float(number) => visitor.visit_f64(number),
+            MessagePackToken::Text(text) => visitor.visit_borrowed_str(text),
+            MessagePackToken::Bytes(bytes) => visitor.visit_borrowed_bytes(bytes),
+            MessagePackToken::Array(len) => self.visit_array(len, visitor),
+            MessagePackToken::Map(len) => self.visit_map(len, visitor),
         }
     }
 
@@ -219,24 +219,24 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
     texts! { deserialize_char deserialize_str deserialize_string deserialize_identifier }
 
     fn deserialize_u128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        visitor.visit_u128(u128::from_be_bytes(self.wide()?))
+        visitor.visit_u128(u128::from_be_bytes(self.read_128_bits()?))
     }
 
     fn deserialize_i128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        visitor.visit_i128(i128::from_be_bytes(self.wide()?))
+        visitor.visit_i128(i128::from_be_bytes(self.read_128_bits()?))
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        match self.token()? {
-            Token::Bool(value) => visitor.visit_bool(value),
-            other => Err(other.refused(&visitor)),
+        match self.read_token()? {
+            MessagePackToken::Bool(value) => visitor.visit_bool(value),
+            other => Err(other.invalid_type_error(&visitor)),
         }
     }
 
     fn deserialize_bytes<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        match self.token()? {
-            Token::Bytes(bytes) => visitor.visit_borrowed_bytes(bytes),
-            other => Err(other.refused(&visitor)),
+        match self.read_token()? {
+            MessagePackToken::Bytes(bytes) => visitor.visit_borrowed_bytes(bytes),
+            other => Err(other.invalid_type_error(&visitor)),
         }
     }
 
@@ -252,9 +252,9 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
     }
 
     fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        match self.token()? {
-            Token::Nil => visitor.visit_unit(),
-            other => Err(other.refused(&visitor)),
+        match self.read_token()? {
+            MessagePackToken::Nil => visitor.visit_unit(),
+            other => Err(other.invalid_type_error(&visitor)),
         }
     }
 
@@ -263,9 +263,9 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
         _name: &'static str,
         visitor: V,
     ) -> Result<V::Value, ReadError> {
-        match self.token()? {
-            Token::Nil | Token::Array(0) => visitor.visit_unit(),
-            other => Err(other.refused(&visitor)),
+        match self.read_token()? {
+            MessagePackToken::Nil | MessagePackToken::Array(0) => visitor.visit_unit(),
+            other => Err(other.invalid_type_error(&visitor)),
         }
     }
 
@@ -278,9 +278,9 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        match self.token()? {
-            Token::Array(len) => self.array(len, visitor),
-            other => Err(other.refused(&visitor)),
+        match self.read_token()? {
+            MessagePackToken::Array(len) => self.visit_array(len, visitor),
+            other => Err(other.invalid_type_error(&visitor)),
         }
     }
 
@@ -302,9 +302,9 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        match self.token()? {
-            Token::Map(len) => self.map(len, visitor),
-            other => Err(other.refused(&visitor)),
+        match self.read_token()? {
+            MessagePackToken::Map(len) => self.visit_map(len, visitor),
+            other => Err(other.invalid_type_error(&visitor)),
         }
     }
 
@@ -314,10 +314,10 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
         _fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, ReadError> {
-        match self.token()? {
-            Token::Array(len) if !NAMED => self.array(len, visitor),
-            Token::Map(len) if NAMED => self.map(len, visitor),
-            other => Err(other.refused(&visitor)),
+        match self.read_token()? {
+            MessagePackToken::Array(len) if !NAMED => self.visit_array(len, visitor),
+            MessagePackToken::Map(len) if NAMED => self.visit_map(len, visitor),
+            other => Err(other.invalid_type_error(&visitor)),
         }
     }
 
@@ -328,13 +328,13 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
         visitor: V,
     ) -> Result<V::Value, ReadError> {
         let start = self.rest;
-        match self.token()? {
-            Token::Map(1) => visitor.visit_enum(Variant { reader: self, has_content: true }),
-            Token::Text(_) => {
+        match self.read_token()? {
+            MessagePackToken::Map(1) => visitor.visit_enum(EnumVariantAccess { reader: self, has_content: true }),
+            MessagePackToken::Text(_) => {
                 self.rest = start;
-                visitor.visit_enum(Variant { reader: self, has_content: false })
+                visitor.visit_enum(EnumVariantAccess { reader: self, has_content: false })
             }
-            other => Err(other.refused(&visitor)),
+            other => Err(other.invalid_type_error(&visitor)),
         }
     }
 
@@ -348,22 +348,22 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut Reader<'de, NAMED> {
 }
 
 /// The remaining elements of a list or map.
-struct Elements<'a, 'de, const NAMED: bool> {
-    reader: &'a mut Reader<'de, NAMED>,
+struct ContainerElements<'a, 'de, const NAMED: bool> {
+    reader: &'a mut MessagePackReader<'de, NAMED>,
     len: u32,
     left: u32,
 }
 
-impl<const NAMED: bool> Elements<'_, '_, NAMED> {
+impl<const NAMED: bool> ContainerElements<'_, '_, NAMED> {
     #[inline]
-    fn next(&mut self) -> bool {
+    fn advance(&mut self) -> bool {
         let has_next = self.left > 0;
         self.left -= u32::from(has_next);
         has_next
     }
 
     #[inline]
-    fn close(self) -> Result<(), ReadError> {
+    fn close_container(self) -> Result<(), ReadError> {
         self.reader.depth -= 1;
         let read = self.len - self.left;
         match self.left {
@@ -373,7 +373,7 @@ impl<const NAMED: bool> Elements<'_, '_, NAMED> {
     }
 }
 
-impl<'de, const NAMED: bool> SeqAccess<'de> for Elements<'_, 'de, NAMED> {
+impl<'de, const NAMED: bool> SeqAccess<'de> for ContainerElements<'_, 'de, NAMED> {
     type Error = ReadError;
 
     #[inline]
@@ -381,7 +381,7 @@ impl<'de, const NAMED: bool> SeqAccess<'de> for Elements<'_, 'de, NAMED> {
         &mut self,
         seed: T,
     ) -> Result<Option<T::Value>, ReadError> {
-        match self.next() {
+        match self.advance() {
             true => seed.deserialize(&mut *self.reader).map(Some),
             false => Ok(None),
         }
@@ -392,7 +392,7 @@ impl<'de, const NAMED: bool> SeqAccess<'de> for Elements<'_, 'de, NAMED> {
     }
 }
 
-impl<'de, const NAMED: bool> MapAccess<'de> for Elements<'_, 'de, NAMED> {
+impl<'de, const NAMED: bool> MapAccess<'de> for ContainerElements<'_, 'de, NAMED> {
     type Error = ReadError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(
@@ -412,13 +412,13 @@ impl<'de, const NAMED: bool> MapAccess<'de> for Elements<'_, 'de, NAMED> {
 }
 
 /// A variant of an enum: its name alone, or a map of its name to its content.
-struct Variant<'a, 'de, const NAMED: bool> {
-    reader: &'a mut Reader<'de, NAMED>,
+struct EnumVariantAccess<'a, 'de, const NAMED: bool> {
+    reader: &'a mut MessagePackReader<'de, NAMED>,
     has_content: bool,
 }
 
-impl<'a, 'de, const NAMED: bool> Variant<'a, 'de, NAMED> {
-    fn content(self, expected: &str) -> Result<&'a mut Reader<'de, NAMED>, ReadError> {
+impl<'a, 'de, const NAMED: bool> EnumVariantAccess<'a, 'de, NAMED> {
+    fn content_reader(self, expected: &str) -> Result<&'a mut MessagePackReader<'de, NAMED>, ReadError> {
         match self.has_content {
             true => Ok(self.reader),
             false => Err(Error::invalid_type(Unexpected::UnitVariant, &expected)),
@@ -426,7 +426,7 @@ impl<'a, 'de, const NAMED: bool> Variant<'a, 'de, NAMED> {
     }
 }
 
-impl<'de, const NAMED: bool> EnumAccess<'de> for Variant<'_, 'de, NAMED> {
+impl<'de, const NAMED: bool> EnumAccess<'de> for EnumVariantAccess<'_, 'de, NAMED> {
     type Error = ReadError;
     type Variant = Self;
 
@@ -435,7 +435,7 @@ impl<'de, const NAMED: bool> EnumAccess<'de> for Variant<'_, 'de, NAMED> {
     }
 }
 
-impl<'de, const NAMED: bool> VariantAccess<'de> for Variant<'_, 'de, NAMED> {
+impl<'de, const NAMED: bool> VariantAccess<'de> for EnumVariantAccess<'_, 'de, NAMED> {
     type Error = ReadError;
 
     fn unit_variant(self) -> Result<(), ReadError> {
@@ -446,7 +446,7 @@ impl<'de, const NAMED: bool> VariantAccess<'de> for Variant<'_, 'de, NAMED> {
     }
 
     fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, ReadError> {
-        seed.deserialize(self.content("newtype variant")?)
+        seed.deserialize(self.content_reader("newtype variant")?)
     }
 
     fn tuple_variant<V: Visitor<'de>>(
@@ -454,7 +454,7 @@ impl<'de, const NAMED: bool> VariantAccess<'de> for Variant<'_, 'de, NAMED> {
         _len: usize,
         visitor: V,
     ) -> Result<V::Value, ReadError> {
-        self.content("tuple variant")?.deserialize_seq(visitor)
+        self.content_reader("tuple variant")?.deserialize_seq(visitor)
     }
 
     fn struct_variant<V: Visitor<'de>>(
@@ -462,7 +462,7 @@ impl<'de, const NAMED: bool> VariantAccess<'de> for Variant<'_, 'de, NAMED> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, ReadError> {
-        self.content("struct variant")?.deserialize_struct("", fields, visitor)
+        self.content_reader("struct variant")?.deserialize_struct("", fields, visitor)
     }
 }
 

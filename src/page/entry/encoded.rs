@@ -11,18 +11,18 @@ use crate::{
 
 /// A reader of MessagePack that stops at anything but the shortest encoding.
 #[derive(Clone, Copy)]
-pub(crate) struct Cursor<'b>(pub(crate) &'b [u8]);
+pub(crate) struct StrictCursor<'b>(pub(crate) &'b [u8]);
 
-impl<'b> Cursor<'b> {
+impl<'b> StrictCursor<'b> {
     #[inline]
-    fn take(&mut self, count: usize) -> Option<&'b [u8]> {
+    fn take_bytes(&mut self, count: usize) -> Option<&'b [u8]> {
         let (taken, rest) = self.0.split_at_checked(count)?;
         self.0 = rest;
         Some(taken)
     }
 
     #[inline]
-    fn octet(&mut self) -> Option<u8> {
+    fn read_byte(&mut self) -> Option<u8> {
         let (first, rest) = self.0.split_first()?;
         self.0 = rest;
         Some(*first)
@@ -30,53 +30,53 @@ impl<'b> Cursor<'b> {
 
     /// A number of `width` octets, which must be at least `least`.
     #[inline]
-    fn wide(&mut self, width: usize, least: usize) -> Option<usize> {
-        let number = self.take(width)?.iter().fold(0, |n, octet| n << 8 | usize::from(*octet));
+    fn read_fixed_width(&mut self, width: usize, least: usize) -> Option<usize> {
+        let number = self.take_bytes(width)?.iter().fold(0, |n, octet| n << 8 | usize::from(*octet));
         (number >= least).then_some(number)
     }
 
     /// A number below 2^32.
     #[inline]
-    pub(crate) fn number(&mut self) -> Option<usize> {
-        match self.octet()? {
+    pub(crate) fn read_number(&mut self) -> Option<usize> {
+        match self.read_byte()? {
             small @ 0..=0x7f => Some(small.into()),
-            0xcc => self.wide(1, 0x80),
-            0xcd => self.wide(2, 0x100),
-            0xce => self.wide(4, 0x1_0000),
+            0xcc => self.read_fixed_width(1, 0x80),
+            0xcd => self.read_fixed_width(2, 0x100),
+            0xce => self.read_fixed_width(4, 0x1_0000),
             _ => None,
         }
     }
 
     /// The number of elements that follow.
     #[inline]
-    pub(crate) fn list(&mut self) -> Option<usize> {
-        match self.octet()? {
+    pub(crate) fn read_list_len(&mut self) -> Option<usize> {
+        match self.read_byte()? {
             head @ 0x90..=0x9f => Some(usize::from(head & 15)),
-            0xdc => self.wide(2, 0x10),
-            0xdd => self.wide(4, 0x1_0000),
+            0xdc => self.read_fixed_width(2, 0x10),
+            0xdd => self.read_fixed_width(4, 0x1_0000),
             _ => None,
         }
     }
 
     #[inline]
-    pub(crate) fn octets(&mut self) -> Option<&'b [u8]> {
-        let length = match self.octet()? {
-            0xc4 => self.wide(1, 0),
-            0xc5 => self.wide(2, 0x100),
-            0xc6 => self.wide(4, 0x1_0000),
+    pub(crate) fn read_bytes(&mut self) -> Option<&'b [u8]> {
+        let length = match self.read_byte()? {
+            0xc4 => self.read_fixed_width(1, 0),
+            0xc5 => self.read_fixed_width(2, 0x100),
+            0xc6 => self.read_fixed_width(4, 0x1_0000),
             _ => None,
         };
-        self.take(length?)
+        self.take_bytes(length?)
     }
 
     #[inline]
-    pub(crate) fn id(&mut self) -> Option<&'b [u8; 32]> {
-        self.octets()?.try_into().ok()
+    pub(crate) fn read_id(&mut self) -> Option<&'b [u8; 32]> {
+        self.read_bytes()?.try_into().ok()
     }
 }
 
 /// Writes the number of elements that follow.
-pub(crate) fn write_list(count: usize, out: &mut Vec<u8>) {
+pub(crate) fn write_list_len(count: usize, out: &mut Vec<u8>) {
     match count {
         0..=15 => out.push(0x90 | count as u8),
         16..=0xffff => out.extend([&[0xdc], &(count as u16).to_be_bytes()[..]].concat()),
@@ -111,11 +111,11 @@ fn write_number(number: u32, out: &mut Vec<u8>) {
 }
 
 /// Begins an initial entry, whose record sets follow from [`write_set`].
-pub(crate) fn write_initial_head(owner: &[u8], sets: usize, out: &mut Vec<u8>) {
-    write_list(3, out);
+pub(crate) fn write_initial_entry_header(owner: &[u8], sets: usize, out: &mut Vec<u8>) {
+    write_list_len(3, out);
     write_octets(owner, out);
     write_octets(Id::ZERO.as_bytes(), out);
-    write_list(sets, out);
+    write_list_len(sets, out);
 }
 
 /// Writes a record set with the data of its records.
@@ -125,10 +125,10 @@ pub(crate) fn write_set<'d>(
     data: impl Iterator<Item = &'d [u8]> + Clone,
     out: &mut Vec<u8>,
 ) {
-    write_list(3, out);
+    write_list_len(3, out);
     write_number(rtype.0.into(), out);
     write_number(ttl, out);
-    write_list(data.clone().count(), out);
+    write_list_len(data.clone().count(), out);
     data.for_each(|data| write_octets(data, out));
 }
 
@@ -139,42 +139,42 @@ pub struct EntryRef<'e> {
     pub owner: &'e [u8],
     /// The operation that wrote it; zeroes for the origin version.
     version: &'e [u8; 32],
-    sets: Sets<'e>,
+    sets: RecordSetIter<'e>,
 }
 
 /// The record sets of an entry that are still to be read.
 #[derive(Clone, Copy)]
-pub struct Sets<'e> {
+pub struct RecordSetIter<'e> {
     left: usize,
-    rest: Cursor<'e>,
+    rest: StrictCursor<'e>,
 }
 
 /// One record set.
 #[derive(Clone, Copy)]
-pub struct SetRef<'e> {
+pub struct RecordSetRef<'e> {
     pub rtype: RecordType,
     /// Seconds.
     pub ttl: u32,
-    records: Data<'e>,
+    records: RdataIter<'e>,
 }
 
 /// The data of records that are still to be read.
 #[derive(Clone, Copy)]
-pub struct Data<'e> {
+pub struct RdataIter<'e> {
     left: usize,
-    rest: Cursor<'e>,
+    rest: StrictCursor<'e>,
 }
 
 impl<'e> EntryRef<'e> {
     /// Reads the head of an entry.
     #[inline]
     pub fn read(bytes: &'e [u8]) -> Option<EntryRef<'e>> {
-        let mut rest = Cursor(bytes);
-        (rest.list()? == 3).then_some(())?;
-        let owner = rest.octets()?;
-        let version = rest.id()?;
-        let left = rest.list()?;
-        Some(EntryRef { owner, version, sets: Sets { left, rest } })
+        let mut rest = StrictCursor(bytes);
+        (rest.read_list_len()? == 3).then_some(())?;
+        let owner = rest.read_bytes()?;
+        let version = rest.read_id()?;
+        let left = rest.read_list_len()?;
+        Some(EntryRef { owner, version, sets: RecordSetIter { left, rest } })
     }
 
     /// The operation that wrote it; [`Id::ZERO`] stands for the origin version.
@@ -188,7 +188,7 @@ impl<'e> EntryRef<'e> {
     }
 
     /// The record sets, up to one that cannot be read.
-    pub fn sets(&self) -> Sets<'e> {
+    pub fn sets(&self) -> RecordSetIter<'e> {
         self.sets
     }
 
@@ -198,7 +198,7 @@ impl<'e> EntryRef<'e> {
         let mut sets = entry.sets;
         let mut last = None;
         for set in sets.by_ref() {
-            if !set.is_plain() || last.replace(set.rtype) >= Some(set.rtype) {
+            if !set.is_trivially_valid() || last.replace(set.rtype) >= Some(set.rtype) {
                 return false;
             }
         }
@@ -223,9 +223,9 @@ fn is_plain_owner(mut owner: &[u8]) -> bool {
     owner.is_empty()
 }
 
-impl SetRef<'_> {
+impl RecordSetRef<'_> {
     /// Whether it is sorted, its data is valid, and no other rule concerns its type.
-    fn is_plain(&self) -> bool {
+    fn is_trivially_valid(&self) -> bool {
         let special = [
             RecordType::NS,
             RecordType::CNAME,
@@ -246,40 +246,40 @@ impl SetRef<'_> {
     }
 }
 
-impl<'e> SetRef<'e> {
+impl<'e> RecordSetRef<'e> {
     /// The data of each record in wire form.
-    pub fn data(&self) -> Data<'e> {
+    pub fn data(&self) -> RdataIter<'e> {
         self.records
     }
 }
 
-impl<'e> Iterator for Sets<'e> {
-    type Item = SetRef<'e>;
+impl<'e> Iterator for RecordSetIter<'e> {
+    type Item = RecordSetRef<'e>;
 
     #[inline]
-    fn next(&mut self) -> Option<SetRef<'e>> {
+    fn next(&mut self) -> Option<RecordSetRef<'e>> {
         let left = self.left.checked_sub(1)?;
         let mut rest = self.rest;
-        (rest.list()? == 3).then_some(())?;
-        let rtype = RecordType(rest.number()?.try_into().ok()?);
-        let ttl = rest.number()?.try_into().ok()?;
-        let records = Data { left: rest.list()?, rest };
+        (rest.read_list_len()? == 3).then_some(())?;
+        let rtype = RecordType(rest.read_number()?.try_into().ok()?);
+        let ttl = rest.read_number()?.try_into().ok()?;
+        let records = RdataIter { left: rest.read_list_len()?, rest };
         let mut all = records;
         all.by_ref().for_each(drop);
         (all.left == 0).then_some(())?;
         (self.left, self.rest) = (left, all.rest);
-        Some(SetRef { rtype, ttl, records })
+        Some(RecordSetRef { rtype, ttl, records })
     }
 }
 
-impl<'e> Iterator for Data<'e> {
+impl<'e> Iterator for RdataIter<'e> {
     type Item = &'e [u8];
 
     #[inline]
     fn next(&mut self) -> Option<&'e [u8]> {
         let left = self.left.checked_sub(1)?;
         let mut rest = self.rest;
-        let data = rest.octets()?;
+        let data = rest.read_bytes()?;
         (self.left, self.rest) = (left, rest);
         Some(data)
     }
@@ -340,13 +340,13 @@ mod tests {
         #[test]
         fn parts_are_written_as_the_codec_does(owner in owner(), sets in sets()) {
             let mut bytes = Vec::new();
-            write_initial_head(owner.wire(), sets.len(), &mut bytes);
+            write_initial_entry_header(owner.wire(), sets.len(), &mut bytes);
             for set in &sets {
                 write_set(set.rtype, set.ttl, set.rdata.iter().map(|data| &*data.0), &mut bytes);
             }
             let entry = Entry { owner, version: Id::ZERO, sets: RecordSets(sets) };
             prop_assert_eq!(&bytes, &entry.encode());
-            prop_assert_eq!(Entry::decode_admitted(&bytes), entry);
+            prop_assert_eq!(Entry::decode_validated(&bytes), entry);
         }
 
         #[test]

@@ -2,8 +2,8 @@
 
 use super::{
     Fault, octets,
-    text::word,
-    words::{ipv4, ipv6, number},
+    text::write_word,
+    words::{parse_ipv4, parse_ipv6, parse_u32},
 };
 
 /// Address families (IANA "Address Family Numbers").
@@ -14,7 +14,7 @@ const IPV6: u16 = 2;
 /// zero octets are left out (RFC 3123 section 4).
 pub(super) fn check(mut octets: &[u8]) -> Result<(), Fault> {
     while !octets.is_empty() {
-        let (item, rest) = split(octets).ok_or(Fault::AddressPrefix)?;
+        let (item, rest) = split_first_item(octets).ok_or(Fault::AddressPrefix)?;
         let (bits, len) = match item.family {
             IPV4 => (32, 4),
             IPV6 => (128, 16),
@@ -28,18 +28,18 @@ pub(super) fn check(mut octets: &[u8]) -> Result<(), Fault> {
     Ok(())
 }
 
-struct Item<'a> {
+struct AplItem<'a> {
     family: u16,
     prefix: u8,
     negated: bool,
     address: &'a [u8],
 }
 
-fn split(octets: &[u8]) -> Option<(Item<'_>, &[u8])> {
+fn split_first_item(octets: &[u8]) -> Option<(AplItem<'_>, &[u8])> {
     let (head, rest) = octets.split_first_chunk::<4>()?;
     let (address, rest) = rest.split_at_checked(usize::from(head[3] & 0x7f))?;
     let family = u16::from_be_bytes([head[0], head[1]]);
-    Some((Item { family, prefix: head[2], negated: head[3] & 0x80 != 0, address }, rest))
+    Some((AplItem { family, prefix: head[2], negated: head[3] & 0x80 != 0, address }, rest))
 }
 
 /// Appends one item.
@@ -52,11 +52,11 @@ pub(super) fn parse(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     let (family, item) = item.split_once(':').ok_or_else(wrong)?;
     let (address, prefix) = item.split_once('/').ok_or_else(wrong)?;
     let (address, bits) = match family {
-        "1" => (ipv4(address)?.octets().to_vec(), 32),
-        "2" => (ipv6(address)?.octets().to_vec(), 128),
+        "1" => (parse_ipv4(address)?.octets().to_vec(), 32),
+        "2" => (parse_ipv6(address)?.octets().to_vec(), 128),
         _ => return Err(wrong()),
     };
-    let prefix = number(prefix, bits)? as u8;
+    let prefix = parse_u32(prefix, bits)? as u8;
     let len = address.iter().rposition(|octet| *octet != 0).map_or(0, |last| last + 1);
     out.extend([0, family.as_bytes()[0] - b'0', prefix, negated | len as u8]);
     out.extend_from_slice(&address[..len]);
@@ -66,13 +66,13 @@ pub(super) fn parse(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
 /// Families other than IPv4 and IPv6 have no text.
 pub(super) fn write(mut octets: &[u8], out: &mut String) -> Option<()> {
     while !octets.is_empty() {
-        let (item, rest) = split(octets)?;
+        let (item, rest) = split_first_item(octets)?;
         let mut address = [0; 16];
         address.get_mut(..item.address.len())?.copy_from_slice(item.address);
-        word(out, if item.negated { "!" } else { "" });
+        write_word(out, if item.negated { "!" } else { "" });
         match item.family {
-            IPV4 => out.push_str(&format!("1:{}", octets::ipv4(&address[..4])?)),
-            IPV6 => out.push_str(&format!("2:{}", octets::ipv6(&address)?)),
+            IPV4 => out.push_str(&format!("1:{}", octets::read_ipv4(&address[..4])?)),
+            IPV6 => out.push_str(&format!("2:{}", octets::read_ipv6(&address)?)),
             _ => return None,
         }
         out.push_str(&format!("/{}", item.prefix));

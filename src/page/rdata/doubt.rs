@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::{Token, schema, schema::Kind};
+use super::{Token, schema, schema::RdataFieldKind};
 use crate::page::{icann, name::Name, record::RecordType};
 
 /// Says what the data of a record means where its text suggests something else. `origin` completes relative names.
@@ -10,10 +10,10 @@ pub fn doubt(rtype: RecordType, data: &[Token<'_>], origin: &Name) -> Option<Str
     match rtype {
         // Most records of a large file.
         RecordType::A | RecordType::AAAA => None,
-        RecordType::TXT | RecordType::SPF => joined(data),
+        RecordType::TXT | RecordType::SPF => warn_about_joined_strings(data),
         _ => {
-            let fields = schema::fields(rtype)?.iter().zip(data);
-            let names = fields.filter(|(field, _)| matches!(field.kind, Kind::Name));
+            let fields = schema::fields_for_type(rtype)?.iter().zip(data);
+            let names = fields.filter(|(field, _)| matches!(field.kind, RdataFieldKind::Name));
             names.filter_map(|(_, token)| of_target(str::from_utf8(token.raw).ok()?, origin)).next()
         }
     }
@@ -40,7 +40,7 @@ pub fn of_owner(text: &str, origin: &Name) -> Option<String> {
     let at = text.len().checked_sub(own.len())?;
     let is_below = at == 0 || text.as_bytes()[at - 1] == b'.';
     let is_its = is_below && text.as_bytes()[at..].eq_ignore_ascii_case(own.as_bytes());
-    is_its.then(|| relative(text, origin))
+    is_its.then(|| warn_about_relative_name(text, origin))
 }
 
 /// Says what the name of a server, or of an origin, means if its text suggests something else.
@@ -59,17 +59,17 @@ pub fn of_target(text: &str, origin: &Name) -> Option<String> {
     let is_public = text
         .rsplit_once('.')
         .is_some_and(|(_, last)| icann::is_delegated(last.to_ascii_lowercase().as_bytes()));
-    is_public.then(|| relative(text, origin)).or_else(|| of_owner(text, origin))
+    is_public.then(|| warn_about_relative_name(text, origin)).or_else(|| of_owner(text, origin))
 }
 
-fn relative(text: &str, origin: &Name) -> String {
+fn warn_about_relative_name(text: &str, origin: &Name) -> String {
     format!(
         "`{text}` has no final dot, so it means `{text}.{origin}`. For the absolute name write `{text}.`"
     )
 }
 
 /// Words that become strings of their own, although one text was meant: the strings are joined without blanks.
-fn joined(data: &[Token<'_>]) -> Option<String> {
+fn warn_about_joined_strings(data: &[Token<'_>]) -> Option<String> {
     let is_word = |token: &Token<'_>| {
         !token.quoted
             && token.raw.len() < WORD_BYTES_MAX
@@ -104,7 +104,7 @@ mod tests {
 
     fn check(page: &str, record: &str, expect: Option<&str>) {
         let (rtype, data) = record.split_once(' ').unwrap();
-        let tokens = token::one_line(data).unwrap();
+        let tokens = token::tokenize_line(data).unwrap();
         let said = doubt(rtype.parse().unwrap(), &tokens, &Name::parse(page).unwrap());
         assert_eq!(said.is_some(), expect.is_some(), "{record}: {said:?}");
         let said = said.unwrap_or_default();

@@ -2,13 +2,13 @@
 
 use super::{
     octets::name_len,
-    schema::{self, Kind},
-    wire::Reader,
+    schema::{self, RdataFieldKind},
+    wire::RdataReader,
 };
 use crate::page::record::RecordType;
 
 /// The type of gateway or relay that is a domain name (RFC 4025 section 2.3, RFC 8777 section 4.2.3).
-const NAME_TYPE: u8 = 3;
+const GATEWAY_TYPE_NAME: u8 = 3;
 
 /// A record's data with each name replaced by the result of `map`. Both are in wire form, and `None` keeps a name.
 ///
@@ -18,16 +18,16 @@ pub(crate) fn map_names(
     rdata: &[u8],
     map: &dyn Fn(&[u8]) -> Option<Vec<u8>>,
 ) -> Vec<u8> {
-    let mut reader = Reader::new(rdata);
+    let mut reader = RdataReader::new(rdata);
     let mut mapped = Vec::with_capacity(rdata.len());
 
-    for field in schema::fields(rtype).unwrap_or_default() {
-        let Ok(octets) = reader.take(&field.kind) else { return rdata.to_vec() };
+    for field in schema::fields_for_type(rtype).unwrap_or_default() {
+        let Ok(octets) = reader.read_field(&field.kind) else { return rdata.to_vec() };
         let (offset, count) = match (&field.kind, octets) {
-            (Kind::Name, _) => (0, 1),
-            (Kind::Names, _) => (0, usize::MAX),
-            (Kind::Gateway, [NAME_TYPE, _, ..]) => (2, 1),
-            (Kind::Relay, [kind, ..]) if kind & 0x7f == NAME_TYPE => (1, 1),
+            (RdataFieldKind::Name, _) => (0, 1),
+            (RdataFieldKind::Names, _) => (0, usize::MAX),
+            (RdataFieldKind::Gateway, [GATEWAY_TYPE_NAME, _, ..]) => (2, 1),
+            (RdataFieldKind::Relay, [kind, ..]) if kind & 0x7f == GATEWAY_TYPE_NAME => (1, 1),
             _ => (0, 0),
         };
 
@@ -42,6 +42,6 @@ pub(crate) fn map_names(
         mapped.extend_from_slice(rest);
     }
 
-    mapped.extend_from_slice(&rdata[rdata.len() - reader.rest()..]);
+    mapped.extend_from_slice(&rdata[rdata.len() - reader.remaining_len()..]);
     mapped
 }

@@ -8,20 +8,20 @@ use crate::{
 };
 
 /// Big-endian octets, at most four.
-pub(super) fn number(octets: &[u8]) -> u32 {
+pub(super) fn read_big_endian(octets: &[u8]) -> u32 {
     octets.iter().fold(0, |n, octet| n << 8 | u32::from(*octet))
 }
 
-pub(super) fn ipv4(octets: &[u8]) -> Option<Ipv4Addr> {
+pub(super) fn read_ipv4(octets: &[u8]) -> Option<Ipv4Addr> {
     Some(<[u8; 4]>::try_from(octets).ok()?.into())
 }
 
-pub(super) fn ipv6(octets: &[u8]) -> Option<Ipv6Addr> {
+pub(super) fn read_ipv6(octets: &[u8]) -> Option<Ipv6Addr> {
     Some(<[u8; 16]>::try_from(octets).ok()?.into())
 }
 
 /// The character-strings in octets that were checked to consist of them.
-pub(super) fn strings(mut octets: &[u8]) -> impl Iterator<Item = &[u8]> {
+pub(super) fn iter_character_strings(mut octets: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let (&len, rest) = octets.split_first()?;
         let (text, rest) = rest.split_at_checked(usize::from(len))?;

@@ -4,9 +4,9 @@ use data_encoding::{BASE32HEX_NOPAD, BASE64, HEXLOWER_PERMISSIVE};
 
 use super::{
     Fault, RdataRefusal, apl, loc, params,
-    schema::Kind,
+    schema::RdataFieldKind,
     timestamp, track,
-    words::{Words, ipv4, ipv6, lossy, number, string, strings, text},
+    words::{TokenCursor, parse_ipv4, parse_ipv6, to_lossy_string, parse_u32, push_character_string, push_character_strings, push_token_bytes},
 };
 use crate::{
     limits::{NAME_BYTES_MAX, RDATA_BYTES_MAX},
@@ -16,91 +16,91 @@ use crate::{
     },
 };
 
-impl Words<'_> {
+impl TokenCursor<'_> {
     /// Reads one field and appends its wire form; relative names end in `origin`.
-    pub(crate) fn field(&mut self, kind: &Kind, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
+    pub(crate) fn parse_field(&mut self, kind: &RdataFieldKind, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
         match kind {
-            Kind::U8 => out.push(number(self.plain()?, 0xff)? as u8),
-            Kind::U16 => out.extend((number(self.plain()?, 0xffff)? as u16).to_be_bytes()),
-            Kind::U32 => out.extend(number(self.plain()?, u32::MAX)?.to_be_bytes()),
-            Kind::Span => out.extend(span(self.plain()?)?.to_be_bytes()),
-            Kind::Time => out.extend(timestamp::parse(self.plain()?)?.to_be_bytes()),
-            Kind::Word(width, words) => self.mnemonic(*width, words, out)?,
-            Kind::Type => out.extend(self.plain()?.parse::<RecordType>()?.0.to_be_bytes()),
-            Kind::Ipv4 => out.extend(ipv4(self.plain()?)?.octets()),
-            Kind::Ipv6 => out.extend(ipv6(self.plain()?)?.octets()),
-            Kind::Eui(len) => eui(self.plain()?, *len, out)?,
-            Kind::Fixed(len) => fixed(self.plain()?, *len, out)?,
-            Kind::Name => self.name(origin, out)?,
-            Kind::Names => {
+            RdataFieldKind::U8 => out.push(parse_u32(self.next_plain_text()?, 0xff)? as u8),
+            RdataFieldKind::U16 => out.extend((parse_u32(self.next_plain_text()?, 0xffff)? as u16).to_be_bytes()),
+            RdataFieldKind::U32 => out.extend(parse_u32(self.next_plain_text()?, u32::MAX)?.to_be_bytes()),
+            RdataFieldKind::Span => out.extend(parse_time_span(self.next_plain_text()?)?.to_be_bytes()),
+            RdataFieldKind::Time => out.extend(timestamp::parse(self.next_plain_text()?)?.to_be_bytes()),
+            RdataFieldKind::Word(width, words) => self.parse_mnemonic(*width, words, out)?,
+            RdataFieldKind::Type => out.extend(self.next_plain_text()?.parse::<RecordType>()?.0.to_be_bytes()),
+            RdataFieldKind::Ipv4 => out.extend(parse_ipv4(self.next_plain_text()?)?.octets()),
+            RdataFieldKind::Ipv6 => out.extend(parse_ipv6(self.next_plain_text()?)?.octets()),
+            RdataFieldKind::Eui(len) => parse_eui(self.next_plain_text()?, *len, out)?,
+            RdataFieldKind::Fixed(len) => parse_fixed_hex(self.next_plain_text()?, *len, out)?,
+            RdataFieldKind::Name => self.parse_name(origin, out)?,
+            RdataFieldKind::Names => {
                 while self.peek().is_some() {
-                    self.name(origin, out)?;
+                    self.parse_name(origin, out)?;
                 }
             }
-            Kind::Text | Kind::DidKey | Kind::Substitution => string(self.take()?, out)?,
-            Kind::Texts(..) | Kind::Utf8Texts(..) => {
+            RdataFieldKind::Text | RdataFieldKind::DidKey | RdataFieldKind::Substitution => push_character_string(self.next_token()?, out)?,
+            RdataFieldKind::Texts(..) | RdataFieldKind::Utf8Texts(..) => {
                 while self.peek().is_some() {
-                    string(self.take()?, out)?;
+                    push_character_string(self.next_token()?, out)?;
                 }
             }
-            Kind::Prose => {
+            RdataFieldKind::Prose => {
                 while self.peek().is_some() {
-                    strings(self.take()?, out)?;
+                    push_character_strings(self.next_token()?, out)?;
                 }
             }
-            Kind::LongText => text(self.take()?, out)?,
-            Kind::Tag => string(self.take()?, out)?,
-            Kind::Hex | Kind::Digest(..) => self.hex(out)?,
-            Kind::Opaque | Kind::Relay => return Err(Fault::NoText),
-            Kind::Base64(least) => self.base64(*least, out)?,
-            Kind::Salt => salt(self.plain()?, out)?,
-            Kind::Base32 => base32(self.plain()?, out)?,
-            Kind::Types => self.types(out)?,
-            Kind::Location => loc::parse(self, out)?,
-            Kind::Prefixes => {
+            RdataFieldKind::LongText => push_token_bytes(self.next_token()?, out)?,
+            RdataFieldKind::Tag => push_character_string(self.next_token()?, out)?,
+            RdataFieldKind::Hex | RdataFieldKind::Digest(..) => self.parse_rest_as_hex(out)?,
+            RdataFieldKind::Opaque | RdataFieldKind::Relay => return Err(Fault::NoText),
+            RdataFieldKind::Base64(least) => self.parse_base64(*least, out)?,
+            RdataFieldKind::Salt => parse_salt(self.next_plain_text()?, out)?,
+            RdataFieldKind::Base32 => parse_base32(self.next_plain_text()?, out)?,
+            RdataFieldKind::Types => self.parse_type_bitmap(out)?,
+            RdataFieldKind::Location => loc::parse(self, out)?,
+            RdataFieldKind::Prefixes => {
                 while self.peek().is_some() {
-                    apl::parse(self.plain()?, out)?;
+                    apl::parse(self.next_plain_text()?, out)?;
                 }
             }
-            Kind::Params => params::parse(self, out)?,
-            Kind::Gateway => self.gateway(origin, out)?,
-            Kind::Hip => self.host_identity(out)?,
-            Kind::Track => track::parse(self, out)?,
+            RdataFieldKind::Params => params::parse(self, out)?,
+            RdataFieldKind::Gateway => self.parse_ipseckey_gateway(origin, out)?,
+            RdataFieldKind::Hip => self.parse_host_identity(out)?,
+            RdataFieldKind::Track => track::parse(self, out)?,
         }
         Ok(())
     }
 
-    fn name(&mut self, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
-        Ok(name(self.take()?.raw, origin, out)?)
+    fn parse_name(&mut self, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
+        Ok(parse_domain_name(self.next_token()?.raw, origin, out)?)
     }
 
-    fn mnemonic(
+    fn parse_mnemonic(
         &mut self,
         width: usize,
         words: &[(&str, u16)],
         out: &mut Vec<u8>,
     ) -> Result<(), Fault> {
-        let text = self.plain()?;
+        let text = self.next_plain_text()?;
         let known = words.iter().find(|(word, _)| word.eq_ignore_ascii_case(text));
         let max = if width == 1 { 0xff } else { 0xffff };
-        let value = known.map_or_else(|| number(text, max), |(_, value)| Ok(u32::from(*value)))?;
+        let value = known.map_or_else(|| parse_u32(text, max), |(_, value)| Ok(u32::from(*value)))?;
         out.extend_from_slice(&value.to_be_bytes()[4 - width..]);
         Ok(())
     }
 
     /// All remaining tokens, joined, as base64.
-    fn base64(&mut self, least: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
+    fn parse_base64(&mut self, least: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
         if least == 0 && self.peek().is_none() {
             return Ok(());
         }
-        out.extend(BASE64.decode(&self.joined()?).map_err(|_| Fault::NotBase64)?);
+        out.extend(BASE64.decode(&self.join_remaining()?).map_err(|_| Fault::NotBase64)?);
         Ok(())
     }
 
-    fn types(&mut self, out: &mut Vec<u8>) -> Result<(), Fault> {
+    fn parse_type_bitmap(&mut self, out: &mut Vec<u8>) -> Result<(), Fault> {
         let mut numbers = Vec::new();
         while self.peek().is_some() {
-            numbers.push(self.plain()?.parse::<RecordType>()?.0);
+            numbers.push(self.next_plain_text()?.parse::<RecordType>()?.0);
         }
         numbers.sort_unstable();
         for block in numbers.chunk_by(|a, b| a >> 8 == b >> 8) {
@@ -114,26 +114,26 @@ impl Words<'_> {
         Ok(())
     }
 
-    fn gateway(&mut self, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
-        let kind = number(self.plain()?, 0xff)? as u8;
-        out.extend([kind, number(self.plain()?, 0xff)? as u8]);
+    fn parse_ipseckey_gateway(&mut self, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
+        let kind = parse_u32(self.next_plain_text()?, 0xff)? as u8;
+        out.extend([kind, parse_u32(self.next_plain_text()?, 0xff)? as u8]);
         match kind {
-            0 if self.plain()? == "." => {}
-            1 => out.extend(ipv4(self.plain()?)?.octets()),
-            2 => out.extend(ipv6(self.plain()?)?.octets()),
-            3 => self.name(origin, out)?,
+            0 if self.next_plain_text()? == "." => {}
+            1 => out.extend(parse_ipv4(self.next_plain_text()?)?.octets()),
+            2 => out.extend(parse_ipv6(self.next_plain_text()?)?.octets()),
+            3 => self.parse_name(origin, out)?,
             _ => return Err(Fault::Gateway(kind)),
         }
-        self.base64(0, out)
+        self.parse_base64(0, out)
     }
 
-    fn host_identity(&mut self, out: &mut Vec<u8>) -> Result<(), Fault> {
-        let algorithm = number(self.plain()?, 0xff)? as u8;
-        let tag_text = self.plain()?;
+    fn parse_host_identity(&mut self, out: &mut Vec<u8>) -> Result<(), Fault> {
+        let algorithm = parse_u32(self.next_plain_text()?, 0xff)? as u8;
+        let tag_text = self.next_plain_text()?;
         let tag = HEXLOWER_PERMISSIVE
             .decode(tag_text.as_bytes())
             .map_err(|_| Fault::NotHex(tag_text.to_owned()))?;
-        let key = BASE64.decode(self.plain()?.as_bytes()).map_err(|_| Fault::NotBase64)?;
+        let key = BASE64.decode(self.next_plain_text()?.as_bytes()).map_err(|_| Fault::NotBase64)?;
         out.push(u8::try_from(tag.len()).map_err(|_| Fault::InnerLength)?);
         out.push(algorithm);
         out.extend(u16::try_from(key.len()).map_err(|_| Fault::InnerLength)?.to_be_bytes());
@@ -144,19 +144,19 @@ impl Words<'_> {
 }
 
 /// `\# length hex…` (RFC 3597 section 5).
-pub(super) fn generic(words: &mut Words<'_>, out: &mut Vec<u8>) -> Result<(), RdataRefusal> {
+pub(super) fn parse_generic_rdata(words: &mut TokenCursor<'_>, out: &mut Vec<u8>) -> Result<(), RdataRefusal> {
     let wrong = |_| RdataRefusal::Generic;
-    words.take().map_err(wrong)?;
-    let len = number(words.plain().map_err(wrong)?, RDATA_BYTES_MAX as u32).map_err(wrong)?;
+    words.next_token().map_err(wrong)?;
+    let len = parse_u32(words.next_plain_text().map_err(wrong)?, RDATA_BYTES_MAX as u32).map_err(wrong)?;
     let start = out.len();
     if words.peek().is_some() {
-        words.hex(out).map_err(wrong)?;
+        words.parse_rest_as_hex(out).map_err(wrong)?;
     }
     if out.len() - start == len as usize { Ok(()) } else { Err(RdataRefusal::Generic) }
 }
 
 /// Appends a name in presentation form; see [`super::push_name`].
-pub(super) fn name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), NameRefusal> {
+pub(super) fn parse_domain_name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), NameRefusal> {
     match raw {
         b"@" => {
             out.extend_from_slice(origin.wire());
@@ -169,7 +169,7 @@ pub(super) fn name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), N
         _ => {}
     }
     let start = out.len();
-    let absolute = labels(raw, out)?;
+    let absolute = parse_labels(raw, out)?;
     if absolute {
         out.push(0);
     } else {
@@ -179,7 +179,7 @@ pub(super) fn name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), N
 }
 
 /// Appends labels; returns whether the text ended in a dot.
-fn labels(raw: &[u8], out: &mut Vec<u8>) -> Result<bool, NameRefusal> {
+fn parse_labels(raw: &[u8], out: &mut Vec<u8>) -> Result<bool, NameRefusal> {
     let mut rest = raw.iter();
     let mut open = out.len();
     out.push(0);
@@ -194,7 +194,7 @@ fn labels(raw: &[u8], out: &mut Vec<u8>) -> Result<bool, NameRefusal> {
                 out.push(0);
             }
             b'\\' => out.push(unescape(&mut rest.by_ref().copied())?),
-            0x80.. => return Err(not_ascii(raw)),
+            0x80.. => return Err(non_ascii_label_error(raw)),
             _ => out.push(byte),
         }
     }
@@ -202,20 +202,20 @@ fn labels(raw: &[u8], out: &mut Vec<u8>) -> Result<bool, NameRefusal> {
 }
 
 /// The refusal of a label in another script, with the A-label to write instead.
-fn not_ascii(raw: &[u8]) -> NameRefusal {
-    let text = lossy(raw);
+fn non_ascii_label_error(raw: &[u8]) -> NameRefusal {
+    let text = to_lossy_string(raw);
     let a_label = idna::domain_to_ascii(&text).unwrap_or_else(|_| "none exists".to_owned());
     NameRefusal::NotAscii(text, a_label)
 }
 
 /// Seconds, or weeks, days, hours, minutes and seconds as `1w2d3h4m5s` (as BIND does).
-pub(super) fn span(text: &str) -> Result<u32, Fault> {
+pub(super) fn parse_time_span(text: &str) -> Result<u32, Fault> {
     let wrong = || Fault::Number { text: text.to_owned(), max: u64::from(u32::MAX) };
-    seconds(text.as_bytes()).ok_or_else(wrong)
+    time_span_to_seconds(text.as_bytes()).ok_or_else(wrong)
 }
 
-/// See [`span`].
-pub(super) fn seconds(text: &[u8]) -> Option<u32> {
+/// See [`parse_time_span`].
+pub(super) fn time_span_to_seconds(text: &[u8]) -> Option<u32> {
     let mut total = 0u64;
     let mut open: Option<u64> = None;
     for byte in text {
@@ -242,7 +242,7 @@ pub(super) fn seconds(text: &[u8]) -> Option<u32> {
     u32::try_from(total + open.unwrap_or(0)).ok()
 }
 
-fn eui(text: &str, len: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn parse_eui(text: &str, len: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
     let wrong = || Fault::NotEui(text.to_owned(), len);
     let start = out.len();
     for pair in text.split('-') {
@@ -255,7 +255,7 @@ fn eui(text: &str, len: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
     if out.len() - start == len { Ok(()) } else { Err(wrong()) }
 }
 
-pub(super) fn fixed(text: &str, len: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn parse_fixed_hex(text: &str, len: usize, out: &mut Vec<u8>) -> Result<(), Fault> {
     let wrong = || Fault::NotHexOf(text.to_owned(), len);
     let octets = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).map_err(|_| wrong())?;
     if octets.len() != len {
@@ -265,7 +265,7 @@ pub(super) fn fixed(text: &str, len: usize, out: &mut Vec<u8>) -> Result<(), Fau
     Ok(())
 }
 
-fn salt(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn parse_salt(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     let salt = match text {
         "-" => Vec::new(),
         _ => HEXLOWER_PERMISSIVE
@@ -277,7 +277,7 @@ fn salt(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     Ok(())
 }
 
-fn base32(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn parse_base32(text: &str, out: &mut Vec<u8>) -> Result<(), Fault> {
     let octets = BASE32HEX_NOPAD
         .decode(text.to_ascii_uppercase().as_bytes())
         .map_err(|_| Fault::NotBase32(text.to_owned()))?;

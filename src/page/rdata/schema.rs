@@ -3,14 +3,14 @@
 use crate::{limits::PAGE_BEACONS_MAX, page::record::RecordType};
 
 /// One field of a record's data.
-pub(super) struct Field {
+pub(super) struct RdataFieldSpec {
     /// Its name in messages; a refusal begins with it.
     pub name: &'static str,
-    pub kind: Kind,
+    pub kind: RdataFieldKind,
 }
 
 /// The form of a field. Kinds "to the end" take all remaining octets and all remaining text.
-pub(super) enum Kind {
+pub(super) enum RdataFieldKind {
     U8,
     U16,
     U32,
@@ -38,7 +38,7 @@ pub(super) enum Kind {
     /// Character-strings to the end, at least one. A longer string is written as several, because readers join them
     /// (RFC 7208 section 3.3).
     Prose,
-    /// As [`Kind::Texts`], each UTF-8.
+    /// As [`RdataFieldKind::Texts`], each UTF-8.
     Utf8Texts(usize, usize),
     /// A character-string that is a did:key.
     DidKey,
@@ -76,21 +76,21 @@ pub(super) enum Kind {
     Track,
 }
 
-const fn field(name: &'static str, kind: Kind) -> Field {
-    Field { name, kind }
+const fn field(name: &'static str, kind: RdataFieldKind) -> RdataFieldSpec {
+    RdataFieldSpec { name, kind }
 }
 
 /// Lists one type's fields as a static slice.
 macro_rules! fields {
     ($($name:literal: $kind:expr),* $(,)?) => {{
-        const FIELDS: &[Field] = &[$(field($name, $kind)),*];
+        const FIELDS: &[RdataFieldSpec] = &[$(field($name, $kind)),*];
         Some(FIELDS)
     }};
 }
 
 /// The fields of a type's data; `None` when any octets are allowed.
-pub(super) fn fields(rtype: RecordType) -> Option<&'static [Field]> {
-    use Kind::*;
+pub(super) fn fields_for_type(rtype: RecordType) -> Option<&'static [RdataFieldSpec]> {
+    use RdataFieldKind::*;
     match rtype {
         RecordType::A => fields!["the address": Ipv4],
         RecordType::AAAA => fields!["the address": Ipv6],
@@ -115,27 +115,27 @@ pub(super) fn fields(rtype: RecordType) -> Option<&'static [Field]> {
             "the expression": Substitution, "the replacement": Name,
         ],
         RecordType::CERT => fields![
-            "the type": Word(2, CERTIFICATES), "the key tag": U16,
-            "the algorithm": Word(1, ALGORITHMS), "the certificate": Base64(1),
+            "the type": Word(2, CERTIFICATE_TYPES), "the key tag": U16,
+            "the algorithm": Word(1, DNSSEC_ALGORITHMS), "the certificate": Base64(1),
         ],
         RecordType::APL => fields!["the prefixes": Prefixes],
         RecordType::DS | RecordType::CDS => fields![
-            "the key tag": U16, "the algorithm": Word(1, ALGORITHMS), "the digest type": U8,
-            "the digest": Digest(1, DS_DIGESTS),
+            "the key tag": U16, "the algorithm": Word(1, DNSSEC_ALGORITHMS), "the digest type": U8,
+            "the digest": Digest(1, DS_DIGEST_LENGTHS),
         ],
         RecordType::SSHFP => fields![
             "the algorithm": U8, "the fingerprint type": U8,
-            "the fingerprint": Digest(1, SSH_DIGESTS),
+            "the fingerprint": Digest(1, SSHFP_DIGEST_LENGTHS),
         ],
         RecordType::IPSECKEY => fields!["the precedence": U8, "the gateway": Gateway],
         RecordType::RRSIG | RecordType::SIG => fields![
-            "the type covered": Type, "the algorithm": Word(1, ALGORITHMS), "the labels": U8,
+            "the type covered": Type, "the algorithm": Word(1, DNSSEC_ALGORITHMS), "the labels": U8,
             "the original TTL": Span, "the expiration": Time, "the inception": Time,
             "the key tag": U16, "the signer": Name, "the signature": Base64(1),
         ],
         RecordType::NSEC => fields!["the next name": Name, "the types": Types],
         RecordType::DNSKEY | RecordType::CDNSKEY | RecordType::KEY => fields![
-            "the flags": U16, "the protocol": U8, "the algorithm": Word(1, ALGORITHMS),
+            "the flags": U16, "the protocol": U8, "the algorithm": Word(1, DNSSEC_ALGORITHMS),
             "the key": Base64(1),
         ],
         RecordType::DHCID => fields!["the digest": Base64(1)],
@@ -154,7 +154,7 @@ pub(super) fn fields(rtype: RecordType) -> Option<&'static [Field]> {
         RecordType::CSYNC => fields!["the serial": U32, "the flags": U16, "the types": Types],
         RecordType::ZONEMD => fields![
             "the serial": U32, "the scheme": U8, "the hash algorithm": U8,
-            "the digest": Digest(12, ZONE_DIGESTS),
+            "the digest": Digest(12, ZONEMD_DIGEST_LENGTHS),
         ],
         RecordType::SVCB | RecordType::HTTPS => fields![
             "the priority": U16, "the target": Name, "the parameters": Params,
@@ -175,14 +175,14 @@ pub(super) fn fields(rtype: RecordType) -> Option<&'static [Field]> {
         RecordType::AGENT => fields![
             "the identity": DidKey, "the beacon and the capabilities": Texts(2, usize::MAX),
         ],
-        _ => rare(rtype.0),
+        _ => fields_for_rare_type(rtype.0),
     }
 }
 
 /// Types without a mnemonic here that other software parses: it would refuse a whole zone file for
 /// malformed octets in one of them (IANA "Resource Record (RR) TYPEs").
-fn rare(number: u16) -> Option<&'static [Field]> {
-    use Kind::*;
+fn fields_for_rare_type(number: u16) -> Option<&'static [RdataFieldSpec]> {
+    use RdataFieldKind::*;
     match number {
         // MD, MF, MB, MG, MR, NSAP-PTR
         3 | 4 | 7 | 8 | 9 | 23 => fields!["the name": Name],
@@ -228,14 +228,14 @@ fn rare(number: u16) -> Option<&'static [Field]> {
         // TA, DLV
         32768 | 32769 => fields![
             "the key tag": U16, "the algorithm": U8, "the digest type": U8,
-            "the digest": Digest(1, DS_DIGESTS),
+            "the digest": Digest(1, DS_DIGEST_LENGTHS),
         ],
         _ => None,
     }
 }
 
 /// DNSSEC algorithm mnemonics (IANA "DNS Security Algorithm Numbers").
-const ALGORITHMS: &[(&str, u16)] = &[
+const DNSSEC_ALGORITHMS: &[(&str, u16)] = &[
     ("RSAMD5", 1),
     ("DH", 2),
     ("DSA", 3),
@@ -255,7 +255,7 @@ const ALGORITHMS: &[(&str, u16)] = &[
 ];
 
 /// Certificate types (RFC 4398 section 2.1).
-const CERTIFICATES: &[(&str, u16)] = &[
+const CERTIFICATE_TYPES: &[(&str, u16)] = &[
     ("PKIX", 1),
     ("SPKI", 2),
     ("PGP", 3),
@@ -269,8 +269,8 @@ const CERTIFICATES: &[(&str, u16)] = &[
 ];
 
 /// Octets of SHA-1, SHA-256, GOST and SHA-384 (IANA "DS RR Type Digest Algorithms").
-const DS_DIGESTS: &[(u8, usize)] = &[(1, 20), (2, 32), (3, 32), (4, 48)];
+const DS_DIGEST_LENGTHS: &[(u8, usize)] = &[(1, 20), (2, 32), (3, 32), (4, 48)];
 /// Octets of SHA-1 and SHA-256 (RFC 4255 section 3.1.2, RFC 6594).
-const SSH_DIGESTS: &[(u8, usize)] = &[(1, 20), (2, 32)];
+const SSHFP_DIGEST_LENGTHS: &[(u8, usize)] = &[(1, 20), (2, 32)];
 /// Octets of SHA-384 and SHA-512 (RFC 8976 section 2.2.3).
-const ZONE_DIGESTS: &[(u8, usize)] = &[(1, 48), (2, 64)];
+const ZONEMD_DIGEST_LENGTHS: &[(u8, usize)] = &[(1, 48), (2, 64)];

@@ -15,7 +15,7 @@ pub(crate) struct TagsRecord<'t> {
 
 impl<'t> TagsRecord<'t> {
     /// Reads the data of a TAGS record. `None` if it is malformed.
-    pub(crate) fn read(rdata: &'t [u8]) -> Option<TagsRecord<'t>> {
+    pub(crate) fn from_rdata(rdata: &'t [u8]) -> Option<TagsRecord<'t>> {
         let mut strings = read_strings(rdata)?.into_iter();
         let subject = strings.next()?;
         let tags = strings.map(|text| text.split_once('=')).collect::<Option<_>>()?;
@@ -47,7 +47,7 @@ mod tests {
         let tags = [("artist", "Björk"), ("artist", "a=b \"c\""), ("later", "")];
         let record = TagsRecord { subject: "", tags: tags.into() };
         let data = record.to_rdata();
-        assert_eq!(TagsRecord::read(&data), Some(record));
+        assert_eq!(TagsRecord::from_rdata(&data), Some(record));
         let mut text = String::new();
         rdata::write_text(RecordType::TAGS, &data, Style::Mnemonic, &mut text);
         assert_eq!(rdata::parse_text(RecordType::TAGS, &text, &Name::root()), Ok(data), "{text}");
@@ -58,7 +58,7 @@ mod tests {
     fn malformed_tags_data_is_valid_and_ignored() {
         for data in [&b""[..], b"\x09x", b"\x00\x05genre", b"\x00\x03a=\xff"] {
             assert_eq!(rdata::check(RecordType::TAGS, data), Ok(()));
-            assert_eq!(TagsRecord::read(data), None);
+            assert_eq!(TagsRecord::from_rdata(data), None);
         }
     }
 }

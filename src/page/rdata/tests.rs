@@ -585,7 +585,7 @@ fn numbers_and_words_fit_the_width_of_their_field() {
     same("CERT", "300 1 8 AQID");
     refused("CERT", "65536 1 8 AQID", "the type: `65536` is not a number from 0 to 65535");
     refused("CERT", "1 1 256 AQID", "the algorithm: `256` is not a number from 0 to 255");
-    let tokens = token::one_line("10 mail x y").unwrap();
+    let tokens = token::tokenize_line("10 mail x y").unwrap();
     let fault = parse_into(RecordType::MX, &tokens, &origin(), &mut Vec::new());
     assert_eq!(fault, Err((2, RdataRefusal::TrailingText("x".to_owned()))));
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{fault::Fault, words::number};
+use super::{fault::Fault, words::parse_u32};
 use crate::time;
 
 /// `YYYYMMDDHHmmSS` in UTC or plain seconds (RFC 4034 section 3.2).
@@ -10,7 +10,7 @@ pub(super) fn parse(text: &str) -> Result<u32, Fault> {
     let wrong = || Fault::NotATime(text.to_owned());
     let digits = text.bytes().all(|byte| byte.is_ascii_digit());
     if text.len() != 14 || !digits {
-        return number(text, u32::MAX).map_err(|_| wrong());
+        return parse_u32(text, u32::MAX).map_err(|_| wrong());
     }
     // 14 digits fit, and so does every part of them.
     let part = |from: usize, to: usize| text[from..to].parse::<u64>().unwrap_or(u64::MAX);
@@ -22,9 +22,9 @@ pub(super) fn parse(text: &str) -> Result<u32, Fault> {
 }
 
 /// Seconds since 1970 as `YYYYMMDDHHmmSS`.
-pub(super) struct Timestamp(pub u32);
+pub(super) struct SignatureTime(pub u32);
 
-impl fmt::Display for Timestamp {
+impl fmt::Display for SignatureTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let digits = time::date(self.0.into()).replace(['-', 'T', ':', 'Z'], "");
         f.write_str(&digits)

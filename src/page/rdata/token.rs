@@ -90,8 +90,8 @@ impl<'a> Tokens<'a> {
                         self.open = None;
                     }
                 }
-                b'"' => return self.quoted(),
-                _ => return self.word(),
+                b'"' => return self.read_quoted(),
+                _ => return self.read_word(),
             }
         }
     }
@@ -101,9 +101,9 @@ impl<'a> Tokens<'a> {
         self.at += rest.iter().position(|byte| *byte == b'\n').unwrap_or(rest.len());
     }
 
-    fn quoted(&mut self) -> Step<'a> {
+    fn read_quoted(&mut self) -> Step<'a> {
         let at = self.at;
-        match self.closing_quote(at) {
+        match self.find_closing_quote(at) {
             Some(end) => {
                 self.at = end + 1;
                 Step::Token(Token { raw: &self.text[at + 1..end], quoted: true, at })
@@ -113,18 +113,18 @@ impl<'a> Tokens<'a> {
     }
 
     /// A word; a quoted part (`alpn="h2"`) may contain blanks.
-    fn word(&mut self) -> Step<'a> {
+    fn read_word(&mut self) -> Step<'a> {
         let start = self.at;
         let mut at = start;
         while let Some(&byte) = self.text.get(at) {
-            if ORDINARY[usize::from(byte)] {
+            if ORDINARY_WORD_BYTES[usize::from(byte)] {
                 at += 1;
                 continue;
             }
             match byte {
                 b'\\' if !matches!(self.text.get(at + 1), None | Some(b'\n' | b'\r')) => at += 2,
                 b'\\' => at += 1,
-                b'"' => match self.closing_quote(at) {
+                b'"' => match self.find_closing_quote(at) {
                     Some(end) => at = end + 1,
                     None => return Step::OpenQuote(at),
                 },
@@ -136,7 +136,7 @@ impl<'a> Tokens<'a> {
     }
 
     /// Offset of the quote that closes the one at `open`, on the same line.
-    fn closing_quote(&self, open: usize) -> Option<usize> {
+    fn find_closing_quote(&self, open: usize) -> Option<usize> {
         let mut at = open + 1;
         loop {
             match self.text.get(at)? {
@@ -150,7 +150,7 @@ impl<'a> Tokens<'a> {
 }
 
 /// Bytes that neither end a word nor have a meaning inside it.
-const ORDINARY: [bool; 256] = {
+const ORDINARY_WORD_BYTES: [bool; 256] = {
     let mut ordinary = [true; 256];
     let special = b" \t\r\n;()\"\\";
     let mut i = 0;
@@ -163,7 +163,7 @@ const ORDINARY: [bool; 256] = {
 
 /// The tokens of a text that is one record's data. A comment would hide text that a user forgot to
 /// quote (`v=DKIM1; k=rsa`), so it is refused.
-pub(super) fn one_line(text: &str) -> Result<Vec<Token<'_>>, RdataRefusal> {
+pub(super) fn tokenize_line(text: &str) -> Result<Vec<Token<'_>>, RdataRefusal> {
     let mut cutter = Tokens::new(text.as_bytes());
     let mut tokens = Vec::new();
     loop {

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Fault,
-    text::{quoted, word},
-    words::{self, Words},
+    text::{write_quoted, write_word},
+    words::{self, TokenCursor},
 };
 use crate::{id::Id, limits::RDATA_BYTES_MAX, page::codec};
 
@@ -48,43 +48,43 @@ pub(super) fn check(octets: &[u8]) -> Result<(), Fault> {
 }
 
 /// `"title" "artist" "album" seconds content size "media/type" created root`.
-pub(super) fn parse(words: &mut Words<'_>, out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(super) fn parse(words: &mut TokenCursor<'_>, out: &mut Vec<u8>) -> Result<(), Fault> {
     let track = Track {
-        title: utf8(words)?,
-        artist: utf8(words)?,
-        album: utf8(words)?,
-        duration: words::number(words.plain()?, u32::MAX)?,
-        content: id(words)?,
-        size: words::long(words.plain()?, u64::MAX)?,
-        media_type: utf8(words)?,
-        created: words::long(words.plain()?, u64::MAX)?,
-        root: id(words)?,
+        title: parse_utf8(words)?,
+        artist: parse_utf8(words)?,
+        album: parse_utf8(words)?,
+        duration: words::parse_u32(words.next_plain_text()?, u32::MAX)?,
+        content: parse_id(words)?,
+        size: words::parse_u64(words.next_plain_text()?, u64::MAX)?,
+        media_type: parse_utf8(words)?,
+        created: words::parse_u64(words.next_plain_text()?, u64::MAX)?,
+        root: parse_id(words)?,
     };
     out.extend(track.to_rdata());
     Ok(())
 }
 
-fn utf8(words: &mut Words<'_>) -> Result<String, Fault> {
+fn parse_utf8(words: &mut TokenCursor<'_>) -> Result<String, Fault> {
     let mut octets = Vec::new();
-    words::text(words.take()?, &mut octets)?;
+    words::push_token_bytes(words.next_token()?, &mut octets)?;
     String::from_utf8(octets).map_err(|_| Fault::NotUtf8)
 }
 
-fn id(words: &mut Words<'_>) -> Result<Id, Fault> {
-    let text = words.plain()?;
+fn parse_id(words: &mut TokenCursor<'_>) -> Result<Id, Fault> {
+    let text = words.next_plain_text()?;
     Id::from_hex(text).ok_or_else(|| Fault::NotHexOf(text.to_owned(), 32))
 }
 
 pub(super) fn write(octets: &[u8], out: &mut String) -> Option<()> {
     let track = Track::from_rdata(octets)?;
-    quoted(track.title.as_bytes(), out);
-    quoted(track.artist.as_bytes(), out);
-    quoted(track.album.as_bytes(), out);
-    word(out, track.duration);
-    word(out, track.content);
-    word(out, track.size);
-    quoted(track.media_type.as_bytes(), out);
-    word(out, track.created);
-    word(out, track.root);
+    write_quoted(track.title.as_bytes(), out);
+    write_quoted(track.artist.as_bytes(), out);
+    write_quoted(track.album.as_bytes(), out);
+    write_word(out, track.duration);
+    write_word(out, track.content);
+    write_word(out, track.size);
+    write_quoted(track.media_type.as_bytes(), out);
+    write_word(out, track.created);
+    write_word(out, track.root);
     Some(())
 }

@@ -31,7 +31,7 @@ pub(crate) struct ServiceRecord {
 
 impl SiteRecord {
     /// Reads the data of a SITE record. `None` if it is malformed.
-    pub(crate) fn read(rdata: &[u8]) -> Option<SiteRecord> {
+    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<SiteRecord> {
         let [root, manifest_bytes, files, bytes, ..] = read_strings(rdata)?[..] else {
             return None;
         };
@@ -55,7 +55,7 @@ impl SiteRecord {
     }
 
     /// A DNS label that only this version has: the first label of its preview's address.
-    pub(crate) fn label(self) -> String {
+    pub(crate) fn preview_label(self) -> String {
         let mut label = Id::hash(&[b"djdns/1/site/", &self.to_rdata()]).to_string();
         label.truncate(32);
         label
@@ -64,7 +64,7 @@ impl SiteRecord {
 
 impl ServiceRecord {
     /// Reads the data of a SERVICE record. `None` if it is malformed.
-    pub(crate) fn read(rdata: &[u8]) -> Option<ServiceRecord> {
+    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<ServiceRecord> {
         let strings = read_strings(rdata)?;
         let node = PublicKey::parse(strings.first()?).ok()?.raw();
         Some(ServiceRecord { node })
@@ -114,9 +114,9 @@ mod tests {
         let site = SiteRecord { root: Id::hash(&[b"a"]), manifest_bytes: 80, files: 2, bytes: 9 };
         let node = SecretKey::from_seed(&[1; 32]).public().raw();
         let service = ServiceRecord { node };
-        assert_eq!(SiteRecord::read(&site.to_rdata()), Some(site));
-        assert_eq!(SiteRecord::read(&[&site.to_rdata()[..], b"\x03new"].concat()), Some(site));
-        assert_eq!(ServiceRecord::read(&service.to_rdata()).as_ref(), Some(&service));
+        assert_eq!(SiteRecord::from_rdata(&site.to_rdata()), Some(site));
+        assert_eq!(SiteRecord::from_rdata(&[&site.to_rdata()[..], b"\x03new"].concat()), Some(site));
+        assert_eq!(ServiceRecord::from_rdata(&service.to_rdata()).as_ref(), Some(&service));
         for (rtype, data) in
             [(RecordType::SITE, site.to_rdata()), (RecordType::SERVICE, service.to_rdata())]
         {
@@ -131,7 +131,7 @@ mod tests {
         for data in [&b""[..], b"\x09x", b"\x01a\x01b\x01c\x01d"] {
             assert_eq!(rdata::check(RecordType::SITE, data), Ok(()));
             assert_eq!(rdata::check(RecordType::SERVICE, data), Ok(()));
-            assert_eq!((SiteRecord::read(data), ServiceRecord::read(data)), (None, None));
+            assert_eq!((SiteRecord::from_rdata(data), ServiceRecord::from_rdata(data)), (None, None));
         }
     }
 }

@@ -2,90 +2,90 @@
 
 use super::{
     Fault, apl, loc,
-    octets::{name_len, strings},
+    octets::{name_len, iter_character_strings},
     params,
-    schema::Kind,
+    schema::RdataFieldKind,
     track,
 };
 use crate::key::PublicKey;
 
 /// Reads one record's data from its first octet to its last.
-pub(super) struct Reader<'a> {
+pub(super) struct RdataReader<'a> {
     rdata: &'a [u8],
     at: usize,
 }
 
-impl<'a> Reader<'a> {
-    pub(crate) fn new(rdata: &'a [u8]) -> Reader<'a> {
-        Reader { rdata, at: 0 }
+impl<'a> RdataReader<'a> {
+    pub(crate) fn new(rdata: &'a [u8]) -> RdataReader<'a> {
+        RdataReader { rdata, at: 0 }
     }
 
     /// The number of remaining octets.
-    pub(crate) fn rest(&self) -> usize {
+    pub(crate) fn remaining_len(&self) -> usize {
         self.rdata.len() - self.at
     }
 
     /// Reads and checks one field.
     #[inline]
-    pub(crate) fn take(&mut self, kind: &Kind) -> Result<&'a [u8], Fault> {
+    pub(crate) fn read_field(&mut self, kind: &RdataFieldKind) -> Result<&'a [u8], Fault> {
         match kind {
-            Kind::U8 => self.octets(1),
-            Kind::U16 | Kind::Type => self.octets(2),
-            Kind::U32 | Kind::Span | Kind::Time | Kind::Ipv4 => self.octets(4),
-            Kind::Ipv6 => self.octets(16),
-            Kind::Word(width, _) => self.octets(*width),
-            Kind::Eui(len) | Kind::Fixed(len) => self.octets(*len),
-            Kind::Name => self.name(),
-            Kind::Names => self.names(),
-            Kind::Text => self.text(),
-            Kind::Texts(least, most) => self.texts(*least, *most),
-            Kind::Prose => self.texts(1, usize::MAX),
-            Kind::Utf8Texts(least, most) => self.utf8_texts(*least, *most),
-            Kind::DidKey => self.did_key(),
-            Kind::Substitution => {
-                let counted = self.text()?;
-                check_substitution(&counted[1..]).map(|()| counted)
+            RdataFieldKind::U8 => self.read_bytes(1),
+            RdataFieldKind::U16 | RdataFieldKind::Type => self.read_bytes(2),
+            RdataFieldKind::U32 | RdataFieldKind::Span | RdataFieldKind::Time | RdataFieldKind::Ipv4 => self.read_bytes(4),
+            RdataFieldKind::Ipv6 => self.read_bytes(16),
+            RdataFieldKind::Word(width, _) => self.read_bytes(*width),
+            RdataFieldKind::Eui(len) | RdataFieldKind::Fixed(len) => self.read_bytes(*len),
+            RdataFieldKind::Name => self.read_name(),
+            RdataFieldKind::Names => self.read_names(),
+            RdataFieldKind::Text => self.read_text(),
+            RdataFieldKind::Texts(least, most) => self.read_texts(*least, *most),
+            RdataFieldKind::Prose => self.read_texts(1, usize::MAX),
+            RdataFieldKind::Utf8Texts(least, most) => self.read_utf8_texts(*least, *most),
+            RdataFieldKind::DidKey => self.read_did_key(),
+            RdataFieldKind::Substitution => {
+                let counted = self.read_text()?;
+                check_naptr_substitution(&counted[1..]).map(|()| counted)
             }
-            Kind::LongText | Kind::Opaque => Ok(self.all()),
-            Kind::Tag => self.tag(),
-            Kind::Hex => self.at_least(1),
-            Kind::Base64(least) => self.at_least(*least),
-            Kind::Digest(least, lengths) => self.digest(*least, lengths),
-            Kind::Salt => self.counted(),
-            Kind::Base32 => self.counted().and_then(|hash| match hash {
+            RdataFieldKind::LongText | RdataFieldKind::Opaque => Ok(self.read_rest()),
+            RdataFieldKind::Tag => self.read_tag(),
+            RdataFieldKind::Hex => self.read_rest_with_min_len(1),
+            RdataFieldKind::Base64(least) => self.read_rest_with_min_len(*least),
+            RdataFieldKind::Digest(least, lengths) => self.read_digest(*least, lengths),
+            RdataFieldKind::Salt => self.read_length_prefixed(),
+            RdataFieldKind::Base32 => self.read_length_prefixed().and_then(|hash| match hash {
                 [] | [_] => Err(Fault::Empty),
                 hash => Ok(hash),
             }),
-            Kind::Types => self.whole(check_types),
-            Kind::Location => loc::check(self.octets(16)?),
-            Kind::Prefixes => self.whole(apl::check),
-            Kind::Params => self.whole(params::check),
-            Kind::Gateway => self.gateway(),
-            Kind::Relay => self.relay(),
-            Kind::Hip => self.host_identity(),
-            Kind::Track => self.whole(track::check),
+            RdataFieldKind::Types => self.read_rest_checked(check_type_bitmap),
+            RdataFieldKind::Location => loc::check(self.read_bytes(16)?),
+            RdataFieldKind::Prefixes => self.read_rest_checked(apl::check),
+            RdataFieldKind::Params => self.read_rest_checked(params::check),
+            RdataFieldKind::Gateway => self.read_ipseckey_gateway(),
+            RdataFieldKind::Relay => self.read_amt_relay(),
+            RdataFieldKind::Hip => self.read_host_identity(),
+            RdataFieldKind::Track => self.read_rest_checked(track::check),
         }
     }
 
     /// All remaining octets.
-    fn all(&mut self) -> &'a [u8] {
+    fn read_rest(&mut self) -> &'a [u8] {
         let rest = &self.rdata[self.at..];
         self.at = self.rdata.len();
         rest
     }
 
     /// All remaining octets, which `check` must accept.
-    fn whole(&mut self, check: impl Fn(&[u8]) -> Result<(), Fault>) -> Result<&'a [u8], Fault> {
-        let rest = self.all();
+    fn read_rest_checked(&mut self, check: impl Fn(&[u8]) -> Result<(), Fault>) -> Result<&'a [u8], Fault> {
+        let rest = self.read_rest();
         check(rest).map(|()| rest)
     }
 
-    fn at_least(&mut self, least: usize) -> Result<&'a [u8], Fault> {
-        if self.rest() < least { Err(Fault::Empty) } else { Ok(self.all()) }
+    fn read_rest_with_min_len(&mut self, least: usize) -> Result<&'a [u8], Fault> {
+        if self.remaining_len() < least { Err(Fault::Empty) } else { Ok(self.read_rest()) }
     }
 
     #[inline]
-    fn octets(&mut self, len: usize) -> Result<&'a [u8], Fault> {
+    fn read_bytes(&mut self, len: usize) -> Result<&'a [u8], Fault> {
         let rest = &self.rdata[self.at..];
         let taken = rest.get(..len).ok_or(match rest {
             [] => Fault::Missing,
@@ -96,20 +96,20 @@ impl<'a> Reader<'a> {
     }
 
     /// A length octet and that many octets; the result includes the length octet.
-    fn counted(&mut self) -> Result<&'a [u8], Fault> {
+    fn read_length_prefixed(&mut self) -> Result<&'a [u8], Fault> {
         let len = *self.rdata.get(self.at).ok_or(Fault::Missing)?;
-        self.octets(1 + usize::from(len))
+        self.read_bytes(1 + usize::from(len))
     }
 
-    fn text(&mut self) -> Result<&'a [u8], Fault> {
-        self.counted()
+    fn read_text(&mut self) -> Result<&'a [u8], Fault> {
+        self.read_length_prefixed()
     }
 
-    fn texts(&mut self, least: usize, most: usize) -> Result<&'a [u8], Fault> {
+    fn read_texts(&mut self, least: usize, most: usize) -> Result<&'a [u8], Fault> {
         let start = self.at;
         let mut have = 0;
-        while self.rest() > 0 {
-            self.text()?;
+        while self.remaining_len() > 0 {
+            self.read_text()?;
             have += 1;
         }
         if have < least {
@@ -121,29 +121,29 @@ impl<'a> Reader<'a> {
         Ok(&self.rdata[start..])
     }
 
-    fn utf8_texts(&mut self, least: usize, most: usize) -> Result<&'a [u8], Fault> {
-        let all = self.texts(least, most)?;
-        let valid = strings(all).all(|text| str::from_utf8(text).is_ok());
+    fn read_utf8_texts(&mut self, least: usize, most: usize) -> Result<&'a [u8], Fault> {
+        let all = self.read_texts(least, most)?;
+        let valid = iter_character_strings(all).all(|text| str::from_utf8(text).is_ok());
         if valid { Ok(all) } else { Err(Fault::NotUtf8) }
     }
 
-    fn did_key(&mut self) -> Result<&'a [u8], Fault> {
-        let counted = self.text()?;
+    fn read_did_key(&mut self) -> Result<&'a [u8], Fault> {
+        let counted = self.read_text()?;
         let text = str::from_utf8(&counted[1..]).map_err(|_| Fault::NotUtf8)?;
         PublicKey::parse(text)?;
         Ok(counted)
     }
 
-    fn tag(&mut self) -> Result<&'a [u8], Fault> {
-        let counted = self.counted()?;
+    fn read_tag(&mut self) -> Result<&'a [u8], Fault> {
+        let counted = self.read_length_prefixed()?;
         let tag = &counted[1..];
         let valid = !tag.is_empty() && tag.iter().all(u8::is_ascii_alphanumeric);
         if valid { Ok(counted) } else { Err(Fault::Tag) }
     }
 
-    fn digest(&mut self, least: usize, lengths: &[(u8, usize)]) -> Result<&'a [u8], Fault> {
+    fn read_digest(&mut self, least: usize, lengths: &[(u8, usize)]) -> Result<&'a [u8], Fault> {
         let which = self.at.checked_sub(1).map(|at| self.rdata[at]);
-        let octets = self.at_least(1)?;
+        let octets = self.read_rest_with_min_len(1)?;
         let have = octets.len();
         match lengths.iter().find(|(number, _)| Some(*number) == which) {
             Some((_, expect)) if have != *expect => {
@@ -154,7 +154,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn name(&mut self) -> Result<&'a [u8], Fault> {
+    fn read_name(&mut self) -> Result<&'a [u8], Fault> {
         let rest = &self.rdata[self.at..];
         if rest.is_empty() {
             return Err(Fault::Missing);
@@ -164,21 +164,21 @@ impl<'a> Reader<'a> {
         Ok(&rest[..len])
     }
 
-    fn names(&mut self) -> Result<&'a [u8], Fault> {
+    fn read_names(&mut self) -> Result<&'a [u8], Fault> {
         let start = self.at;
-        while self.rest() > 0 {
-            self.name()?;
+        while self.remaining_len() > 0 {
+            self.read_name()?;
         }
         Ok(&self.rdata[start..])
     }
 
     /// IPSECKEY from its gateway type on. Without a key the algorithm must be 0 (RFC 4025 section
     /// 2.4).
-    fn gateway(&mut self) -> Result<&'a [u8], Fault> {
+    fn read_ipseckey_gateway(&mut self) -> Result<&'a [u8], Fault> {
         let start = self.at;
-        let head = self.octets(2)?;
-        self.address(head[0])?;
-        if self.all().is_empty() && head[1] != 0 {
+        let head = self.read_bytes(2)?;
+        self.read_gateway_address(head[0])?;
+        if self.read_rest().is_empty() && head[1] != 0 {
             return Err(Fault::Truncated);
         }
         Ok(&self.rdata[start..])
@@ -186,39 +186,39 @@ impl<'a> Reader<'a> {
 
     /// AMTRELAY from its relay type on. The highest bit means "discovery may be skipped"; the
     /// others are the type.
-    fn relay(&mut self) -> Result<&'a [u8], Fault> {
+    fn read_amt_relay(&mut self) -> Result<&'a [u8], Fault> {
         let start = self.at;
-        let head = self.octets(1)?;
-        self.address(head[0] & 0x7f)?;
+        let head = self.read_bytes(1)?;
+        self.read_gateway_address(head[0] & 0x7f)?;
         Ok(&self.rdata[start..self.at])
     }
 
     /// Nothing, an IPv4 address, an IPv6 address or a name, by the type before it.
-    fn address(&mut self, kind: u8) -> Result<(), Fault> {
+    fn read_gateway_address(&mut self, kind: u8) -> Result<(), Fault> {
         match kind {
             0 => Ok(()),
-            1 => self.octets(4).map(drop),
-            2 => self.octets(16).map(drop),
-            3 => self.name().map(drop),
+            1 => self.read_bytes(4).map(drop),
+            2 => self.read_bytes(16).map(drop),
+            3 => self.read_name().map(drop),
             _ => Err(Fault::Gateway(kind)),
         }
     }
 
-    fn host_identity(&mut self) -> Result<&'a [u8], Fault> {
+    fn read_host_identity(&mut self) -> Result<&'a [u8], Fault> {
         let start = self.at;
-        let head = self.octets(4)?;
+        let head = self.read_bytes(4)?;
         let key = usize::from(u16::from_be_bytes([head[2], head[3]]));
         if head[0] == 0 || key == 0 {
             return Err(Fault::InnerLength);
         }
-        self.octets(usize::from(head[0]) + key)?;
+        self.read_bytes(usize::from(head[0]) + key)?;
         Ok(&self.rdata[start..self.at])
     }
 }
 
 /// Checks a type bitmap: blocks in ascending order, each without trailing zero octets (RFC 4034
 /// section 4.1.2).
-fn check_types(mut octets: &[u8]) -> Result<(), Fault> {
+fn check_type_bitmap(mut octets: &[u8]) -> Result<(), Fault> {
     let mut next = 0u16;
     while let [window, len, rest @ ..] = octets {
         let bitmap = rest.get(..usize::from(*len)).ok_or(Fault::TypeBitmap)?;
@@ -234,7 +234,7 @@ fn check_types(mut octets: &[u8]) -> Result<(), Fault> {
 
 /// Checks `delimiter expression delimiter replacement delimiter flags` (RFC 3402 section 3.2), but
 /// not the POSIX syntax of the expression: that is up to the software that applies it.
-fn check_substitution(text: &[u8]) -> Result<(), Fault> {
+fn check_naptr_substitution(text: &[u8]) -> Result<(), Fault> {
     let Some((&delimiter, rest)) = text.split_first() else {
         return Ok(());
     };

@@ -6,82 +6,82 @@ use data_encoding::{BASE32HEX_NOPAD, BASE64, HEXLOWER};
 
 use super::{
     apl, loc,
-    octets::{ipv4, ipv6, name_len, number, strings},
+    octets::{read_ipv4, read_ipv6, name_len, read_big_endian, iter_character_strings},
     params,
-    schema::Kind,
-    text::{name, quoted, separate, word},
-    timestamp::Timestamp,
+    schema::RdataFieldKind,
+    text::{write_name, write_quoted, write_separator, write_word},
+    timestamp::SignatureTime,
     track,
 };
 use crate::page::record::RecordType;
 
 /// Appends one checked field, after a blank unless it is the first. `None` when the octets have no
 /// text that reads back as the same octets.
-pub(super) fn field(kind: &Kind, octets: &[u8], out: &mut String) -> Option<()> {
+pub(super) fn write_field(kind: &RdataFieldKind, octets: &[u8], out: &mut String) -> Option<()> {
     match kind {
-        Kind::U8 | Kind::U16 | Kind::U32 | Kind::Span | Kind::Word(..) => {
-            word(out, number(octets));
+        RdataFieldKind::U8 | RdataFieldKind::U16 | RdataFieldKind::U32 | RdataFieldKind::Span | RdataFieldKind::Word(..) => {
+            write_word(out, read_big_endian(octets));
         }
-        Kind::Time => word(out, Timestamp(number(octets))),
-        Kind::Type => word(out, RecordType(number(octets) as u16)),
-        Kind::Ipv4 => word(out, ipv4(octets)?),
-        Kind::Ipv6 => word(out, ipv6(octets)?),
-        Kind::Eui(_) => eui(octets, out),
-        Kind::Fixed(_) | Kind::Hex | Kind::Digest(..) => {
-            separate(out);
+        RdataFieldKind::Time => write_word(out, SignatureTime(read_big_endian(octets))),
+        RdataFieldKind::Type => write_word(out, RecordType(read_big_endian(octets) as u16)),
+        RdataFieldKind::Ipv4 => write_word(out, read_ipv4(octets)?),
+        RdataFieldKind::Ipv6 => write_word(out, read_ipv6(octets)?),
+        RdataFieldKind::Eui(_) => write_eui(octets, out),
+        RdataFieldKind::Fixed(_) | RdataFieldKind::Hex | RdataFieldKind::Digest(..) => {
+            write_separator(out);
             HEXLOWER.encode_append(octets, out);
         }
-        Kind::Name => {
-            separate(out);
-            name(octets, out);
+        RdataFieldKind::Name => {
+            write_separator(out);
+            write_name(octets, out);
         }
-        Kind::Names => names(octets, out),
-        Kind::Text
-        | Kind::DidKey
-        | Kind::Substitution
-        | Kind::Texts(..)
-        | Kind::Prose
-        | Kind::Utf8Texts(..) => {
-            strings(octets).for_each(|text| quoted(text, out));
+        RdataFieldKind::Names => write_names(octets, out),
+        RdataFieldKind::Text
+        | RdataFieldKind::DidKey
+        | RdataFieldKind::Substitution
+        | RdataFieldKind::Texts(..)
+        | RdataFieldKind::Prose
+        | RdataFieldKind::Utf8Texts(..) => {
+            iter_character_strings(octets).for_each(|text| write_quoted(text, out));
         }
-        Kind::LongText => quoted(octets, out),
+        RdataFieldKind::LongText => write_quoted(octets, out),
         // Letters and digits need no quotes.
-        Kind::Tag => word(out, str::from_utf8(octets.get(1..)?).ok()?),
-        Kind::Opaque | Kind::Relay => return None,
-        Kind::Base64(_) => {
-            separate(out);
+        RdataFieldKind::Tag => write_word(out, str::from_utf8(octets.get(1..)?).ok()?),
+        RdataFieldKind::Opaque | RdataFieldKind::Relay => return None,
+        RdataFieldKind::Base64(_) => {
+            write_separator(out);
             BASE64.encode_append(octets, out);
         }
-        Kind::Salt if octets.len() == 1 => word(out, "-"),
-        Kind::Salt => {
-            separate(out);
+        RdataFieldKind::Salt if octets.len() == 1 => write_word(out, "-"),
+        RdataFieldKind::Salt => {
+            write_separator(out);
             HEXLOWER.encode_append(octets.get(1..)?, out);
         }
-        Kind::Base32 => {
-            separate(out);
+        RdataFieldKind::Base32 => {
+            write_separator(out);
             BASE32HEX_NOPAD.encode_append(octets.get(1..)?, out);
         }
-        Kind::Types => types(octets, out),
-        Kind::Location => loc::write(octets, out)?,
-        Kind::Prefixes => apl::write(octets, out)?,
-        Kind::Params => params::write(octets, out)?,
-        Kind::Gateway => gateway(octets, out)?,
-        Kind::Hip => host_identity(octets, out)?,
-        Kind::Track => track::write(octets, out)?,
+        RdataFieldKind::Types => write_type_bitmap(octets, out),
+        RdataFieldKind::Location => loc::write(octets, out)?,
+        RdataFieldKind::Prefixes => apl::write(octets, out)?,
+        RdataFieldKind::Params => params::write(octets, out)?,
+        RdataFieldKind::Gateway => write_ipseckey_gateway(octets, out)?,
+        RdataFieldKind::Hip => write_host_identity(octets, out)?,
+        RdataFieldKind::Track => track::write(octets, out)?,
     }
     Some(())
 }
 
-fn names(mut octets: &[u8], out: &mut String) {
+fn write_names(mut octets: &[u8], out: &mut String) {
     while let Ok(len) = name_len(octets) {
-        separate(out);
-        name(&octets[..len], out);
+        write_separator(out);
+        write_name(&octets[..len], out);
         octets = &octets[len..];
     }
 }
 
-fn eui(octets: &[u8], out: &mut String) {
-    separate(out);
+fn write_eui(octets: &[u8], out: &mut String) {
+    write_separator(out);
     for (i, octet) in octets.iter().enumerate() {
         let dash = if i == 0 { "" } else { "-" };
         // Writing into a String cannot fail.
@@ -89,22 +89,22 @@ fn eui(octets: &[u8], out: &mut String) {
     }
 }
 
-fn types(mut octets: &[u8], out: &mut String) {
+fn write_type_bitmap(mut octets: &[u8], out: &mut String) {
     while let [window, len, rest @ ..] = octets {
         let (bitmap, rest) = rest.split_at(rest.len().min(usize::from(*len)));
         for bit in 0..bitmap.len() * 8 {
             if bitmap[bit / 8] & 0x80 >> (bit % 8) != 0 {
-                word(out, RecordType(u16::from(*window) << 8 | bit as u16));
+                write_word(out, RecordType(u16::from(*window) << 8 | bit as u16));
             }
         }
         octets = rest;
     }
 }
 
-fn gateway(octets: &[u8], out: &mut String) -> Option<()> {
+fn write_ipseckey_gateway(octets: &[u8], out: &mut String) -> Option<()> {
     let (head, rest) = octets.split_at_checked(2)?;
-    word(out, head[0]);
-    word(out, head[1]);
+    write_word(out, head[0]);
+    write_word(out, head[1]);
     let len = match head[0] {
         0 => 0,
         1 => 4,
@@ -113,26 +113,26 @@ fn gateway(octets: &[u8], out: &mut String) -> Option<()> {
     };
     let (gateway, key) = rest.split_at_checked(len)?;
     match head[0] {
-        0 => word(out, "."),
-        1 => word(out, ipv4(gateway)?),
-        2 => word(out, ipv6(gateway)?),
+        0 => write_word(out, "."),
+        1 => write_word(out, read_ipv4(gateway)?),
+        2 => write_word(out, read_ipv6(gateway)?),
         _ => {
-            separate(out);
-            name(gateway, out);
+            write_separator(out);
+            write_name(gateway, out);
         }
     }
     if !key.is_empty() {
-        separate(out);
+        write_separator(out);
         BASE64.encode_append(key, out);
     }
     Some(())
 }
 
-fn host_identity(octets: &[u8], out: &mut String) -> Option<()> {
+fn write_host_identity(octets: &[u8], out: &mut String) -> Option<()> {
     let (head, rest) = octets.split_at_checked(4)?;
     let (tag, key) = rest.split_at_checked(usize::from(head[0]))?;
-    word(out, head[1]);
-    word(out, HEXLOWER.encode(tag));
-    word(out, BASE64.encode(key));
+    write_word(out, head[1]);
+    write_word(out, HEXLOWER.encode(tag));
+    write_word(out, BASE64.encode(key));
     Some(())
 }

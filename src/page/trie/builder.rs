@@ -6,18 +6,18 @@
 use std::sync::Arc;
 
 use super::{
-    Trie, build,
-    edit::join,
+    Trie, build_subtree,
+    edit::build_from_children,
     nibble,
-    node::{Node, Row},
+    node::{TrieNode, LeafKeyValue},
 };
 use crate::{id::Id, util::chunks::Chunks};
 
 /// Leaves from which on there are several heaps (choice: fewer are sorted at once as fast).
-const HEAPS_FROM: usize = 4096;
+const PARTITION_LEAVES_MIN: usize = 4096;
 
 /// Leaves from which on a heap is split again (choice: a megabyte of them).
-const HEAP_LEAVES: usize = 10_000;
+const PARTITION_SPLIT_LEAVES: usize = 10_000;
 
 /// Leaves that become a [`Trie`].
 #[derive(Default)]
@@ -30,8 +30,8 @@ pub struct Builder {
 impl Builder {
     /// Adds a leaf, whose value is the concatenation of `parts`. Of equal keys the later leaf counts.
     pub fn push(&mut self, key: Id, parts: &[&[u8]]) {
-        if self.len == HEAPS_FROM {
-            self.spread();
+        if self.len == PARTITION_LEAVES_MIN {
+            self.split_into_partitions();
         }
         self.len += 1;
         if self.heaps.is_empty() {
@@ -55,7 +55,7 @@ impl Builder {
         self.len == 0
     }
 
-    fn spread(&mut self) {
+    fn split_into_partitions(&mut self) {
         let mut heaps: Vec<Chunks> = (0..256).map(|_| Chunks::large()).collect();
         for record in self.heaps.iter().flat_map(Chunks::iter) {
             heaps[usize::from(record[0])].push(|to| to.extend_from_slice(record));
@@ -66,50 +66,50 @@ impl Builder {
     /// The trie of all leaves.
     pub fn finish(self) -> Trie {
         if self.heaps.len() <= 1 {
-            return Trie { root: self.heaps.into_iter().next().and_then(|heap| of_heap(&heap, 0)) };
+            return Trie { root: self.heaps.into_iter().next().and_then(|heap| build_from_partition(&heap, 0)) };
         }
         let mut heaps = self.heaps.into_iter();
         // All heaps are split into the same parts: new ones would cost page faults for every heap.
         let mut parts: [Chunks; 16] = Default::default();
-        let mut subtree = |heap: Chunks| match heap.iter().nth(HEAP_LEAVES) {
-            Some(_) => of_split_heap(&heap, 2, &mut parts),
-            None => of_heap(&heap, 2),
+        let mut subtree = |heap: Chunks| match heap.iter().nth(PARTITION_SPLIT_LEAVES) {
+            Some(_) => build_from_large_partition(&heap, 2, &mut parts),
+            None => build_from_partition(&heap, 2),
         };
-        let children = (0..16).map(|_| joined(heaps.by_ref().take(16).map(&mut subtree), 1));
-        Trie { root: joined(children, 0) }
+        let children = (0..16).map(|_| join_children(heaps.by_ref().take(16).map(&mut subtree), 1));
+        Trie { root: join_children(children, 0) }
     }
 }
 
 /// The subtree at `depth` with the child of each nibble.
-fn joined(parts: impl Iterator<Item = Option<Arc<Node>>>, depth: usize) -> Option<Arc<Node>> {
+fn join_children(parts: impl Iterator<Item = Option<Arc<TrieNode>>>, depth: usize) -> Option<Arc<TrieNode>> {
     let mut mask = 0;
     let mut children = Vec::with_capacity(16);
     for (n, part) in parts.enumerate() {
         mask |= u16::from(part.is_some()) << n;
         children.extend(part);
     }
-    (mask != 0).then(|| join(mask, children, depth))
+    (mask != 0).then(|| build_from_children(mask, children, depth))
 }
 
 /// The key of a record.
-fn key_of(record: &[u8]) -> Id {
+fn record_key(record: &[u8]) -> Id {
     record.first_chunk().map_or(Id::ZERO, |key| Id::from_bytes(*key))
 }
 
-/// As [`of_heap`], for a heap that is larger than a processor's cache. It is copied into a part for each nibble.
-fn of_split_heap(heap: &Chunks, depth: usize, parts: &mut [Chunks; 16]) -> Option<Arc<Node>> {
+/// As [`build_from_partition`], for a heap that is larger than a processor's cache. It is copied into a part for each nibble.
+fn build_from_large_partition(heap: &Chunks, depth: usize, parts: &mut [Chunks; 16]) -> Option<Arc<TrieNode>> {
     parts.iter_mut().for_each(Chunks::clear);
     for record in heap.iter() {
-        parts[nibble(&key_of(record), depth)].push(|to| to.extend_from_slice(record));
+        parts[nibble(&record_key(record), depth)].push(|to| to.extend_from_slice(record));
     }
-    joined(parts.iter().map(|part| of_heap(part, depth + 1)), depth)
+    join_children(parts.iter().map(|part| build_from_partition(part, depth + 1)), depth)
 }
 
 /// The subtree at `depth` of the leaves in a heap, which agree before it.
-fn of_heap(heap: &Chunks, depth: usize) -> Option<Arc<Node>> {
-    let keys: Vec<Id> = heap.iter().map(key_of).collect();
-    let rows: Vec<Row> = keys.iter().zip(heap.iter().map(|record| &record[32..])).collect();
-    let mut rows = sorted(&rows);
+fn build_from_partition(heap: &Chunks, depth: usize) -> Option<Arc<TrieNode>> {
+    let keys: Vec<Id> = heap.iter().map(record_key).collect();
+    let rows: Vec<LeafKeyValue> = keys.iter().zip(heap.iter().map(|record| &record[32..])).collect();
+    let mut rows = sort_leaves(&rows);
     rows.dedup_by(|later, earlier| {
         let is_same = later.0 == earlier.0;
         if is_same {
@@ -117,18 +117,18 @@ fn of_heap(heap: &Chunks, depth: usize) -> Option<Arc<Node>> {
         }
         is_same
     });
-    (!rows.is_empty()).then(|| build(&rows, depth))
+    (!rows.is_empty()).then(|| build_subtree(&rows, depth))
 }
 
 /// Leaves in the order of their keys. The later of two equal keys stays behind the earlier.
-fn sorted<'r>(rows: &[Row<'r>]) -> Vec<Row<'r>> {
+fn sort_leaves<'r>(rows: &[LeafKeyValue<'r>]) -> Vec<LeafKeyValue<'r>> {
     // Numbers sort several times as fast: the first octets of a key, then its place.
     let places = rows.len().next_power_of_two() as u64 - 1;
     let head = |key: &Id| key.as_bytes().first_chunk().map_or(0, |head| u64::from_be_bytes(*head));
-    let number = |(n, (key, _)): (usize, &Row)| head(key) & !places | n as u64;
+    let number = |(n, (key, _)): (usize, &LeafKeyValue)| head(key) & !places | n as u64;
     let mut numbers: Vec<u64> = rows.iter().enumerate().map(number).collect();
     numbers.sort_unstable();
-    let mut rows: Vec<Row> =
+    let mut rows: Vec<LeafKeyValue> =
         numbers.iter().map(|number| rows[(number & places) as usize]).collect();
     // This is one pass, unless different keys begin alike.
     rows.sort_by_key(|(key, _)| *key);
@@ -149,12 +149,12 @@ mod tests {
         };
         let mut builder = Builder::default();
         let mut expect = Trie::default();
-        for n in 0..2 * HEAP_LEAVES as u32 + 9 {
+        for n in 0..2 * PARTITION_SPLIT_LEAVES as u32 + 9 {
             builder.push(key(n), &[&n.to_be_bytes()]);
             builder.push(key(1), &[b"later", &n.to_be_bytes()]);
             expect.insert(key(n), n.to_be_bytes());
         }
-        let last = 2 * HEAP_LEAVES as u32 + 8;
+        let last = 2 * PARTITION_SPLIT_LEAVES as u32 + 8;
         expect.insert(key(1), [&b"later"[..], &last.to_be_bytes()].concat());
         assert_eq!(builder.finish().root(), expect.root());
     }

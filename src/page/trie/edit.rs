@@ -4,92 +4,92 @@ use std::sync::Arc;
 
 use super::{
     DEPTH_MAX, nibble,
-    node::{Branch, Node, Row, Size},
-    shape::build,
+    node::{BranchNode, TrieNode, LeafKeyValue, SubtreeSize},
+    shape::build_subtree,
     subtree::Subtree,
 };
 use crate::id::Id;
 
 /// The subtree at `depth` with these children, at least one.
-pub(crate) fn join(mask: u16, children: Vec<Arc<Node>>, depth: usize) -> Arc<Node> {
-    if children.iter().map(|child| child.size()).sum::<Size>().fits() {
-        let rows: Vec<Row> =
-            children.iter().flat_map(|child| Subtree::Node(child).rows()).collect();
-        return build(&rows, depth);
+pub(crate) fn build_from_children(mask: u16, children: Vec<Arc<TrieNode>>, depth: usize) -> Arc<TrieNode> {
+    if children.iter().map(|child| child.size()).sum::<SubtreeSize>().fits_in_bucket() {
+        let rows: Vec<LeafKeyValue> =
+            children.iter().flat_map(|child| Subtree::Node(child).iter_leaves()).collect();
+        return build_subtree(&rows, depth);
     }
-    Arc::new(Node::Branch(Branch::new(mask, children)))
+    Arc::new(TrieNode::Branch(BranchNode::new(mask, children)))
 }
 
 /// Inserts a leaf below `node` at `depth`; returns whether the key is new.
-pub(crate) fn insert(node: &mut Arc<Node>, row: Row, depth: usize) -> bool {
+pub(crate) fn insert(node: &mut Arc<TrieNode>, row: LeafKeyValue, depth: usize) -> bool {
     debug_assert!(depth <= DEPTH_MAX);
-    if let Node::Bucket(bucket) = &**node {
-        let place = bucket.search(row.0);
+    if let TrieNode::Bucket(bucket) = &**node {
+        let place = bucket.binary_search_key(row.0);
         let (Ok(at) | Err(at)) = place;
         let after = at + usize::from(place.is_ok());
-        let rows = bucket.rows(0, at).chain([row]).chain(bucket.rows(after, bucket.len()));
-        *node = build(&rows.collect::<Vec<_>>(), depth);
+        let rows = bucket.leaves_in_range(0, at).chain([row]).chain(bucket.leaves_in_range(after, bucket.len()));
+        *node = build_subtree(&rows.collect::<Vec<_>>(), depth);
         return place.is_err();
     }
-    let Node::Branch(branch) = Arc::make_mut(node) else { unreachable!("buckets returned above") };
+    let TrieNode::Branch(branch) = Arc::make_mut(node) else { unreachable!("buckets returned above") };
     let nibble = nibble(row.0, depth);
-    let place = branch.place(nibble);
-    let is_new = if branch.has(nibble) {
+    let place = branch.child_index(nibble);
+    let is_new = if branch.has_child(nibble) {
         insert(&mut branch.children[place], row, depth + 1)
     } else {
         branch.mask |= 1 << nibble;
-        branch.children.insert(place, build(&[row], depth + 1));
+        branch.children.insert(place, build_subtree(&[row], depth + 1));
         true
     };
-    settle(node, depth);
+    rehash_and_collapse(node, depth);
     is_new
 }
 
 /// Removes a key that exists; returns the rest of the subtree.
-pub(crate) fn remove(mut node: Arc<Node>, key: &Id, depth: usize) -> Option<Arc<Node>> {
-    if let Node::Bucket(bucket) = &*node {
-        let rows: Vec<Row> =
-            bucket.rows(0, bucket.len()).filter(|(other, _)| *other != key).collect();
-        return (!rows.is_empty()).then(|| build(&rows, depth));
+pub(crate) fn remove(mut node: Arc<TrieNode>, key: &Id, depth: usize) -> Option<Arc<TrieNode>> {
+    if let TrieNode::Bucket(bucket) = &*node {
+        let rows: Vec<LeafKeyValue> =
+            bucket.leaves_in_range(0, bucket.len()).filter(|(other, _)| *other != key).collect();
+        return (!rows.is_empty()).then(|| build_subtree(&rows, depth));
     }
-    let Node::Branch(branch) = Arc::make_mut(&mut node) else { return None };
+    let TrieNode::Branch(branch) = Arc::make_mut(&mut node) else { return None };
     let nibble = nibble(key, depth);
-    let place = branch.place(nibble);
+    let place = branch.child_index(nibble);
     match remove(branch.children.remove(place), key, depth + 1) {
         Some(rest) => branch.children.insert(place, rest),
         None => branch.mask &= !(1 << nibble),
     }
-    settle(&mut node, depth);
+    rehash_and_collapse(&mut node, depth);
     Some(node)
 }
 
 /// Computes the hash and size of a branch whose children changed, and makes it a bucket if it fits.
-fn settle(node: &mut Arc<Node>, depth: usize) {
-    let Node::Branch(branch) = Arc::make_mut(node) else { return };
-    branch.refresh();
-    if branch.size.fits() {
-        let rows: Vec<Row> = Subtree::Node(node).rows().collect();
-        *node = build(&rows, depth);
+fn rehash_and_collapse(node: &mut Arc<TrieNode>, depth: usize) {
+    let TrieNode::Branch(branch) = Arc::make_mut(node) else { return };
+    branch.recompute_hash_and_size();
+    if branch.size.fits_in_bucket() {
+        let rows: Vec<LeafKeyValue> = Subtree::Node(node).iter_leaves().collect();
+        *node = build_subtree(&rows, depth);
     }
 }
 
 /// Adds the subtree `new`, which belongs at depth `at` or below it, to `node` at `depth`. Of equal keys the new one
 /// counts.
-pub(crate) fn graft(node: Option<&Arc<Node>>, new: &Arc<Node>, at: usize, depth: usize) -> Arc<Node> {
+pub(crate) fn insert_subtree(node: Option<&Arc<TrieNode>>, new: &Arc<TrieNode>, at: usize, depth: usize) -> Arc<TrieNode> {
     let Some(node) = node else {
         return match depth == at || new.size().leaves == 1 {
             true => new.clone(),
             false => {
-                let below = graft(None, new, at, depth + 1);
-                join(1 << nibble(new.first_key(), depth), vec![below], depth)
+                let below = insert_subtree(None, new, at, depth + 1);
+                build_from_children(1 << nibble(new.first_key(), depth), vec![below], depth)
             }
         };
     };
-    let is_bucket = |node: &Arc<Node>| matches!(**node, Node::Bucket(_));
+    let is_bucket = |node: &Arc<TrieNode>| matches!(**node, TrieNode::Bucket(_));
     if is_bucket(node) && is_bucket(new) {
-        let mut rows: std::collections::BTreeMap<&Id, &[u8]> = Subtree::Node(node).rows().collect();
-        rows.extend(Subtree::Node(new).rows());
-        return build(&rows.into_iter().collect::<Vec<_>>(), depth);
+        let mut rows: std::collections::BTreeMap<&Id, &[u8]> = Subtree::Node(node).iter_leaves().collect();
+        rows.extend(Subtree::Node(new).iter_leaves());
+        return build_subtree(&rows.into_iter().collect::<Vec<_>>(), depth);
     }
     if depth >= at && node.hash() == new.hash() {
         return new.clone();
@@ -107,12 +107,12 @@ pub(crate) fn graft(node: Option<&Arc<Node>>, new: &Arc<Node>, at: usize, depth:
                 .map(|child| (child.to_node(depth + 1), depth + 1)),
         };
         let child = match added {
-            Some((added, at)) => Some(graft(old.as_ref(), &added, at, depth + 1)),
+            Some((added, at)) => Some(insert_subtree(old.as_ref(), &added, at, depth + 1)),
             None => old,
         };
         mask |= u16::from(child.is_some()) << n;
         children.extend(child);
     }
     children.shrink_to_fit();
-    join(mask, children, depth)
+    build_from_children(mask, children, depth)
 }

@@ -13,7 +13,7 @@ use std::{
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::SerializeSeq};
 
-pub(crate) use self::node::{ExcerptNode, branch_digest, nibbles};
+pub(crate) use self::node::{ExcerptNode, branch_digest, nibbles_in_mask};
 use super::{DEPTH_MAX, Part, Path, ProofRefusal, Subtree, Trie, nibble};
 use crate::{id::Id, util::collect::CollectTree as _};
 
@@ -29,11 +29,11 @@ pub struct Excerpt {
 impl Trie {
     /// An excerpt with the existing leaves among `keys`.
     pub fn excerpt(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
-        self.excerpt_sharing(keys, &Excerpt::default())
+        self.excerpt_sharing_memory(keys, &Excerpt::default())
     }
 
     /// [`Trie::excerpt`] that shares its memory with `like`. Where the two tries agree, `like` may show only leaves among `keys`.
-    pub(crate) fn excerpt_sharing(
+    pub(crate) fn excerpt_sharing_memory(
         &self,
         keys: impl IntoIterator<Item = Id>,
         like: &Excerpt,
@@ -42,24 +42,24 @@ impl Trie {
 
         let mut keys: Vec<Id> = keys.into_iter().collect();
         keys.sort_unstable();
-        Excerpt::with_root(show(Subtree::Node(root), &keys, 0, Some(&like.root)))
+        Excerpt::from_root(build_excerpt_node(Subtree::Node(root), &keys, 0, Some(&like.root)))
     }
 }
 
 /// A subtree at `depth`: the nodes on the way to the sorted `keys`, and the hashes of all other nodes.
-fn show(tree: Subtree, keys: &[Id], depth: usize, like: Option<&ExcerptNode>) -> ExcerptNode {
-    if let Some((key, value)) = tree.leaf().filter(|(key, _)| keys.binary_search(key).is_ok()) {
+fn build_excerpt_node(tree: Subtree, keys: &[Id], depth: usize, like: Option<&ExcerptNode>) -> ExcerptNode {
+    if let Some((key, value)) = tree.single_leaf().filter(|(key, _)| keys.binary_search(key).is_ok()) {
         return match like {
             Some(same @ ExcerptNode::Leaf(leaf)) if (&leaf.key, &*leaf.value) == (key, value) => {
                 same.clone()
             }
-            _ => ExcerptNode::leaf(*key, value.into()),
+            _ => ExcerptNode::new_leaf(*key, value.into()),
         };
     }
-    if keys.is_empty() || tree.leaf().is_some() {
+    if keys.is_empty() || tree.single_leaf().is_some() {
         return ExcerptNode::Hidden(tree.hash(depth));
     }
-    if let Some(same) = like.filter(|node| node.leaves() == keys.len() && node.hash() == tree.hash(depth))
+    if let Some(same) = like.filter(|node| node.leaf_count() == keys.len() && node.trie_hash() == tree.hash(depth))
     {
         return same.clone();
     }
@@ -70,10 +70,10 @@ fn show(tree: Subtree, keys: &[Id], depth: usize, like: Option<&ExcerptNode>) ->
         let from = keys.partition_point(|key| nibble(key, depth) < n);
         let to = keys.partition_point(|key| nibble(key, depth) <= n);
 
-        let like = like.and_then(|like| like.below(n, depth));
-        children.push(show(child, &keys[from..to], depth + 1, like));
+        let like = like.and_then(|like| like.child_at(n, depth));
+        children.push(build_excerpt_node(child, &keys[from..to], depth + 1, like));
     }
-    ExcerptNode::branch(tree.mask(depth), children)
+    ExcerptNode::new_branch(tree.child_mask(depth), children)
 }
 
 impl Excerpt {
@@ -85,7 +85,7 @@ impl Excerpt {
         if let Some((_, refusal)) = self.malformed.as_deref() {
             return Err(*refusal);
         }
-        if self.root.hash() != *root {
+        if self.root.trie_hash() != *root {
             return Err(ProofRefusal::OtherRoot);
         }
         Ok(self.leaves().into_iter().map(|(key, value)| (*key, value)).collect_tree())
@@ -95,26 +95,26 @@ impl Excerpt {
     #[must_use]
     pub fn narrowed(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
         let keys: BTreeSet<Id> = keys.into_iter().collect_tree();
-        let root = self.root.map_leaves(&|leaf| (!keys.contains(&leaf.key)).then(|| leaf.hidden()));
+        let root = self.root.map_leaves(&|leaf| (!keys.contains(&leaf.key)).then(|| leaf.to_hidden_node()));
         Excerpt { root, malformed: self.malformed.clone() }
     }
 
     /// The excerpt of the trie in which these shown leaves have other values.
     pub(crate) fn with_values(&self, value: impl Fn(&Id, &[u8]) -> Option<Box<[u8]>>) -> Excerpt {
-        Excerpt::with_root(
+        Excerpt::from_root(
             self.root.map_leaves(&|leaf| {
-                Some(ExcerptNode::leaf(leaf.key, value(&leaf.key, &leaf.value)?))
+                Some(ExcerptNode::new_leaf(leaf.key, value(&leaf.key, &leaf.value)?))
             }),
         )
     }
 
     /// The same excerpt, which shares its memory with `like` wherever they are equal.
-    pub(crate) fn sharing(&self, like: &Excerpt) -> Excerpt {
-        Excerpt { root: self.root.sharing(Some(&like.root), 0), malformed: self.malformed.clone() }
+    pub(crate) fn share_memory_with(&self, like: &Excerpt) -> Excerpt {
+        Excerpt { root: self.root.share_nodes_with(Some(&like.root), 0), malformed: self.malformed.clone() }
     }
 
     /// The caller has checked the places of the leaves.
-    pub(in crate::page) fn with_root(root: ExcerptNode) -> Excerpt {
+    pub(in crate::page) fn from_root(root: ExcerptNode) -> Excerpt {
         Excerpt { root, malformed: None }
     }
 
@@ -128,8 +128,8 @@ impl Excerpt {
     }
 
     /// About the bytes of its encoding.
-    pub(crate) fn bytes(&self) -> usize {
-        self.root.bytes()
+    pub(crate) fn approximate_encoded_size(&self) -> usize {
+        self.root.approximate_encoded_size()
     }
 
     /// The bytes of the shown values.
@@ -138,7 +138,7 @@ impl Excerpt {
     }
 
     pub(crate) fn leaf_count(&self) -> usize {
-        self.root.leaves()
+        self.root.leaf_count()
     }
 
     /// The value of a shown leaf. Checks nothing.
@@ -148,7 +148,7 @@ impl Excerpt {
             match node {
                 ExcerptNode::Leaf(leaf) => return (leaf.key == *key).then_some(&*leaf.value),
                 ExcerptNode::Hidden(_) => return None,
-                ExcerptNode::Branch(_) => node = node.below(nibble(key, depth), depth)?,
+                ExcerptNode::Branch(_) => node = node.child_at(nibble(key, depth), depth)?,
             }
         }
         None
@@ -162,7 +162,7 @@ impl Excerpt {
     /// The shown leaves that another excerpt lacks, and a few leaves that it has in a deeper place.
     pub(crate) fn leaves_not_in(&self, other: &Excerpt) -> Vec<(&Id, &[u8])> {
         let mut leaves = Vec::new();
-        self.root.visit_new(Some(&other.root), 0, &mut |node| {
+        self.root.visit_nodes_not_in_base(Some(&other.root), 0, &mut |node| {
             if let ExcerptNode::Leaf(leaf) = node {
                 leaves.push((&leaf.key, &*leaf.value));
             }
@@ -171,21 +171,21 @@ impl Excerpt {
     }
 
     /// The memory that it needs in addition to another excerpt, if they share all equal nodes.
-    pub(crate) fn memory_beside(&self, other: &Excerpt) -> usize {
+    pub(crate) fn unshared_memory(&self, other: &Excerpt) -> usize {
         let mut memory = 0;
-        self.root.visit_new(Some(&other.root), 0, &mut |node| memory += node.own_memory());
+        self.root.visit_nodes_not_in_base(Some(&other.root), 0, &mut |node| memory += node.own_memory());
         memory
     }
 
     /// The paths to its leaves, as a sample of the trie. Checks nothing.
-    pub(crate) fn sample(&self) -> Sample {
-        Sample { siblings: siblings(&self.root), paths: self.leaf_count() as u64 }
+    pub(crate) fn sample_paths(&self) -> PathSample {
+        PathSample { siblings: count_siblings(&self.root), paths: self.leaf_count() as u64 }
     }
 
     fn from_parts(parts: Vec<Part>) -> Excerpt {
         let mut rest = parts.iter();
         let refusal = match read_node(&mut rest, &Path::ROOT) {
-            Ok(root) if rest.next().is_none() => return Excerpt::with_root(root),
+            Ok(root) if rest.next().is_none() => return Excerpt::from_root(root),
             Ok(_) => ProofRefusal::Siblings,
             Err(refusal) => refusal,
         };
@@ -200,19 +200,19 @@ impl Default for Excerpt {
 }
 
 /// The subtrees that branch off the paths from a node to its shown leaves.
-fn siblings(node: &ExcerptNode) -> u64 {
-    let here = node.children().count().saturating_sub(1) * node.leaves();
-    here as u64 + node.children().map(|(_, child)| siblings(child)).sum::<u64>()
+fn count_siblings(node: &ExcerptNode) -> u64 {
+    let here = node.children().count().saturating_sub(1) * node.leaf_count();
+    here as u64 + node.children().map(|(_, child)| count_siblings(child)).sum::<u64>()
 }
 
 /// The subtrees that branch off some paths from the root to a leaf. Their number shows the size of the trie.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Sample {
+pub struct PathSample {
     pub(super) siblings: u64,
     pub(super) paths: u64,
 }
 
-impl Sample {
+impl PathSample {
     /// The estimated number of leaves.
     ///
     /// Among N random keys, a path has `15 * (log16 N - 0.29)` siblings on average. The standard error of one path is
@@ -231,27 +231,27 @@ fn read_node(
     match rest.next().ok_or(ProofRefusal::Siblings)? {
         Part::Hidden(hash) => Ok(ExcerptNode::Hidden(*hash)),
         Part::Leaf((key, _)) if !path.leads_to(key) => Err(ProofRefusal::ForeignLeaf),
-        Part::Leaf((key, value)) => Ok(ExcerptNode::leaf(*key, value.0.clone())),
+        Part::Leaf((key, value)) => Ok(ExcerptNode::new_leaf(*key, value.0.clone())),
         Part::Branch(0) => Err(ProofRefusal::NotCompact),
         Part::Branch(_) if path.len() == DEPTH_MAX => Err(ProofRefusal::TooLong),
         Part::Branch(mask) => {
-            let children = nibbles(*mask).map(|n| read_node(rest, &path.child(n)));
-            Ok(ExcerptNode::branch(*mask, children.collect::<Result<_, _>>()?))
+            let children = nibbles_in_mask(*mask).map(|n| read_node(rest, &path.child(n)));
+            Ok(ExcerptNode::new_branch(*mask, children.collect::<Result<_, _>>()?))
         }
     }
 }
 
 /// An excerpt in the encoding of P1.
 #[derive(Serialize, Deserialize)]
-struct Encoded<P> {
+struct EncodedExcerpt<P> {
     /// In preorder: each node before its children.
     parts: P,
 }
 
 /// Encodes the nodes one at a time, without a copy of the whole excerpt.
-struct Preorder<'e>(&'e Excerpt);
+struct PreorderSerializer<'e>(&'e Excerpt);
 
-impl Serialize for Preorder<'_> {
+impl Serialize for PreorderSerializer<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if let Some((parts, _)) = self.0.malformed.as_deref() {
             return parts.serialize(serializer);
@@ -270,13 +270,13 @@ impl Serialize for Preorder<'_> {
 
 impl Serialize for Excerpt {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Encoded { parts: Preorder(self) }.serialize(serializer)
+        EncodedExcerpt { parts: PreorderSerializer(self) }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Excerpt {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Excerpt, D::Error> {
-        Ok(Excerpt::from_parts(Encoded::deserialize(deserializer)?.parts))
+        Ok(Excerpt::from_parts(EncodedExcerpt::deserialize(deserializer)?.parts))
     }
 }
 
@@ -288,7 +288,7 @@ mod tests {
     use crate::page::{codec, entry::Rdata};
 
     fn parts(excerpt: &Excerpt) -> Vec<Part> {
-        codec::decode::<Encoded<Vec<Part>>>(&codec::encode(excerpt), usize::MAX).unwrap().parts
+        codec::decode::<EncodedExcerpt<Vec<Part>>>(&codec::encode(excerpt), usize::MAX).unwrap().parts
     }
 
     fn key(n: u16) -> Id {
@@ -378,11 +378,11 @@ mod tests {
 
         trie.insert(key(4), [1]);
         trie.insert(key(5), [1]);
-        let after = trie.excerpt_sharing(keys(), &before);
+        let after = trie.excerpt_sharing_memory(keys(), &before);
 
         assert_eq!(after, trie.excerpt(keys()));
         assert_eq!(after.leaves_not_in(&before), [(&key(4), &[1][..])]);
-        assert!(after.memory_beside(&before) * 20 < after.memory_beside(&Excerpt::default()));
+        assert!(after.unshared_memory(&before) * 20 < after.unshared_memory(&Excerpt::default()));
         assert_eq!(after.narrowed([key(4), key(5)]), trie.excerpt([key(4)]));
     }
 }

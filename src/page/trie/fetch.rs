@@ -9,8 +9,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Node, Nodes, Path, Piece, ProofRefusal, Rows, Subtree, Trie, edit::join, graft, nibble,
-    node::Size, piece::grow,
+    TrieNode, Nodes, Path, Piece, ProofRefusal, LeafIter, Subtree, Trie, edit::build_from_children, insert_subtree, nibble,
+    node::SubtreeSize, piece::verify_and_build_subtrees,
 };
 use crate::{id::Id, limits::PIECE_BYTES_MAX};
 
@@ -35,7 +35,7 @@ pub struct Fetch {
     waiting: BTreeMap<Path, Id>,
     asked: BTreeMap<Path, Id>,
     /// Verified leaves and local subtrees, each with its depth.
-    parts: Vec<(usize, Arc<Node>)>,
+    parts: Vec<(usize, Arc<TrieNode>)>,
     fetched_bytes: u64,
 }
 
@@ -43,14 +43,14 @@ pub struct Fetch {
 #[derive(Clone, Default)]
 pub struct Fetched {
     /// Complete subtrees, each with its depth.
-    parts: Vec<(usize, Arc<Node>)>,
+    parts: Vec<(usize, Arc<TrieNode>)>,
     bytes: usize,
 }
 
 impl Fetched {
     /// The pairs, in the order of their keys.
     pub fn iter(&self) -> impl Iterator<Item = (&Id, &[u8])> {
-        Rows::of(self.parts.iter().rev().map(|(_, node)| Subtree::Node(node)).collect())
+        LeafIter::new(self.parts.iter().rev().map(|(_, node)| Subtree::Node(node)).collect())
     }
 
     /// Whether there is no leaf.
@@ -64,7 +64,7 @@ impl Fetched {
     }
 
     /// The number of leaves.
-    pub(crate) fn leaves(&self) -> usize {
+    pub(crate) fn leaf_count(&self) -> usize {
         self.parts.iter().map(|(_, node)| node.size().leaves).sum()
     }
 
@@ -78,12 +78,12 @@ impl Fetched {
 impl Trie {
     /// Adds leaves that were fetched. Of equal keys the last one counts.
     pub fn add(&mut self, fetched: &Fetched) {
-        self.add_all(&Trie { root: assemble(&fetched.parts) });
+        self.add_all(&Trie { root: assemble_subtrees(&fetched.parts) });
     }
 
     /// Adds all leaves of another trie. Of equal keys the new one counts.
     pub fn add_all(&mut self, other: &Trie) {
-        other.root.iter().for_each(|node| self.graft(0, node));
+        other.root.iter().for_each(|node| self.insert_subtree(0, node));
     }
 }
 
@@ -107,7 +107,7 @@ impl Fetch {
             fetched_bytes: 0,
         };
         if root != Trie::default().root() {
-            fetch.lack(Path::ROOT, root);
+            fetch.reuse_or_queue_subtree(Path::ROOT, root);
         }
         fetch
     }
@@ -123,15 +123,15 @@ impl Fetch {
         while wants.len() < most
             && let Some((path, hash)) = self.waiting.pop_first()
         {
-            wants.push(Want { bytes_max: self.bytes_max(&path), path: path.clone(), hash });
+            wants.push(Want { bytes_max: self.request_bytes_max(&path), path: path.clone(), hash });
             self.asked.insert(path, hash);
         }
         wants
     }
 
     /// With an older local state, each request covers one level: that finds the differences.
-    fn bytes_max(&self, path: &Path) -> u32 {
-        let has_several = |trie: &Trie| trie.at(path).is_some_and(|tree| tree.leaf().is_none());
+    fn request_bytes_max(&self, path: &Path) -> u32 {
+        let has_several = |trie: &Trie| trie.subtree_at(path).is_some_and(|tree| tree.single_leaf().is_none());
         if self.sources.iter().any(has_several) { 0 } else { PIECE_BYTES_MAX }
     }
 
@@ -158,15 +158,15 @@ impl Fetch {
         else {
             return Ok(Fetched::default());
         };
-        let grown = grow(nodes, path, &expected).inspect_err(|_| self.failed(path))?;
+        let grown = verify_and_build_subtrees(nodes, path, &expected).inspect_err(|_| self.failed(path))?;
         self.asked.remove(path);
         self.waiting.remove(path);
-        let size: Size = grown.nodes.iter().map(|(_, node)| node.size()).sum();
+        let size: SubtreeSize = grown.nodes.iter().map(|(_, node)| node.size()).sum();
         self.fetched_bytes += (size.bytes + 32 * size.leaves) as u64;
         self.parts.extend(grown.nodes.iter().cloned());
         for (path, hash) in grown.hidden {
             self.fetched_bytes += hash.as_bytes().len() as u64;
-            self.lack(path, hash);
+            self.reuse_or_queue_subtree(path, hash);
         }
         Ok(Fetched { parts: grown.nodes, bytes: size.bytes })
     }
@@ -184,9 +184,9 @@ impl Fetch {
         }
     }
 
-    fn lack(&mut self, path: Path, hash: Id) {
+    fn reuse_or_queue_subtree(&mut self, path: Path, hash: Id) {
         let depth = path.len();
-        let mut found = self.sources.iter().filter_map(|trie| trie.at(&path));
+        let mut found = self.sources.iter().filter_map(|trie| trie.subtree_at(&path));
         match found.find(|tree| tree.hash(depth) == hash).map(|tree| tree.to_node(depth)) {
             Some(node) => self.parts.push((depth, node)),
             None => drop(self.waiting.insert(path, hash)),
@@ -197,7 +197,7 @@ impl Fetch {
     #[must_use]
     pub fn retarget(self, root: Id) -> Fetch {
         let [mine, mut fetched] = self.sources;
-        fetched.add_all(&Trie { root: assemble(&self.parts) });
+        fetched.add_all(&Trie { root: assemble_subtrees(&self.parts) });
         let fetched_bytes = self.fetched_bytes;
         Fetch { fetched_bytes, ..Fetch::resumed(root, mine, fetched) }
     }
@@ -216,7 +216,7 @@ impl Fetch {
         if !self.is_complete() {
             return Err(Box::new(self));
         }
-        let trie = Trie { root: assemble(&self.parts) };
+        let trie = Trie { root: assemble_subtrees(&self.parts) };
         if trie.root() == self.root { Ok(trie) } else { Err(Box::new(self)) }
     }
 
@@ -249,32 +249,32 @@ impl Fetch {
 }
 
 /// The trie of subtrees that belong at these depths or below. Of equal keys the last one counts.
-fn assemble(parts: &[(usize, Arc<Node>)]) -> Option<Arc<Node>> {
-    let mut sorted: Vec<Placed> = parts
+fn assemble_subtrees(parts: &[(usize, Arc<TrieNode>)]) -> Option<Arc<TrieNode>> {
+    let mut sorted: Vec<OrderedSubtree> = parts
         .iter()
         .enumerate()
-        .map(|(order, (at, node))| Placed { first: node.first_key(), order, at: *at, node })
+        .map(|(order, (at, node))| OrderedSubtree { first: node.first_key(), order, at: *at, node })
         .collect();
     sorted.sort_unstable_by_key(|part| (part.first, part.order));
     (!sorted.is_empty()).then(|| assemble_sorted(&sorted, 0))
 }
 
 /// A subtree with its first key, its place in the order of arrival, and its depth.
-struct Placed<'n> {
+struct OrderedSubtree<'n> {
     first: &'n Id,
     order: usize,
     at: usize,
-    node: &'n Arc<Node>,
+    node: &'n Arc<TrieNode>,
 }
 
 /// The subtree at `depth` of parts that agree before it.
-fn assemble_sorted(parts: &[Placed], depth: usize) -> Arc<Node> {
+fn assemble_sorted(parts: &[OrderedSubtree], depth: usize) -> Arc<TrieNode> {
     if parts.iter().any(|part| part.at <= depth) {
         // One alone, or some that overlap.
-        let mut parts: Vec<&Placed> = parts.iter().collect();
+        let mut parts: Vec<&OrderedSubtree> = parts.iter().collect();
         parts.sort_unstable_by_key(|part| part.order);
-        let whole = |below: Option<Arc<Node>>, part: &&Placed| {
-            Some(graft(below.as_ref(), part.node, part.at, depth))
+        let whole = |below: Option<Arc<TrieNode>>, part: &&OrderedSubtree| {
+            Some(insert_subtree(below.as_ref(), part.node, part.at, depth))
         };
         if let Some(node) = parts.iter().fold(None, whole) {
             return node;
@@ -287,7 +287,7 @@ fn assemble_sorted(parts: &[Placed], depth: usize) -> Arc<Node> {
         children.push(assemble_sorted(group, depth + 1));
     }
     children.shrink_to_fit();
-    join(mask, children, depth)
+    build_from_children(mask, children, depth)
 }
 
 #[cfg(test)]

@@ -5,31 +5,31 @@ use std::{array, sync::LazyLock};
 use crate::{
     id::{
         Id,
-        sha256::{Block, Engine, Midstate, pad},
+        sha256::{Block, HashEngine, Midstate, pad},
     },
     util::octets,
 };
 
 /// Blocks of SHA-256 that a node takes.
-const BLOCKS: usize = 9;
+const SHA256_BLOCKS_PER_NODE: usize = 9;
 /// Octets of a node: its tag and 16 hashes.
 const NODE_BYTES: usize = 1 + 16 * 32;
 
 /// A node without children. Most nodes have two or three, and so begin as this one does.
-struct Childless {
-    blocks: [Block; BLOCKS],
+struct ChildlessNodeHashState {
+    blocks: [Block; SHA256_BLOCKS_PER_NODE],
     /// The state before each block.
-    states: [Midstate; BLOCKS],
+    states: [Midstate; SHA256_BLOCKS_PER_NODE],
 }
 
-static CHILDLESS: LazyLock<Childless> = LazyLock::new(|| {
-    let mut blocks = [[0; 64]; BLOCKS];
+static CHILDLESS: LazyLock<ChildlessNodeHashState> = LazyLock::new(|| {
+    let mut blocks = [[0; 64]; SHA256_BLOCKS_PER_NODE];
     pad(&mut blocks, &[&[1], &empty_hash().as_bytes().repeat(16)]);
-    Childless { blocks, states: array::from_fn(|n| Midstate::INITIAL.after(&blocks[..n])) }
+    ChildlessNodeHashState { blocks, states: array::from_fn(|n| Midstate::INITIAL.absorb_blocks(&blocks[..n])) }
 });
 
 pub(crate) fn leaf_hash(key: &Id, value_hash: &Id) -> Id {
-    Engine::fastest().hash(&[&[0], key.as_bytes(), value_hash.as_bytes()])
+    HashEngine::fastest().hash(&[&[0], key.as_bytes(), value_hash.as_bytes()])
 }
 
 pub(crate) fn empty_hash() -> Id {
@@ -38,29 +38,29 @@ pub(crate) fn empty_hash() -> Id {
 
 /// H(0x01, 16 children), where `children` are those of the set bits in `mask`.
 pub(crate) fn node_hash(mask: u16, children: impl IntoIterator<Item = Id>) -> Id {
-    let mut message = NodeMessage::childless();
+    let mut message = NodeHashInput::childless();
     let mut left = mask;
     for child in children.into_iter().take(mask.count_ones() as usize) {
         message.set_child(left.trailing_zeros() as usize, &child);
         left &= left - 1;
     }
 
-    let same = first_octet(mask.trailing_zeros() as usize) / 64;
-    Engine::fastest().hash_padded(&message.0, NODE_BYTES, CHILDLESS.states[same], same)
+    let same = child_offset(mask.trailing_zeros() as usize) / 64;
+    HashEngine::fastest().hash_padded(&message.0, NODE_BYTES, CHILDLESS.states[same], same)
 }
 
 /// The octets that are hashed for a node, followed by their padding.
-pub(crate) struct NodeMessage([Block; BLOCKS]);
+pub(crate) struct NodeHashInput([Block; SHA256_BLOCKS_PER_NODE]);
 
-impl NodeMessage {
+impl NodeHashInput {
     #[inline(always)]
-    pub(crate) fn childless() -> NodeMessage {
-        NodeMessage(CHILDLESS.blocks)
+    pub(crate) fn childless() -> NodeHashInput {
+        NodeHashInput(CHILDLESS.blocks)
     }
 
     #[inline(always)]
     pub(crate) fn set_child(&mut self, nibble: usize, hash: &Id) {
-        octets::copy(&mut self.0.as_flattened_mut()[first_octet(nibble)..][..32], hash.as_bytes());
+        octets::copy(&mut self.0.as_flattened_mut()[child_offset(nibble)..][..32], hash.as_bytes());
     }
 
     /// The octets without padding.
@@ -70,7 +70,7 @@ impl NodeMessage {
 }
 
 #[inline(always)]
-fn first_octet(nibble: usize) -> usize {
+fn child_offset(nibble: usize) -> usize {
     1 + 32 * nibble
 }
 
@@ -83,12 +83,12 @@ mod tests {
     #[test]
     fn every_engine_hashes_a_node_alike() {
         for nibble in 0..16 {
-            let mut message = NodeMessage::childless();
+            let mut message = NodeHashInput::childless();
             message.set_child(nibble, &Id::ZERO);
             let expected = Sha256::digest(message.as_bytes());
 
-            let same = first_octet(nibble) / 64;
-            for engine in Engine::all() {
+            let same = child_offset(nibble) / 64;
+            for engine in HashEngine::all() {
                 let found =
                     engine.hash_padded(&message.0, NODE_BYTES, CHILDLESS.states[same], same);
                 assert_eq!(found.as_bytes()[..], expected[..], "{engine:?}, {nibble}");

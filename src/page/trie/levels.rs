@@ -3,41 +3,41 @@
 //! The hashes of one level are independent, so a processor without SHA instructions computes 16 of them at once.
 
 use super::{
-    hash::NodeMessage,
+    hash::NodeHashInput,
     nibble,
-    node::{Row, rows_hash},
+    node::{LeafKeyValue, hash_sorted_leaves},
 };
 use crate::id::{
     Id,
-    sha256::{Batch, Engine},
+    sha256::{BatchHasher, HashEngine},
 };
 
 /// The fewest leaves that are hashed by levels (choice: with fewer, most lanes stay unused).
-const LEAVES_MIN: usize = 4;
+const BATCH_HASH_LEAVES_MIN: usize = 4;
 
 /// The leaves of a subtree, at least one, and its depth. They are sorted and distinct, and agree before that depth.
-pub(crate) type Leaves<'r> = (&'r [Row<'r>], usize);
+pub(crate) type SubtreeLeaves<'r> = (&'r [LeafKeyValue<'r>], usize);
 
 /// The hash of each subtree.
-pub(crate) fn subtree_hashes(subtrees: &[Leaves]) -> Vec<Id> {
-    let engine = Engine::fastest();
+pub(crate) fn subtree_hashes(subtrees: &[SubtreeLeaves]) -> Vec<Id> {
+    let engine = HashEngine::fastest();
     if engine.has_lanes()
-        && subtrees.iter().map(|(rows, _)| rows.len()).sum::<usize>() >= LEAVES_MIN
+        && subtrees.iter().map(|(rows, _)| rows.len()).sum::<usize>() >= BATCH_HASH_LEAVES_MIN
     {
-        return by_levels(subtrees, &mut engine.batch());
+        return hash_level_by_level(subtrees, &mut engine.new_batch());
     }
-    subtrees.iter().map(|(rows, depth)| rows_hash(rows, *depth)).collect()
+    subtrees.iter().map(|(rows, depth)| hash_sorted_leaves(rows, *depth)).collect()
 }
 
 /// A subtree, with the index of its first leaf among all leaves. Its hash replaces the hash of that leaf.
 #[derive(Clone, Copy)]
-struct Span<'r> {
-    rows: &'r [Row<'r>],
+struct SubtreeSpan<'r> {
+    rows: &'r [LeafKeyValue<'r>],
     depth: usize,
     first: usize,
 }
 
-fn by_levels(subtrees: &[Leaves], batch: &mut Batch) -> Vec<Id> {
+fn hash_level_by_level(subtrees: &[SubtreeLeaves], batch: &mut BatchHasher) -> Vec<Id> {
     let rows = || subtrees.iter().flat_map(|(rows, _)| *rows);
     let mut hashes = Vec::new();
     rows().for_each(|(_, value)| batch.push(&[value]));
@@ -51,25 +51,25 @@ fn by_levels(subtrees: &[Leaves], batch: &mut Batch) -> Vec<Id> {
     let mut spans = Vec::with_capacity(subtrees.len());
     let mut first = 0;
     for &(rows, depth) in subtrees {
-        spans.push(Span { rows, depth, first });
+        spans.push(SubtreeSpan { rows, depth, first });
         first += rows.len();
     }
-    let nodes: Vec<Span> = spans.iter().copied().filter(|span| span.rows.len() > 1).collect();
+    let nodes: Vec<SubtreeSpan> = spans.iter().copied().filter(|span| span.rows.len() > 1).collect();
     hash_nodes(&nodes, &mut hashes, batch);
     spans.iter().map(|span| hashes[span.first]).collect()
 }
 
 /// Hashes subtrees that have several leaves, after all nodes below them.
-fn hash_nodes(nodes: &[Span], hashes: &mut [Id], batch: &mut Batch) {
+fn hash_nodes(nodes: &[SubtreeSpan], hashes: &mut [Id], batch: &mut BatchHasher) {
     if nodes.is_empty() {
         return;
     }
 
     let mut below = Vec::new();
-    for &Span { rows, depth, mut first } in nodes {
+    for &SubtreeSpan { rows, depth, mut first } in nodes {
         for child in rows.chunk_by(|(a, _), (b, _)| nibble(a, depth) == nibble(b, depth)) {
             if child.len() > 1 {
-                below.push(Span { rows: child, depth: depth + 1, first });
+                below.push(SubtreeSpan { rows: child, depth: depth + 1, first });
             }
             first += child.len();
         }
@@ -77,7 +77,7 @@ fn hash_nodes(nodes: &[Span], hashes: &mut [Id], batch: &mut Batch) {
     hash_nodes(&below, hashes, batch);
 
     for node in nodes {
-        let mut message = NodeMessage::childless();
+        let mut message = NodeHashInput::childless();
         // The first leaf of each child has the child's hash, so it is written last.
         for (n, (key, _)) in node.rows.iter().enumerate().rev() {
             message.set_child(nibble(key, node.depth), &hashes[node.first + n]);
@@ -118,17 +118,17 @@ mod tests {
         fn levels_have_the_hashes_of_single_nodes(
             tries in vec((btree_map(key(), vec(any::<u8>(), 0..150), 1..24), 0..3usize), 0..6),
         ) {
-            let rows: Vec<Vec<Row>> = tries
+            let rows: Vec<Vec<LeafKeyValue>> = tries
                 .iter()
                 .map(|(leaves, _)| leaves.iter().map(|(key, value)| (key, &value[..])).collect())
                 .collect();
-            let subtrees: Vec<Leaves> =
+            let subtrees: Vec<SubtreeLeaves> =
                 rows.iter().zip(&tries).map(|(rows, (_, depth))| (&rows[..], *depth)).collect();
             let expected: Vec<Id> =
-                subtrees.iter().map(|(rows, depth)| rows_hash(rows, *depth)).collect();
+                subtrees.iter().map(|(rows, depth)| hash_sorted_leaves(rows, *depth)).collect();
 
-            for engine in Engine::all() {
-                prop_assert_eq!(&by_levels(&subtrees, &mut engine.batch()), &expected, "{:?}", engine);
+            for engine in HashEngine::all() {
+                prop_assert_eq!(&hash_level_by_level(&subtrees, &mut engine.new_batch()), &expected, "{:?}", engine);
             }
         }
     }

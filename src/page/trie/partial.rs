@@ -1,8 +1,8 @@
 //! Parts of a trie that a light copy holds (N12).
 //!
-//! A bucket is all leaves whose keys begin with a [`Prefix`]. It is unrelated to the buckets in which [`Trie`] stores
-//! leaves. [`Buckets`] are the stored buckets. A [`PartialTrie`] is what peers have shown of the newest state, and
-//! [`Buckets::update`] moves a bucket from there once it is complete.
+//! A bucket is all leaves whose keys begin with a [`KeyPrefix`]. It is unrelated to the buckets in which [`Trie`] stores
+//! leaves. [`StoredBuckets`] are the stored buckets. A [`PartialTrie`] is what peers have shown of the newest state, and
+//! [`StoredBuckets::update`] moves a bucket from there once it is complete.
 //!
 //! A new bucket is reached two levels at a time, and then all its subtrees are requested together. With the proof of the
 //! seal, that is four round trips for up to 23 million names. After a new seal, the descent towards a stored bucket goes one
@@ -18,7 +18,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{Path, Piece, ProofRefusal, Trie, Want, excerpt::Sample, nibble};
+use super::{Path, Piece, ProofRefusal, Trie, Want, excerpt::PathSample, nibble};
 use crate::{
     id::Id,
     limits::{BUCKET_BITS_MAX, BUCKET_BYTES_MAX, BUCKET_NAMES_LOG2, PIECE_BYTES_MAX},
@@ -26,45 +26,45 @@ use crate::{
 };
 
 /// The size of a piece with two full levels: 17 branches of 16 hashes, each counted as 36 bytes.
-const TWO_LEVELS: u32 = 17 * 16 * 36;
+const TWO_LEVELS_BYTES: u32 = 17 * 16 * 36;
 /// A changed subtree that had more leaves is requested one level at a time (choice: a level costs as much as 8 leaves).
-const SMALL_LEAVES: usize = 24;
-/// Leaves that stored buckets need for a better estimate of the page's size than a [`Sample`] (choice: 12 % error).
-const COUNTED_LEAVES_MIN: usize = 64;
+const SMALL_SUBTREE_LEAVES_MAX: usize = 24;
+/// Leaves that stored buckets need for a better estimate of the page's size than a [`PathSample`] (choice: 12 % error).
+const ESTIMATE_LEAVES_MIN: usize = 64;
 
 /// The first bits of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Prefix {
+pub struct KeyPrefix {
     /// The first 64 bits of the lowest key with this prefix.
     start: u64,
     bits: u8,
 }
 
-impl Prefix {
+impl KeyPrefix {
     /// The first `bits` bits of a key, at most [`BUCKET_BITS_MAX`].
-    pub fn of(key: &Id, bits: u8) -> Prefix {
+    pub fn of(key: &Id, bits: u8) -> KeyPrefix {
         let bits = bits.min(BUCKET_BITS_MAX);
-        Prefix { start: top(key) & !(u64::MAX >> bits), bits }
+        KeyPrefix { start: top_64_bits(key) & !(u64::MAX >> bits), bits }
     }
 
     /// The prefix of a key whose bucket has about 256 of this many names.
-    pub fn among(key: &Id, names: u64) -> Prefix {
+    pub fn among(key: &Id, names: u64) -> KeyPrefix {
         let names = u128::from(names.clamp(1, 1 << 60));
         let rounded_log2 = (2 * names * names).ilog2() / 2;
-        Prefix::of(key, rounded_log2.saturating_sub(BUCKET_NAMES_LOG2) as u8)
+        KeyPrefix::of(key, rounded_log2.saturating_sub(BUCKET_NAMES_LOG2) as u8)
     }
 
     /// A quarter of this prefix that has the key. None if prefixes cannot be longer.
-    pub fn narrowed(self, key: &Id) -> Option<Prefix> {
-        (self.bits < BUCKET_BITS_MAX).then(|| Prefix::of(key, self.bits + 2))
+    pub fn narrowed(self, key: &Id) -> Option<KeyPrefix> {
+        (self.bits < BUCKET_BITS_MAX).then(|| KeyPrefix::of(key, self.bits + 2))
     }
 
     pub fn contains(self, key: &Id) -> bool {
-        Prefix::of(key, self.bits) == self
+        KeyPrefix::of(key, self.bits) == self
     }
 
     /// The number of 64-bit values with this prefix.
-    fn span(self) -> u128 {
+    fn key_range_size(self) -> u128 {
         1 << (64 - self.bits)
     }
 
@@ -74,7 +74,7 @@ impl Prefix {
     }
 
     /// The paths of the 1 to 8 neighbouring subtrees that make up the bucket.
-    fn subtrees(self) -> impl Iterator<Item = Path> {
+    fn subtree_paths(self) -> impl Iterator<Item = Path> {
         let depth = self.depth();
         let step = (1u128 << (64 - 4 * depth)) as u64;
         let count = 1u64 << (4 * depth - usize::from(self.bits));
@@ -82,19 +82,19 @@ impl Prefix {
     }
 
     /// The paths of the subtrees above the bucket, from the root down.
-    fn ancestors(self) -> impl Iterator<Item = Path> {
+    fn ancestor_paths(self) -> impl Iterator<Item = Path> {
         (0..self.depth()).map(move |depth| Path::of(&lowest_key(self.start), depth))
     }
 }
 
 /// Hexadecimal digits, a dash and the number of bits: usable as a file name.
-impl std::fmt::Display for Prefix {
+impl std::fmt::Display for KeyPrefix {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{:010x}-{}", self.start >> 24, self.bits)
     }
 }
 
-fn top(key: &Id) -> u64 {
+fn top_64_bits(key: &Id) -> u64 {
     key.as_bytes().first_chunk().map_or(0, |octets| u64::from_be_bytes(*octets))
 }
 
@@ -154,30 +154,30 @@ impl PartialTrie {
     ///
     /// # Errors
     /// The subtree to request for that.
-    pub fn sample(&self) -> Result<Sample, Want> {
+    pub fn sample(&self) -> Result<PathSample, Want> {
         if let Some((path, hash)) = self.hidden.first_key_value()
             && path.leads_to(&Id::ZERO)
         {
-            return Err(Want { path: path.clone(), hash: *hash, bytes_max: TWO_LEVELS });
+            return Err(Want { path: path.clone(), hash: *hash, bytes_max: TWO_LEVELS_BYTES });
         }
         let is_turn = |(_, nibble): &(usize, usize)| *nibble != 0;
         let hidden = self.hidden.keys().filter_map(|path| path.nibbles().enumerate().find(is_turn));
         let turn = |key| (0..super::DEPTH_MAX).map(|at| (at, nibble(key, at))).find(is_turn);
         let turns: BTreeSet<_> = hidden.chain(self.leaves.keys().filter_map(turn)).collect();
-        Ok(Sample { siblings: turns.len() as u64, paths: 1 })
+        Ok(PathSample { siblings: turns.len() as u64, paths: 1 })
     }
 
     /// Whether the sample has found all 256 subtrees of depth 4 that it has looked for. Below 200,000 leaves that
     /// happens less than once in 100,000 tries.
     pub fn is_dense(&self) -> bool {
         let start = Path::of(&Id::ZERO, 2);
-        self.hidden_below(&start).filter(|(path, _)| path.len() == 4).count() == 256
+        self.missing_subtrees_below(&start).filter(|(path, _)| path.len() == 4).count() == 256
     }
 
     /// The next two levels towards a key, if the request shows no more than the key's first 8 bits.
     pub fn upper_levels(&self, key: &Id) -> Option<Want> {
         let (path, hash) = (0..=2).find_map(|at| self.hidden.get_key_value(&Path::of(key, at)))?;
-        Some(Want { path: path.clone(), hash: *hash, bytes_max: TWO_LEVELS })
+        Some(Want { path: path.clone(), hash: *hash, bytes_max: TWO_LEVELS_BYTES })
     }
 
     /// The value of a key, or none if the key is absent.
@@ -192,12 +192,12 @@ impl PartialTrie {
         }
     }
 
-    fn hidden_below<'t>(&'t self, above: &'t Path) -> impl Iterator<Item = (&'t Path, &'t Id)> {
+    fn missing_subtrees_below<'t>(&'t self, above: &'t Path) -> impl Iterator<Item = (&'t Path, &'t Id)> {
         let is_below = |path: &Path| path.nibbles().take(above.len()).eq(above.nibbles());
         self.hidden.range(above..).take_while(move |(path, _)| is_below(path))
     }
 
-    fn leaves_of(&self, prefix: Prefix) -> impl Iterator<Item = (&Id, &Vec<u8>)> {
+    fn leaves_with_prefix(&self, prefix: KeyPrefix) -> impl Iterator<Item = (&Id, &Vec<u8>)> {
         let from = self.leaves.range(lowest_key(prefix.start)..);
         from.take_while(move |(key, _)| prefix.contains(key))
     }
@@ -205,7 +205,7 @@ impl PartialTrie {
 
 /// A stored bucket.
 #[derive(Clone)]
-pub struct Bucket {
+pub struct StoredBucket {
     /// The root of a trie with only its leaves.
     pub digest: Id,
     /// Bytes of its keys and values.
@@ -221,7 +221,7 @@ pub struct Bucket {
     ancestors: Arc<[Id]>,
 }
 
-/// The result of [`Buckets::update`].
+/// The result of [`StoredBuckets::update`].
 #[derive(Debug, PartialEq, Eq)]
 pub enum BucketUpdate {
     /// The bucket is stored and current.
@@ -234,18 +234,18 @@ pub enum BucketUpdate {
 
 /// The stored buckets of a page. No bucket is part of another bucket.
 #[derive(Clone, Default)]
-pub struct Buckets {
-    held: BTreeMap<Prefix, Bucket>,
+pub struct StoredBuckets {
+    held: BTreeMap<KeyPrefix, StoredBucket>,
     leaves: Trie,
 }
 
-impl Buckets {
+impl StoredBuckets {
     /// The leaves of all buckets.
     pub fn leaves(&self) -> &Trie {
         &self.leaves
     }
 
-    pub fn iter(&self) -> impl ExactSizeIterator<Item = (&Prefix, &Bucket)> {
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = (&KeyPrefix, &StoredBucket)> {
         self.held.iter()
     }
 
@@ -255,24 +255,24 @@ impl Buckets {
     }
 
     /// The leaves of one bucket.
-    pub fn leaves_of(&self, prefix: Prefix) -> Vec<(Id, Box<[u8]>)> {
-        leaves_of(&self.leaves, prefix)
+    pub fn leaves_of(&self, prefix: KeyPrefix) -> Vec<(Id, Box<[u8]>)> {
+        leaves_with_prefix(&self.leaves, prefix)
     }
 
-    fn bucket_of(&self, key: &Id) -> Option<&Bucket> {
-        let last = Prefix { start: top(key), bits: u8::MAX };
+    fn bucket_for_key(&self, key: &Id) -> Option<&StoredBucket> {
+        let last = KeyPrefix { start: top_64_bits(key), bits: u8::MAX };
         let (prefix, bucket) = self.held.range(..=last).next_back()?;
         prefix.contains(key).then_some(bucket)
     }
 
     /// Whether the bucket of a key is stored, so that the key is absent unless it is among the leaves.
     pub fn covers(&self, key: &Id) -> bool {
-        self.bucket_of(key).is_some()
+        self.bucket_for_key(key).is_some()
     }
 
-    /// [`Buckets::covers`] for a query. Marks the bucket as used.
+    /// [`StoredBuckets::covers`] for a query. Marks the bucket as used.
     pub fn use_key(&self, key: &Id) -> bool {
-        let Some(bucket) = self.bucket_of(key) else { return false };
+        let Some(bucket) = self.bucket_for_key(key) else { return false };
         // Written only if it changes, because other processors read the same cache line.
         if !bucket.is_queried.load(Ordering::Relaxed) {
             bucket.is_queried.store(true, Ordering::Relaxed);
@@ -280,8 +280,8 @@ impl Buckets {
         true
     }
 
-    /// Whether a query has used a bucket since [`Buckets::date_uses`].
-    pub fn is_queried(&self, prefix: &Prefix) -> bool {
+    /// Whether a query has used a bucket since [`StoredBuckets::date_uses`].
+    pub fn is_queried(&self, prefix: &KeyPrefix) -> bool {
         self.held.get(prefix).is_some_and(|bucket| bucket.is_queried.load(Ordering::Relaxed))
     }
 
@@ -296,22 +296,22 @@ impl Buckets {
 
     /// Whether the buckets are the whole trie.
     pub fn is_complete(&self) -> bool {
-        self.span() == 1 << 64
+        self.covered_key_range_size() == 1 << 64
     }
 
-    fn span(&self) -> u128 {
-        self.held.keys().map(|prefix| prefix.span()).sum()
+    fn covered_key_range_size(&self) -> u128 {
+        self.held.keys().map(|prefix| prefix.key_range_size()).sum()
     }
 
     /// The number of leaves of the whole trie, if there are enough buckets to estimate it.
     pub fn estimate(&self) -> Option<u64> {
-        let is_enough = self.leaves.len() >= COUNTED_LEAVES_MIN || self.is_complete();
-        let leaves = is_enough.then(|| ((self.leaves.len() as u128) << 64) / self.span())?;
+        let is_enough = self.leaves.len() >= ESTIMATE_LEAVES_MIN || self.is_complete();
+        let leaves = is_enough.then(|| ((self.leaves.len() as u128) << 64) / self.covered_key_range_size())?;
         leaves.try_into().ok()
     }
 
     /// The buckets that are not verified under the newest root yet.
-    pub fn outdated(&self) -> impl Iterator<Item = Prefix> {
+    pub fn outdated(&self) -> impl Iterator<Item = KeyPrefix> {
         self.held.iter().filter(|(_, bucket)| !bucket.is_current).map(|(prefix, _)| *prefix)
     }
 
@@ -320,25 +320,25 @@ impl Buckets {
         self.held.values_mut().for_each(|bucket| bucket.is_current = false);
     }
 
-    pub fn remove(&mut self, prefix: Prefix) {
+    pub fn remove(&mut self, prefix: KeyPrefix) {
         if self.held.remove(&prefix).is_some() {
             self.leaves_of(prefix).iter().for_each(|(key, _)| _ = self.leaves.remove(key));
         }
     }
 
     /// Stores a bucket of a whole trie.
-    pub fn copy(&mut self, prefix: Prefix, whole: &Trie, now: Timestamp) {
-        self.insert(prefix, leaves_of(whole, prefix), now);
+    pub fn copy(&mut self, prefix: KeyPrefix, whole: &Trie, now: Timestamp) {
+        self.insert(prefix, leaves_with_prefix(whole, prefix), now);
     }
 
     /// Stores all leaves of a bucket as current, in place of the buckets inside it. The bucket must not be inside a
     /// larger stored bucket.
     pub fn insert(
         &mut self,
-        prefix: Prefix,
+        prefix: KeyPrefix,
         leaves: Vec<(Id, Box<[u8]>)>,
         now: Timestamp,
-    ) -> &mut Bucket {
+    ) -> &mut StoredBucket {
         let new = Trie::from_pairs(leaves);
         for (key, _) in self.leaves_of(prefix).iter().filter(|(key, _)| new.get(key).is_none()) {
             self.leaves.remove(key);
@@ -348,7 +348,7 @@ impl Buckets {
         self.held.retain(|inner, _| !prefix.contains(&lowest_key(inner.start)));
         let (used, is_queried) =
             before.map_or((now, Arc::default()), |bucket| (bucket.used, bucket.is_queried));
-        self.held.entry(prefix).or_insert(Bucket {
+        self.held.entry(prefix).or_insert(StoredBucket {
             digest: new.root(),
             bytes: new.bytes() + new.len() * size_of::<Id>(),
             is_current: true,
@@ -363,12 +363,12 @@ impl Buckets {
     /// The requests depend on the prefix and on the page, and not on the name for which the bucket is wanted.
     pub fn update(
         &mut self,
-        prefix: Prefix,
+        prefix: KeyPrefix,
         trie: &mut PartialTrie,
         now: Timestamp,
     ) -> BucketUpdate {
         let mut ancestors = Vec::new();
-        for path in prefix.ancestors() {
+        for path in prefix.ancestor_paths() {
             let Some(hash) = trie.hidden.get(&path).copied() else {
                 ancestors.push(trie.opened.get(&path).copied().unwrap_or(Id::ZERO));
                 continue;
@@ -381,26 +381,26 @@ impl Buckets {
                     return BucketUpdate::Done;
                 }
                 // A new bucket saves round trips, and a stored bucket saves bytes.
-                None if depth + 2 <= prefix.depth() => TWO_LEVELS,
+                None if depth + 2 <= prefix.depth() => TWO_LEVELS_BYTES,
                 _ => 0,
             };
             return BucketUpdate::Missing(vec![Want { path, hash, bytes_max }]);
         }
-        let subtrees: Vec<Path> = prefix.subtrees().collect();
+        let subtrees: Vec<Path> = prefix.subtree_paths().collect();
         let mut same = Vec::new();
         let mut missing = Vec::new();
-        for (path, hash) in subtrees.iter().flat_map(|path| trie.hidden_below(path)) {
+        for (path, hash) in subtrees.iter().flat_map(|path| trie.missing_subtrees_below(path)) {
             if self.leaves.hash_at(path) == Some(*hash) {
                 same.push(path.clone());
                 continue;
             }
             let had_many = self.held.contains_key(&prefix)
-                && self.leaves.leaves_below(path).nth(SMALL_LEAVES).is_some();
+                && self.leaves.leaves_below(path).nth(SMALL_SUBTREE_LEAVES_MAX).is_some();
             let bytes_max = if had_many { 0 } else { PIECE_BYTES_MAX };
             missing.push(Want { path: path.clone(), hash: *hash, bytes_max });
         }
         let kept = same.iter().flat_map(|path| self.leaves.leaves_below(path));
-        let fetched = trie.leaves_of(prefix).map(|(key, value)| (key, &value[..]));
+        let fetched = trie.leaves_with_prefix(prefix).map(|(key, value)| (key, &value[..]));
         let leaves: Vec<(&Id, &[u8])> = kept.chain(fetched).collect();
         let bytes: usize = leaves.iter().map(|(_, value)| size_of::<Id>() + value.len()).sum();
         if bytes + missing.len() * 2 * size_of::<Id>() > BUCKET_BYTES_MAX {
@@ -409,7 +409,7 @@ impl Buckets {
         if !missing.is_empty() {
             return BucketUpdate::Missing(missing);
         }
-        let is_same = trie.leaves_of(prefix).next().is_none()
+        let is_same = trie.leaves_with_prefix(prefix).next().is_none()
             && self.held.get(&prefix).is_some_and(|bucket| bucket.bytes == bytes);
         if !is_same {
             let leaves = leaves.into_iter().map(|(key, value)| (*key, value.into())).collect();
@@ -427,8 +427,8 @@ impl Buckets {
     }
 }
 
-fn leaves_of(trie: &Trie, prefix: Prefix) -> Vec<(Id, Box<[u8]>)> {
-    let leaves = prefix.subtrees().flat_map(|path| trie.leaves_below(&path).collect::<Vec<_>>());
+fn leaves_with_prefix(trie: &Trie, prefix: KeyPrefix) -> Vec<(Id, Box<[u8]>)> {
+    let leaves = prefix.subtree_paths().flat_map(|path| trie.leaves_below(&path).collect::<Vec<_>>());
     leaves.map(|(key, value)| (*key, value.into())).collect()
 }
 

@@ -10,12 +10,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::{
     DEPTH_MAX, ProofRefusal, Trie, empty_hash,
-    levels::{Leaves, subtree_hashes},
+    levels::{SubtreeLeaves, subtree_hashes},
     nibble,
-    node::{Branch, Bucket, Node, Row, Size},
+    node::{BranchNode, LeafBucket, TrieNode, LeafKeyValue, SubtreeSize},
     node_hash,
     part::{Part, Visited},
-    subtree::{Rows, Subtree},
+    subtree::{LeafIter, Subtree},
 };
 use crate::{id::Id, page::entry::Rdata};
 
@@ -60,7 +60,7 @@ pub struct Read {
 }
 
 /// The size of an omitted subtree: its tag and its hash.
-const HIDDEN_BYTES: usize = 36;
+const HIDDEN_NODE_BYTES: usize = 36;
 /// The size of a leaf without its value: its tag, its key and the heads of both.
 const LEAF_BYTES: usize = 44;
 
@@ -98,7 +98,7 @@ impl Path {
     }
 
     /// The first nibble; none for the root.
-    pub(crate) fn first(&self) -> Option<u8> {
+    pub(crate) fn first_nibble(&self) -> Option<u8> {
         self.0.first().copied()
     }
 
@@ -150,14 +150,14 @@ impl Trie {
         bytes_max: usize,
         visit: &mut dyn FnMut(Visited),
     ) -> bool {
-        let Some(tree) = self.at(path) else { return path.is_empty() };
-        write(&shown(tree, path.len(), bytes_max), 0, visit);
+        let Some(tree) = self.subtree_at(path) else { return path.is_empty() };
+        write_chosen_subtrees(&choose_piece_nodes(tree, path.len(), bytes_max), 0, visit);
         true
     }
 
     /// The hash of the subtree at a path; `None` when there is none. The root always has a hash.
     pub fn hash_at(&self, path: &Path) -> Option<Id> {
-        match self.at(path) {
+        match self.subtree_at(path) {
             Some(tree) => Some(tree.hash(path.len())),
             None => path.is_empty().then(empty_hash),
         }
@@ -165,11 +165,11 @@ impl Trie {
 
     /// All pairs below a path, in the order of their keys.
     pub fn leaves_below(&self, path: &Path) -> impl Iterator<Item = (&Id, &[u8])> {
-        Rows::of(self.at(path).into_iter().collect())
+        LeafIter::new(self.subtree_at(path).into_iter().collect())
     }
 
     /// The subtree at a path; a leaf higher up counts as the one at every path to its key.
-    pub(super) fn at(&self, path: &Path) -> Option<Subtree<'_>> {
+    pub(super) fn subtree_at(&self, path: &Path) -> Option<Subtree<'_>> {
         let root = self.root.as_ref().map(Subtree::Node);
         path.nibbles().enumerate().try_fold(root?, |tree, (depth, n)| tree.child(n, depth))
     }
@@ -177,22 +177,22 @@ impl Trie {
 
 /// The size up to which a subtree is sent whole or not at all (choice): requesting each of its
 /// leaves would cost more.
-const SMALL_BYTES: usize = 4096;
+const UNSPLIT_SUBTREE_BYTES_MAX: usize = 4096;
 /// A piece of at least this size is for a new copy. It has subtrees that would fit into another one either whole or not
 /// at all, so that few pieces are requested (choice: more than a change needs).
-const COPY_BYTES: usize = 32 * 1024;
+const NEW_COPY_PIECE_BYTES_MIN: usize = 32 * 1024;
 
 /// A subtree chosen for a piece.
 #[derive(Clone, Copy)]
 struct ChosenSubtree<'t> {
     tree: Subtree<'t>,
     depth: usize,
-    extent: Extent,
+    extent: IncludedExtent,
 }
 
 /// How much of a subtree is in a piece.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Extent {
+enum IncludedExtent {
     /// Only its hash.
     Hidden,
     /// Its top node. Its children begin at this index.
@@ -201,24 +201,24 @@ enum Extent {
 }
 
 /// Chooses the nodes of a piece level by level, the top node first.
-fn shown(tree: Subtree<'_>, depth: usize, bytes_max: usize) -> Vec<ChosenSubtree<'_>> {
-    let mut shown = vec![ChosenSubtree { tree, depth, extent: Extent::Hidden }];
-    let is_copy = bytes_max >= COPY_BYTES;
-    let small = if is_copy { bytes_max } else { SMALL_BYTES };
+fn choose_piece_nodes(tree: Subtree<'_>, depth: usize, bytes_max: usize) -> Vec<ChosenSubtree<'_>> {
+    let mut shown = vec![ChosenSubtree { tree, depth, extent: IncludedExtent::Hidden }];
+    let is_copy = bytes_max >= NEW_COPY_PIECE_BYTES_MIN;
+    let small = if is_copy { bytes_max } else { UNSPLIT_SUBTREE_BYTES_MAX };
     let mut free_bytes = bytes_max;
     let mut next = 0;
-    while next < shown.len() && (next == 0 || free_bytes > HIDDEN_BYTES) {
+    while next < shown.len() && (next == 0 || free_bytes > HIDDEN_NODE_BYTES) {
         let ChosenSubtree { tree, depth, .. } = shown[next];
-        let whole = bytes(tree.size());
-        let is_whole = whole <= free_bytes.min(small) || tree.leaf().is_some();
-        let cost = if is_whole { whole } else { tree.children(depth).count() * HIDDEN_BYTES };
+        let whole = encoded_subtree_size(tree.size());
+        let is_whole = whole <= free_bytes.min(small) || tree.single_leaf().is_some();
+        let cost = if is_whole { whole } else { tree.children(depth).count() * HIDDEN_NODE_BYTES };
         let is_later = is_copy && !is_whole && whole <= small;
         if next == 0 || cost <= free_bytes && !is_later {
             free_bytes = free_bytes.saturating_sub(cost);
-            shown[next].extent = if is_whole { Extent::Whole } else { Extent::Top(shown.len()) };
+            shown[next].extent = if is_whole { IncludedExtent::Whole } else { IncludedExtent::Top(shown.len()) };
             if !is_whole {
                 let below =
-                    |(_, tree)| ChosenSubtree { tree, depth: depth + 1, extent: Extent::Hidden };
+                    |(_, tree)| ChosenSubtree { tree, depth: depth + 1, extent: IncludedExtent::Hidden };
                 shown.extend(tree.children(depth).map(below));
             }
         }
@@ -228,29 +228,29 @@ fn shown(tree: Subtree<'_>, depth: usize, bytes_max: usize) -> Vec<ChosenSubtree
 }
 
 /// The size of a whole subtree.
-fn bytes(size: Size) -> usize {
+fn encoded_subtree_size(size: SubtreeSize) -> usize {
     size.leaves * LEAF_BYTES + size.bytes
 }
 
-fn write(shown: &[ChosenSubtree], at: usize, visit: &mut dyn FnMut(Visited)) {
+fn write_chosen_subtrees(shown: &[ChosenSubtree], at: usize, visit: &mut dyn FnMut(Visited)) {
     let ChosenSubtree { tree, depth, extent } = shown[at];
     match extent {
-        Extent::Hidden => visit(Visited::Hidden(tree.hash(depth))),
-        Extent::Whole => write_whole(tree, depth, visit),
-        Extent::Top(below) => {
-            let mask = tree.mask(depth);
+        IncludedExtent::Hidden => visit(Visited::Hidden(tree.hash(depth))),
+        IncludedExtent::Whole => write_full_subtree(tree, depth, visit),
+        IncludedExtent::Top(below) => {
+            let mask = tree.child_mask(depth);
             visit(Visited::Branch(mask));
-            (0..mask.count_ones() as usize).for_each(|n| write(shown, below + n, visit));
+            (0..mask.count_ones() as usize).for_each(|n| write_chosen_subtrees(shown, below + n, visit));
         }
     }
 }
 
-fn write_whole(tree: Subtree, depth: usize, visit: &mut dyn FnMut(Visited)) {
-    if let Some((key, value)) = tree.leaf() {
+fn write_full_subtree(tree: Subtree, depth: usize, visit: &mut dyn FnMut(Visited)) {
+    if let Some((key, value)) = tree.single_leaf() {
         return visit(Visited::Leaf(key, value));
     }
-    visit(Visited::Branch(tree.mask(depth)));
-    tree.children(depth).for_each(|(_, child)| write_whole(child, depth + 1, visit));
+    visit(Visited::Branch(tree.child_mask(depth)));
+    tree.children(depth).for_each(|(_, child)| write_full_subtree(child, depth + 1, visit));
 }
 
 impl Piece {
@@ -269,29 +269,29 @@ impl Piece {
     /// # Errors
     /// Any [`ProofRefusal`].
     pub fn read(&self, path: &Path, expected: &Id) -> Result<Read, ProofRefusal> {
-        let Grown { nodes, hidden } = grow(&mut self.parts.iter(), path, expected)?;
-        let leaves = nodes.iter().flat_map(|(_, node)| Subtree::Node(node).rows());
+        let VerifiedSubtrees { nodes, hidden } = verify_and_build_subtrees(&mut self.parts.iter(), path, expected)?;
+        let leaves = nodes.iter().flat_map(|(_, node)| Subtree::Node(node).iter_leaves());
         let leaves = leaves.map(|(key, value)| (*key, value.to_vec())).collect();
         Ok(Read { leaves, hidden })
     }
 }
 
 /// As [`Piece::read`], but returns parts of a trie, with the hashes computed by the check.
-pub(super) fn grow<N: Nodes>(
+pub(super) fn verify_and_build_subtrees<N: Nodes>(
     nodes: &mut N,
     path: &Path,
     expected: &Id,
-) -> Result<Grown, N::Refusal> {
-    let mut reader = Reader {
+) -> Result<VerifiedSubtrees, N::Refusal> {
+    let mut reader = PieceReader {
         nodes,
         path: path.0.clone(),
         loose: Vec::new(),
         values: Vec::new(),
-        grown: Grown::default(),
+        grown: VerifiedSubtrees::default(),
     };
-    let found = match reader.node()? {
-        Some(Seen::Hidden(_)) => return Err(ProofRefusal::Nothing.into()),
-        Some(seen) => reader.keep(seen),
+    let found = match reader.read_node()? {
+        Some(PieceSubtree::Hidden(_)) => return Err(ProofRefusal::Nothing.into()),
+        Some(seen) => reader.store_if_complete(seen),
         None if path.is_empty() => empty_hash(),
         None => return Err(ProofRefusal::Nothing.into()),
     };
@@ -306,14 +306,14 @@ pub(super) fn grow<N: Nodes>(
 
 /// The contents of a checked piece, as parts of a trie.
 #[derive(Default)]
-pub(super) struct Grown {
+pub(super) struct VerifiedSubtrees {
     /// Complete subtrees, each with its depth, in the order of their keys.
-    pub nodes: Vec<(usize, Arc<Node>)>,
+    pub nodes: Vec<(usize, Arc<TrieNode>)>,
     /// The paths and hashes of omitted subtrees.
     pub hidden: Vec<(Path, Id)>,
 }
 
-struct Reader<'n, N> {
+struct PieceReader<'n, N> {
     nodes: &'n mut N,
     /// The path of the next node.
     path: Vec<u8>,
@@ -321,42 +321,42 @@ struct Reader<'n, N> {
     loose: Vec<(Id, usize)>,
     /// The values of these leaves.
     values: Vec<u8>,
-    grown: Grown,
+    grown: VerifiedSubtrees,
 }
 
 /// A subtree of a piece.
-enum Seen {
+enum PieceSubtree {
     /// The loose leaves from this index on, up to the next subtree. A bucket can hold them. They are hashed
     /// together with their neighbours.
     Loose(usize),
-    Whole(Arc<Node>),
+    Whole(Arc<TrieNode>),
     /// A subtree below it is omitted.
     Part(Id),
     /// Omitted.
     Hidden(Id),
 }
 
-impl Seen {
-    fn first_loose(&self) -> Option<usize> {
+impl PieceSubtree {
+    fn first_loose_leaf(&self) -> Option<usize> {
         match self {
-            Seen::Loose(from) => Some(*from),
+            PieceSubtree::Loose(from) => Some(*from),
             _ => None,
         }
     }
 
     fn is_complete(&self) -> bool {
-        matches!(self, Seen::Whole(_) | Seen::Loose(..))
+        matches!(self, PieceSubtree::Whole(_) | PieceSubtree::Loose(..))
     }
 }
 
-impl<N: Nodes> Reader<'_, N> {
+impl<N: Nodes> PieceReader<'_, N> {
     /// Reads the next node, which is at `path`; none at the end.
-    fn node(&mut self) -> Result<Option<Seen>, N::Refusal> {
+    fn read_node(&mut self) -> Result<Option<PieceSubtree>, N::Refusal> {
         let Some(node) = self.nodes.next_node()? else { return Ok(None) };
         Ok(Some(match node {
             Visited::Hidden(hash) => {
                 self.grown.hidden.push((Path(self.path.clone()), hash));
-                Seen::Hidden(hash)
+                PieceSubtree::Hidden(hash)
             }
             Visited::Leaf(key, value) => {
                 let is_here = |(depth, n): (usize, &u8)| nibble(key, depth) == usize::from(*n);
@@ -365,68 +365,68 @@ impl<N: Nodes> Reader<'_, N> {
                 }
                 self.values.extend_from_slice(value);
                 self.loose.push((*key, self.values.len()));
-                Seen::Loose(self.loose.len() - 1)
+                PieceSubtree::Loose(self.loose.len() - 1)
             }
             Visited::Branch(0) => return Err(ProofRefusal::NotCompact.into()),
             Visited::Branch(_) if self.path.len() == DEPTH_MAX => {
                 return Err(ProofRefusal::TooLong.into());
             }
-            Visited::Branch(mask) => self.branch(mask)?,
+            Visited::Branch(mask) => self.read_branch(mask)?,
         }))
     }
 
-    fn branch(&mut self, mask: u16) -> Result<Seen, N::Refusal> {
+    fn read_branch(&mut self, mask: u16) -> Result<PieceSubtree, N::Refusal> {
         let from = self.loose.len();
         let mut children = Vec::with_capacity(mask.count_ones() as usize);
         for n in (0..16).filter(|n| mask & 1 << n != 0) {
             self.path.push(n);
-            let child = self.node();
+            let child = self.read_node();
             self.path.pop();
             children.push(child?.ok_or(ProofRefusal::Siblings)?);
         }
         let is_leaf = match &children[..] {
-            [Seen::Loose(..)] => self.loose.len() == from + 1,
-            [Seen::Whole(node)] => node.size().leaves == 1,
+            [PieceSubtree::Loose(..)] => self.loose.len() == from + 1,
+            [PieceSubtree::Whole(node)] => node.size().leaves == 1,
             _ => false,
         };
         if is_leaf {
             return Err(ProofRefusal::NotCompact.into());
         }
-        let is_loose = children.iter().all(|child| matches!(child, Seen::Loose(..)));
-        let bytes = self.values.len() - self.values_before(from);
-        if is_loose && (Size { leaves: self.loose.len() - from, bytes }).fits() {
-            return Ok(Seen::Loose(from));
+        let is_loose = children.iter().all(|child| matches!(child, PieceSubtree::Loose(..)));
+        let bytes = self.values.len() - self.value_start_offset(from);
+        if is_loose && (SubtreeSize { leaves: self.loose.len() - from, bytes }).fits_in_bucket() {
+            return Ok(PieceSubtree::Loose(from));
         }
 
         let depth = self.path.len() + 1;
-        let is_complete = children.iter().all(Seen::is_complete);
-        let (hashes, nodes) = self.settle(children, depth);
+        let is_complete = children.iter().all(PieceSubtree::is_complete);
+        let (hashes, nodes) = self.finish_siblings(children, depth);
         let hash = node_hash(mask, hashes);
         if !is_complete {
             self.grown.nodes.extend(nodes.into_iter().map(|node| (depth, node)));
-            return Ok(Seen::Part(hash));
+            return Ok(PieceSubtree::Part(hash));
         }
-        Ok(Seen::Whole(Arc::new(Node::Branch(Branch::hashed(hash, mask, nodes)))))
+        Ok(PieceSubtree::Whole(Arc::new(TrieNode::Branch(BranchNode::with_known_hash(hash, mask, nodes)))))
     }
 
     /// Where the value of a loose leaf begins.
-    fn values_before(&self, at: usize) -> usize {
+    fn value_start_offset(&self, at: usize) -> usize {
         at.checked_sub(1).map_or(0, |before| self.loose[before].1)
     }
 
     /// The hashes of neighbours at `depth`, the last ones that were read, and the nodes of the complete neighbours.
-    fn settle(&mut self, seen: Vec<Seen>, depth: usize) -> (Vec<Id>, Vec<Arc<Node>>) {
-        let mut bounds: Vec<usize> = seen.iter().filter_map(Seen::first_loose).collect();
+    fn finish_siblings(&mut self, seen: Vec<PieceSubtree>, depth: usize) -> (Vec<Id>, Vec<Arc<TrieNode>>) {
+        let mut bounds: Vec<usize> = seen.iter().filter_map(PieceSubtree::first_loose_leaf).collect();
         bounds.push(self.loose.len());
-        let mut buckets = self.take_buckets(&bounds, depth).into_iter();
+        let mut buckets = self.pack_leaves_into_buckets(&bounds, depth).into_iter();
 
         let mut hashes = Vec::with_capacity(seen.len());
         let mut nodes = Vec::with_capacity(seen.len());
         for seen in seen {
             let node = match seen {
-                Seen::Whole(node) => node,
-                Seen::Loose(_) => buckets.next().expect("each loose subtree has a bucket"),
-                Seen::Part(hash) | Seen::Hidden(hash) => {
+                PieceSubtree::Whole(node) => node,
+                PieceSubtree::Loose(_) => buckets.next().expect("each loose subtree has a bucket"),
+                PieceSubtree::Part(hash) | PieceSubtree::Hidden(hash) => {
                     hashes.push(hash);
                     continue;
                 }
@@ -440,32 +440,32 @@ impl<N: Nodes> Reader<'_, N> {
     /// Moves the loose leaves between each two bounds into a bucket. The last bound is the end of the loose leaves.
     ///
     /// The reader has checked the place of each leaf, and that no branch is needless. So the leaves determine the branches.
-    fn take_buckets(&mut self, bounds: &[usize], depth: usize) -> Vec<Arc<Node>> {
+    fn pack_leaves_into_buckets(&mut self, bounds: &[usize], depth: usize) -> Vec<Arc<TrieNode>> {
         let first = bounds[0];
-        let value = |at: usize| &self.values[self.values_before(at)..self.loose[at].1];
-        let rows: Vec<Row> =
+        let value = |at: usize| &self.values[self.value_start_offset(at)..self.loose[at].1];
+        let rows: Vec<LeafKeyValue> =
             (first..self.loose.len()).map(|at| (&self.loose[at].0, value(at))).collect();
-        let subtrees: Vec<Leaves> = bounds
+        let subtrees: Vec<SubtreeLeaves> = bounds
             .windows(2)
             .map(|ends| (&rows[ends[0] - first..ends[1] - first], depth))
             .collect();
 
         let bucket = |(ends, hash): (&[usize], Id)| {
             let leaves = &self.loose[ends[0]..ends[1]];
-            let bucket = Bucket::placed(hash, leaves, self.values_before(ends[0]), &self.values);
-            Arc::new(Node::Bucket(bucket))
+            let bucket = LeafBucket::from_keys_and_values(hash, leaves, self.value_start_offset(ends[0]), &self.values);
+            Arc::new(TrieNode::Bucket(bucket))
         };
         let buckets = bounds.windows(2).zip(subtree_hashes(&subtrees)).map(bucket).collect();
 
-        self.values.truncate(self.values_before(first));
+        self.values.truncate(self.value_start_offset(first));
         self.loose.truncate(first);
         buckets
     }
 
     /// Keeps a subtree at the current path, if it is complete. Returns its hash.
-    fn keep(&mut self, seen: Seen) -> Id {
+    fn store_if_complete(&mut self, seen: PieceSubtree) -> Id {
         let depth = self.path.len();
-        let (hashes, nodes) = self.settle(vec![seen], depth);
+        let (hashes, nodes) = self.finish_siblings(vec![seen], depth);
         self.grown.nodes.extend(nodes.into_iter().map(|node| (depth, node)));
         hashes[0]
     }

@@ -34,20 +34,20 @@ pub enum ProofRefusal {
 /// The nodes on the way from the root to the place of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proof {
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<ProofStep>,
     /// Empty, or the key and the value's hash of the leaf that ends the path.
     pub(super) end: Vec<Id>,
 }
 
 /// One node of the path: all its children but the one that the path takes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Step {
+pub(super) struct ProofStep {
     pub(super) others: u16,
     pub(super) siblings: Vec<Id>,
 }
 
 impl Proof {
-    pub(super) fn new(steps: Vec<Step>, end: Option<(Id, Id)>) -> Proof {
+    pub(super) fn new(steps: Vec<ProofStep>, end: Option<(Id, Id)>) -> Proof {
         Proof { steps, end: end.into_iter().flat_map(|(key, value)| [key, value]).collect() }
     }
 
@@ -56,7 +56,7 @@ impl Proof {
     /// # Errors
     /// Any [`ProofRefusal`].
     pub fn check(&self, root: &Id, key: &Id, value: Option<&[u8]>) -> Result<(), ProofRefusal> {
-        let shown = self.shown(root, key)?;
+        let shown = self.proven_value_hash(root, key)?;
         if shown == value.map(|value| Id::hash(&[value])) {
             return Ok(());
         }
@@ -64,7 +64,7 @@ impl Proof {
     }
 
     /// The hash of the key's value under `root`; `None` when the proof shows its absence.
-    fn shown(&self, root: &Id, key: &Id) -> Result<Option<Id>, ProofRefusal> {
+    fn proven_value_hash(&self, root: &Id, key: &Id) -> Result<Option<Id>, ProofRefusal> {
         if self.steps.len() > DEPTH_MAX {
             return Err(ProofRefusal::TooLong);
         }
@@ -77,7 +77,7 @@ impl Proof {
             _ => return Err(ProofRefusal::ForeignLeaf),
         };
         for (depth, step) in self.steps.iter().enumerate().rev() {
-            hash = Some(step.hash(nibble(key, depth), hash)?);
+            hash = Some(step.node_hash_with_child(nibble(key, depth), hash)?);
         }
         if hash.unwrap_or_else(empty_hash) != *root {
             return Err(ProofRefusal::OtherRoot);
@@ -86,9 +86,9 @@ impl Proof {
     }
 }
 
-impl Step {
+impl ProofStep {
     /// The node's hash, given the child that the path takes.
-    fn hash(&self, taken: usize, child: Option<Id>) -> Result<Id, ProofRefusal> {
+    fn node_hash_with_child(&self, taken: usize, child: Option<Id>) -> Result<Id, ProofRefusal> {
         let others = self.others & !(1 << taken);
         if others != self.others || others.count_ones() as usize != self.siblings.len() {
             return Err(ProofRefusal::Siblings);

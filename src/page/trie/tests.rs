@@ -191,6 +191,6 @@ fn a_piece_has_no_branch_with_a_single_leaf() {
 /// P9 refuses: a proof of absence that ends in a branch without children.
 #[test]
 fn a_proof_has_no_branch_without_children() {
-    let proof = Proof::new(vec![proof::Step { others: 0, siblings: Vec::new() }], None);
+    let proof = Proof::new(vec![proof::ProofStep { others: 0, siblings: Vec::new() }], None);
     assert_eq!(proof.check(&node_hash(0, []), &Id::ZERO, None), Err(ProofRefusal::NotCompact));
 }

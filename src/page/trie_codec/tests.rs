@@ -92,10 +92,10 @@ fn similar_entries_cost_little() {
 /// N6 refuses: few bytes that decode to too many.
 #[test]
 fn the_decoded_size_is_limited() {
-    let mut bytes = vec![ORIGIN, 0, 1, b'a', 0];
+    let mut bytes = vec![TAG_ORIGIN_ENTRY, 0, 1, b'a', 0];
     write_length(ENTRY_BYTES_MAX, &mut bytes);
     bytes.resize(bytes.len() + ENTRY_BYTES_MAX, 7);
-    let mut same = vec![ORIGIN, 1, 0];
+    let mut same = vec![TAG_ORIGIN_ENTRY, 1, 0];
     write_length(ENTRY_BYTES_MAX, &mut same);
     same.push(0);
     (0..20).for_each(|_| bytes.extend(&same));
@@ -107,13 +107,13 @@ fn the_decoded_size_is_limited() {
 fn longer_encodings_are_refused() {
     let check = |bytes: &[u8], expect| assert_eq!(read(bytes, MAX), Err(expect), "{bytes:?}");
     let zeros = [0; 32];
-    check(&[&[ENTRY][..], &zeros, &[0, 1, b'a', 0, 0]].concat(), PartsRefusal::SecondSpelling);
-    check(&[ORIGIN, 0, 1, b'a', 0, 0, ORIGIN, 0, 1, b'a', 0, 0], PartsRefusal::SecondSpelling);
-    check(&[ORIGIN, 0x80, 0, 1, b'a', 0, 0], PartsRefusal::Length);
-    check(&[ORIGIN, 1, 0, 0, 0], PartsRefusal::Length);
+    check(&[&[TAG_ENTRY][..], &zeros, &[0, 1, b'a', 0, 0]].concat(), PartsRefusal::SecondSpelling);
+    check(&[TAG_ORIGIN_ENTRY, 0, 1, b'a', 0, 0, TAG_ORIGIN_ENTRY, 0, 1, b'a', 0, 0], PartsRefusal::SecondSpelling);
+    check(&[TAG_ORIGIN_ENTRY, 0x80, 0, 1, b'a', 0, 0], PartsRefusal::Length);
+    check(&[TAG_ORIGIN_ENTRY, 1, 0, 0, 0], PartsRefusal::Length);
     check(&[9], PartsRefusal::UnknownKind(9));
-    check(&[HIDDEN, 1], PartsRefusal::Truncated);
+    check(&[TAG_HIDDEN, 1], PartsRefusal::Truncated);
     let (key, value) = Page::entry_leaf(b"\x01a", &Id::ZERO, &[0x90]).unwrap();
-    let plain = [&[LEAF][..], key.as_bytes(), &[value.len() as u8], &value[..]].concat();
+    let plain = [&[TAG_LEAF][..], key.as_bytes(), &[value.len() as u8], &value[..]].concat();
     check(&plain, PartsRefusal::SecondSpelling);
 }

@@ -2,7 +2,7 @@
 //!
 //! Each entry of a page is valid by itself (P8); Knot and BIND check a zone as a whole and refuse
 //! it for one record. Such records are occluded or useless, so a server loses nothing without them:
-//! they are written as comments that only djdns reads ([`MARK`]). The cases are those that
+//! they are written as comments that only djdns reads ([`COMMENTED_RECORD_PREFIX`]). The cases are those that
 //! `kzonecheck` 3.2 and `named-checkzone` 9.18 refuse.
 
 use std::collections::{HashMap, HashSet};
@@ -16,41 +16,41 @@ use crate::page::{
 };
 
 /// The start of such a record's line.
-pub(super) const MARK: &str = ";djdns ";
+pub(super) const COMMENTED_RECORD_PREFIX: &str = ";djdns ";
 
 /// MD, MF, WKS, X25, NXT, ATMA, A6, SINK and RKEY: obsolete or never used. BIND refuses some of
 /// these types altogether, and for others data that the standards allow.
-const OBSOLETE: [u16; 9] = [3, 4, 11, 19, 30, 34, 38, 40, 57];
+const OBSOLETE_TYPES: [u16; 9] = [3, 4, 11, 19, 30, 34, 38, 40, 57];
 
 /// The names of a page in canonical order, with the records that only their neighbours make useless.
 ///
 /// `S` gives the record sets of an entry. They need not be decoded, so that a large page takes little memory.
 pub struct Neighbours<S> {
-    entries: Vec<Entry<S>>,
+    entries: Vec<NeighbourEntry<S>>,
     has_dname: bool,
     /// NS records whose server cannot be found, as index of the entry and of the record in the set.
     dead_ends: HashSet<(usize, usize)>,
 }
 
-struct Entry<S> {
+struct NeighbourEntry<S> {
     /// The first octets of the owner's sort key.
     first: u128,
     owner: Owner,
-    kinds: Kinds,
+    kinds: RecordTypeFlags,
     sets: S,
 }
 
 /// Record types of an entry that matter to its neighbours.
 #[derive(Clone, Copy, Default)]
-struct Kinds {
+struct RecordTypeFlags {
     has_address: bool,
     has_ns: bool,
     has_dname: bool,
 }
 
-impl Kinds {
-    fn of(types: impl IntoIterator<Item = RecordType>) -> Kinds {
-        let mut kinds = Kinds::default();
+impl RecordTypeFlags {
+    fn from_types(types: impl IntoIterator<Item = RecordType>) -> RecordTypeFlags {
+        let mut kinds = RecordTypeFlags::default();
         for rtype in types {
             match rtype {
                 RecordType::A | RecordType::AAAA => kinds.has_address = true,
@@ -72,20 +72,20 @@ impl<S> Neighbours<S> {
         servers: &dyn Fn(&S) -> Vec<Name>,
     ) -> Neighbours<S> {
         let mut key = Vec::new();
-        let mut entries: Vec<Entry<S>> = entries
+        let mut entries: Vec<NeighbourEntry<S>> = entries
             .map(|(owner, types, sets)| {
-                let first = order::first_octets(&owner, &mut key);
-                Entry { first, owner, kinds: Kinds::of(types), sets }
+                let first = order::sort_key_prefix(&owner, &mut key);
+                NeighbourEntry { first, owner, kinds: RecordTypeFlags::from_types(types), sets }
             })
             .collect();
         entries.sort_unstable_by(|entry, other| {
             let firsts = entry.first.cmp(&other.first);
-            firsts.then_with(|| order::compare(&entry.owner, &other.owner))
+            firsts.then_with(|| order::compare_owners(&entry.owner, &other.owner))
         });
         let has_dname = entries.iter().any(|entry| entry.kinds.has_dname);
         let mut neighbours = Neighbours { entries, has_dname, dead_ends: HashSet::new() };
-        let search = Search { page, all: &neighbours, dead_cuts: HashSet::new() };
-        neighbours.dead_ends = search.run(servers);
+        let search = DeadNsSearch { page, all: &neighbours, dead_cuts: HashSet::new() };
+        neighbours.dead_ends = search.find_dead_ns_records(servers);
         neighbours
     }
 
@@ -106,7 +106,7 @@ impl<S> Neighbours<S> {
 
     /// The index of the first name after this one.
     pub fn after(&self, owner: &Owner) -> usize {
-        self.entries.partition_point(|entry| order::compare(&entry.owner, owner).is_le())
+        self.entries.partition_point(|entry| order::compare_owners(&entry.owner, owner).is_le())
     }
 
     /// Whether other software would refuse the zone because of the `nth` record of this type at an entry, given the
@@ -117,26 +117,26 @@ impl<S> Neighbours<S> {
                 && self.get(index).is_some_and(|(owner, _)| self.is_below_dname(owner))
     }
 
-    fn find(&self, owner: &Owner) -> Option<usize> {
-        self.entries.binary_search_by(|entry| order::compare(&entry.owner, owner)).ok()
+    fn find_index(&self, owner: &Owner) -> Option<usize> {
+        self.entries.binary_search_by(|entry| order::compare_owners(&entry.owner, owner)).ok()
     }
 
-    fn kinds(&self, owner: &Owner) -> Kinds {
-        self.find(owner).map_or_else(Kinds::default, |index| self.entries[index].kinds)
+    fn type_flags_at(&self, owner: &Owner) -> RecordTypeFlags {
+        self.find_index(owner).map_or_else(RecordTypeFlags::default, |index| self.entries[index].kinds)
     }
 
     /// Whether a name lies below a DNAME, where no record is ever found (RFC 6672 section 2.4).
     fn is_below_dname(&self, owner: &Owner) -> bool {
         let stands = |above: Owner| {
-            let kinds = self.kinds(&above);
+            let kinds = self.type_flags_at(&above);
             kinds.has_dname && !kinds.has_ns
         };
-        self.has_dname && above(owner).any(stands)
+        self.has_dname && ancestor_names(owner).any(stands)
     }
 
     /// Whether an entry exists at this name or below it.
-    fn exists(&self, owner: &Owner) -> bool {
-        let at = self.entries.partition_point(|entry| order::compare(&entry.owner, owner).is_lt());
+    fn name_exists(&self, owner: &Owner) -> bool {
+        let at = self.entries.partition_point(|entry| order::compare_owners(&entry.owner, owner).is_lt());
         self.get(at).is_some_and(|(there, _)| {
             let surplus = there.label_count().checked_sub(owner.label_count());
             surplus.is_some_and(|surplus| there.labels().skip(surplus).eq(owner.labels()))
@@ -144,25 +144,25 @@ impl<S> Neighbours<S> {
     }
 
     /// The types at the wildcard that answers for a name that does not exist (RFC 4592 section 3.3.1).
-    fn wildcard_for(&self, owner: &Owner) -> Kinds {
-        if self.exists(owner) {
-            return Kinds::default();
+    fn wildcard_type_flags(&self, owner: &Owner) -> RecordTypeFlags {
+        if self.name_exists(owner) {
+            return RecordTypeFlags::default();
         }
-        let encloser = above(owner).find(|above| self.exists(above)).unwrap_or_default();
+        let encloser = ancestor_names(owner).find(|above| self.name_exists(above)).unwrap_or_default();
         let wildcard = [b"\x01*", encloser.wire()].concat();
         // A wildcard that would be too long has no entry.
-        Owner::from_wire(&wildcard).map_or_else(|_| Kinds::default(), |owner| self.kinds(&owner))
+        Owner::from_wire(&wildcard).map_or_else(|_| RecordTypeFlags::default(), |owner| self.type_flags_at(&owner))
     }
 }
 
 /// The names above, the lowest first, without the page itself.
-fn above(owner: &Owner) -> impl Iterator<Item = Owner> {
+fn ancestor_names(owner: &Owner) -> impl Iterator<Item = Owner> {
     let parents = std::iter::successors(owner.parent(), Owner::parent);
     parents.take_while(|above| !above.is_apex())
 }
 
 /// A search for NS records that lead nowhere.
-struct Search<'a, S> {
+struct DeadNsSearch<'a, S> {
     page: &'a Name,
     all: &'a Neighbours<S>,
     /// Delegations (indices of entries) without a usable NS record.
@@ -170,17 +170,17 @@ struct Search<'a, S> {
 }
 
 /// Whether the server that an NS record names can be found.
-enum Lead {
+enum NsTargetStatus {
     Found,
     Nowhere,
     /// It lies below the delegation at the entry with this index.
     Through(usize),
 }
 
-impl<S> Search<'_, S> {
+impl<S> DeadNsSearch<'_, S> {
     /// Checks every NS record. One whose server lies below a delegation is checked again when that
     /// delegation turns out to be useless.
-    fn run(mut self, servers: &dyn Fn(&S) -> Vec<Name>) -> HashSet<(usize, usize)> {
+    fn find_dead_ns_records(mut self, servers: &dyn Fn(&S) -> Vec<Name>) -> HashSet<(usize, usize)> {
         // Only servers within the page can be missing.
         let mut open: Vec<(usize, usize, Owner)> = Vec::new();
         let mut left: HashMap<usize, usize> = HashMap::new();
@@ -200,10 +200,10 @@ impl<S> Search<'_, S> {
         let mut dead_ends = HashSet::new();
         let mut relying: HashMap<usize, Vec<(usize, usize, Owner)>> = HashMap::new();
         while let Some((index, nth, target)) = open.pop() {
-            match self.lead(index, &target) {
-                Lead::Found => {}
-                Lead::Through(cut) => relying.entry(cut).or_default().push((index, nth, target)),
-                Lead::Nowhere => {
+            match self.check_ns_target(index, &target) {
+                NsTargetStatus::Found => {}
+                NsTargetStatus::Through(cut) => relying.entry(cut).or_default().push((index, nth, target)),
+                NsTargetStatus::Nowhere => {
                     dead_ends.insert((index, nth));
                     let left = left.entry(index).or_default();
                     *left -= 1;
@@ -217,26 +217,26 @@ impl<S> Search<'_, S> {
         dead_ends
     }
 
-    fn lead(&self, index: usize, target: &Owner) -> Lead {
+    fn check_ns_target(&self, index: usize, target: &Owner) -> NsTargetStatus {
         if self.page.is_root() && target.wire() == server() {
-            return Lead::Found;
+            return NsTargetStatus::Found;
         }
         if self.all.is_below_dname(target) {
-            return Lead::Nowhere;
+            return NsTargetStatus::Nowhere;
         }
-        let cut = self.cut_above(target);
+        let cut = self.find_delegation_above(target);
         match cut {
-            Some(cut) if cut != index => Lead::Through(cut),
-            _ if self.all.kinds(target).has_address => Lead::Found,
-            None if self.all.wildcard_for(target).has_address => Lead::Found,
-            _ => Lead::Nowhere,
+            Some(cut) if cut != index => NsTargetStatus::Through(cut),
+            _ if self.all.type_flags_at(target).has_address => NsTargetStatus::Found,
+            None if self.all.wildcard_type_flags(target).has_address => NsTargetStatus::Found,
+            _ => NsTargetStatus::Nowhere,
         }
     }
 
     /// The highest delegation above a name.
-    fn cut_above(&self, owner: &Owner) -> Option<usize> {
+    fn find_delegation_above(&self, owner: &Owner) -> Option<usize> {
         let is_cut = |i: &usize| self.all.entries[*i].kinds.has_ns && !self.dead_cuts.contains(i);
-        above(owner).filter_map(|above| self.all.find(&above)).filter(is_cut).last()
+        ancestor_names(owner).filter_map(|above| self.all.find_index(&above)).filter(is_cut).last()
     }
 }
 
@@ -249,18 +249,18 @@ pub fn refused_alone(
     rtype: RecordType,
     data: &Rdata,
 ) -> bool {
-    refused_beside(page, owner, sets.get(RecordType::NS).is_some(), rtype, data)
+    is_refused_given_ns(page, owner, sets.get(RecordType::NS).is_some(), rtype, data)
 }
 
 /// As [`refused_alone`], where it is known whether the entry has NS records.
-pub(super) fn refused_beside(
+pub(super) fn is_refused_given_ns(
     page: &Name,
     owner: &Owner,
     has_ns: bool,
     rtype: RecordType,
     data: &Rdata,
 ) -> bool {
-    OBSOLETE.contains(&rtype.0)
+    OBSOLETE_TYPES.contains(&rtype.0)
         // A zone with only some of its signatures is broken, and reading skips these records
         // anyway.
         || rtype.is_dnssec_made()
@@ -306,7 +306,7 @@ mod tests {
         let again = read(text.as_bytes(), &page, &mut |_| {}).unwrap();
         assert_eq!(again.entries, contents.entries, "{text}");
         let words = |line: &str| line.split('\t').map(str::to_owned).collect::<Vec<_>>();
-        let lines = text.lines().filter_map(|line| line.strip_prefix(MARK)).map(words);
+        let lines = text.lines().filter_map(|line| line.strip_prefix(COMMENTED_RECORD_PREFIX)).map(words);
         lines.map(|words| format!("{} {}", words[0], words[3])).collect()
     }
 

@@ -3,20 +3,20 @@
 use super::ZoneFault;
 
 /// The numbers of a `$GENERATE` line.
-pub(super) struct Range {
+pub(super) struct GenerateRange {
     start: u32,
     stop: u32,
     step: u32,
 }
 
-impl Range {
+impl GenerateRange {
     /// Reads `start-stop` or `start-stop/step`.
-    pub(crate) fn read(text: &str) -> Result<Range, ZoneFault> {
+    pub(crate) fn parse(text: &str) -> Result<GenerateRange, ZoneFault> {
         let wrong = || ZoneFault::Range(text.to_owned());
         let (range, step) = text.split_once('/').unwrap_or((text, "1"));
         let (start, stop) = range.split_once('-').ok_or_else(wrong)?;
         let number = |text: &str| text.parse::<u32>().map_err(|_| wrong());
-        let range = Range { start: number(start)?, stop: number(stop)?, step: number(step)? };
+        let range = GenerateRange { start: number(start)?, stop: number(stop)?, step: number(step)? };
         match range.start <= range.stop && range.step > 0 && range.stop <= i32::MAX as u32 {
             true => Ok(range),
             false => Err(wrong()),
@@ -24,7 +24,7 @@ impl Range {
     }
 
     /// How many lines it stands for.
-    pub(crate) fn count(&self) -> usize {
+    pub(crate) fn line_count(&self) -> usize {
         (self.stop - self.start) as usize / self.step as usize + 1
     }
 
@@ -34,7 +34,7 @@ impl Range {
 }
 
 /// Puts the number in the place of each `$` and `${offset,width,base}`. `$$` and `\$` stand for a dollar sign.
-pub(super) fn expand(raw: &[u8], number: u32) -> Result<Vec<u8>, ZoneFault> {
+pub(super) fn expand_template(raw: &[u8], number: u32) -> Result<Vec<u8>, ZoneFault> {
     let mut out = Vec::with_capacity(raw.len() + 4);
     let mut rest = raw;
     while let Some((&first, after)) = rest.split_first() {
@@ -52,7 +52,7 @@ pub(super) fn expand(raw: &[u8], number: u32) -> Result<Vec<u8>, ZoneFault> {
                 let wrong = || ZoneFault::Modifier(String::from_utf8_lossy(raw).into_owned());
                 let end = after.iter().position(|byte| *byte == b'}').ok_or_else(wrong)?;
                 let text = str::from_utf8(&after[..end]).map_err(|_| wrong())?;
-                out.extend(modified(text, number).ok_or_else(wrong)?.into_bytes());
+                out.extend(format_with_modifiers(text, number).ok_or_else(wrong)?.into_bytes());
                 rest = &after[end + 1..];
             }
             (b'$', _) => out.extend(number.to_string().into_bytes()),
@@ -64,7 +64,7 @@ pub(super) fn expand(raw: &[u8], number: u32) -> Result<Vec<u8>, ZoneFault> {
 
 /// The number after an offset, with a width and in a base: `d`, `o`, `x`, `X`, or `n` and `N` for the nibbles of a
 /// reverse name.
-fn modified(text: &str, number: u32) -> Option<String> {
+fn format_with_modifiers(text: &str, number: u32) -> Option<String> {
     let mut parts = text.split(',');
     let offset: i64 = parts.next().filter(|text| !text.is_empty())?.parse().ok()?;
     let width = parts.next().map_or(Some(0), |text| text.parse::<usize>().ok())?;
@@ -77,8 +77,8 @@ fn modified(text: &str, number: u32) -> Option<String> {
         "o" => format!("{value:0width$o}"),
         "x" => format!("{value:0width$x}"),
         "X" => format!("{value:0width$X}"),
-        "n" => nibbles(value, width),
-        "N" => nibbles(value, width).to_ascii_uppercase(),
+        "n" => format_as_nibble_labels(value, width),
+        "N" => format_as_nibble_labels(value, width).to_ascii_uppercase(),
         _ => return None,
     };
     parts.next().is_none().then_some(text)
@@ -86,7 +86,7 @@ fn modified(text: &str, number: u32) -> Option<String> {
 
 /// The hexadecimal digits from the last one on, each a label. The width counts the dots as well, so that an even one ends
 /// in a dot.
-fn nibbles(value: u32, width: usize) -> String {
+fn format_as_nibble_labels(value: u32, width: usize) -> String {
     let digits = format!("{value:x}");
     let count = digits.len().max(width.div_ceil(2));
     let labels: Vec<String> =
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn numbers_take_the_place_of_dollar_signs() {
         let check = |raw: &str, expect: Option<&str>| {
-            let found = expand(raw.as_bytes(), 10).ok();
+            let found = expand_template(raw.as_bytes(), 10).ok();
             let found = found.map(|found| String::from_utf8(found).unwrap());
             assert_eq!(found.as_deref(), expect, "{raw}");
         };
@@ -128,10 +128,10 @@ mod tests {
 
     #[test]
     fn a_range_ascends() {
-        let numbers = |text: &str| Range::read(text).ok().map(|range| range.numbers().collect());
+        let numbers = |text: &str| GenerateRange::parse(text).ok().map(|range| range.numbers().collect());
         assert_eq!(numbers("1-3"), Some(vec![1, 2, 3]));
         assert_eq!(numbers("0-5/2"), Some(vec![0, 2, 4]));
-        assert_eq!(Range::read("0-5/2").map(|range| range.count()).ok(), Some(3));
+        assert_eq!(GenerateRange::parse("0-5/2").map(|range| range.line_count()).ok(), Some(3));
         for wrong in ["", "1", "3-1", "1-3/0", "a-b", "-1-3", "1-4294967295"] {
             assert_eq!(numbers(wrong), None, "{wrong}");
         }

@@ -5,21 +5,21 @@ use std::cmp::Ordering;
 use crate::page::name::Owner;
 
 /// Compares two owners as their keys do.
-pub(crate) fn compare(one: &Owner, other: &Owner) -> Ordering {
+pub(crate) fn compare_owners(one: &Owner, other: &Owner) -> Ordering {
     one.labels().rev().cmp(other.labels().rev())
 }
 
 /// The first octets of an owner's key, as a number that compares alike.
-pub(super) fn first_octets(owner: &Owner, key: &mut Vec<u8>) -> u128 {
+pub(super) fn sort_key_prefix(owner: &Owner, key: &mut Vec<u8>) -> u128 {
     key.clear();
-    push_key(owner.wire(), key);
+    push_sort_key(owner.wire(), key);
     key.resize(16, 0);
     key[..16].iter().fold(0, |number, octet| number << 8 | u128::from(*octet))
 }
 
 /// Appends the key of an owner given as labels in lower-case wire form without the final zero.
 /// Keys compare as the names do: label by label from the right.
-pub(super) fn push_key(labels: &[u8], key: &mut Vec<u8>) {
+pub(super) fn push_sort_key(labels: &[u8], key: &mut Vec<u8>) {
     // An owner has at most 127 labels: 254 octets, two each at least.
     let mut starts = [0u8; 128];
     let mut count = 0;
@@ -70,14 +70,14 @@ mod tests {
         ];
         let keys = names.map(|name| {
             let mut key = Vec::new();
-            push_key(name, &mut key);
+            push_sort_key(name, &mut key);
             key
         });
         assert!(keys.is_sorted_by(|a, b| a < b), "{keys:?}");
         let owners = names.map(|name| Owner::from_wire(name).unwrap());
-        assert!(owners.is_sorted_by(|a, b| compare(a, b).is_lt()), "{owners:?}");
+        assert!(owners.is_sorted_by(|a, b| compare_owners(a, b).is_lt()), "{owners:?}");
         let mut key = Vec::new();
-        let numbers = owners.map(|owner| first_octets(&owner, &mut key));
+        let numbers = owners.map(|owner| sort_key_prefix(&owner, &mut key));
         assert!(numbers.is_sorted(), "{numbers:?}");
     }
 }

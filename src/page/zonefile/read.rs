@@ -3,11 +3,11 @@
 use std::net::IpAddr;
 
 use super::{
-    Each, GENERATED_MAX, Located, TTL_DEFAULT, WARNINGS_MAX, ZoneContents, ZoneFault,
+    EntryCallback, GENERATED_MAX, FaultAtOffset, TTL_DEFAULT, WARNINGS_MAX, ZoneContents, ZoneFault,
     foreign::server,
-    generate::{self, Range},
-    position,
-    records::Records,
+    generate::{self, GenerateRange},
+    line_and_column,
+    records::RecordCollector,
 };
 use crate::{
     limits::TTL_SECONDS_MAX,
@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The state after the lines read so far.
-pub(super) struct Reader<'a> {
+pub(super) struct ZoneFileParser<'a> {
     /// Whether the line is a comment that djdns wrote for itself: all its records are stored.
     pub marked: bool,
     page: &'a Name,
@@ -36,7 +36,7 @@ pub(super) struct Reader<'a> {
     /// Offset of an owner that stands alone on its line. The next one must have its record.
     alone: Option<usize>,
     /// The first owner that is not below the page, and whether the current one is not.
-    stranger: Option<Located>,
+    stranger: Option<FaultAtOffset>,
     is_stranger: bool,
     /// The meaning of the current owner, if its text suggests something else.
     doubt: Option<String>,
@@ -45,7 +45,7 @@ pub(super) struct Reader<'a> {
     /// Lines that `$GENERATE` stood for.
     generated: usize,
     /// Warnings with their offsets. Those about a name that is missing may have become wrong at the end.
-    notes: Vec<(usize, String, Option<Missing>)>,
+    notes: Vec<(usize, String, Option<ReferencedName>)>,
     /// Whether a comment begins right behind the last word of the line.
     pub is_cut: bool,
     /// The text of the last owner name, since many lines repeat it.
@@ -54,24 +54,24 @@ pub(super) struct Reader<'a> {
     scratch: Vec<u8>,
     /// The addresses of the root page's own server seen so far (see [`apex::server_addresses`]).
     made_seen: [bool; 2],
-    records: Records,
+    records: RecordCollector,
     contents: ZoneContents,
 }
 
 /// A relative name that a record names, as labels in lower-case wire form.
-type Missing = Vec<u8>;
+type ReferencedName = Vec<u8>;
 
 /// The part of a line before its data.
-struct Head {
+struct RecordLineHeader {
     rtype: RecordType,
     ttl: Option<(u32, usize)>,
     /// Index of the first token of data.
     data: usize,
 }
 
-impl<'a> Reader<'a> {
-    pub(crate) fn new(page: &'a Name, text: &[u8]) -> Reader<'a> {
-        Reader {
+impl<'a> ZoneFileParser<'a> {
+    pub(crate) fn new(page: &'a Name, text: &[u8]) -> ZoneFileParser<'a> {
+        ZoneFileParser {
             marked: false,
             page,
             origin: page.clone(),
@@ -90,13 +90,13 @@ impl<'a> Reader<'a> {
             owner_text: Vec::new(),
             scratch: Vec::new(),
             made_seen: [false; 2],
-            records: Records::for_text(text).unwrap_or_default(),
+            records: RecordCollector::try_reserve_for_text(text).unwrap_or_default(),
             contents: ZoneContents::default(),
         }
     }
 
     /// Reads one line of at least one token; `blank` when it starts with white space.
-    pub(crate) fn line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), Located> {
+    pub(crate) fn process_line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), FaultAtOffset> {
         let first = line[0];
         let is_comment = !first.quoted && first.raw.starts_with(b"#");
         self.read_line(line, blank).map_err(|fault| match is_comment {
@@ -104,13 +104,13 @@ impl<'a> Reader<'a> {
             false => fault,
         })?;
         if is_comment {
-            let text = lossy(first.raw);
-            self.note(first.at, || format!("`{text}` is read as a name: comments begin with `;`"));
+            let text = to_lossy_string(first.raw);
+            self.add_warning(first.at, || format!("`{text}` is read as a name: comments begin with `;`"));
         }
         Ok(())
     }
 
-    fn read_line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), Located> {
+    fn read_line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), FaultAtOffset> {
         let first = line[0];
         for token in line.iter().filter(|token| !token.quoted) {
             if let Some(found) = look_alike(token.raw).or_else(|| control_character(token.raw)) {
@@ -128,29 +128,29 @@ impl<'a> Reader<'a> {
             return Err((at, ZoneFault::NoType));
         }
         if !blank && !first.quoted && first.raw.starts_with(b"$") {
-            return self.directive(line);
+            return self.read_directive(line);
         }
         if blank && !self.named {
             // An SOA can only be the origin's record, and NSD reads it so.
-            let rtype = line.iter().find(|token| !is_before_type(token));
+            let rtype = line.iter().find(|token| !is_ttl_or_class(token));
             if !rtype.is_some_and(|token| token.raw.eq_ignore_ascii_case(b"SOA")) {
                 return Err((first.at, ZoneFault::NoOwner));
             }
-            self.owner(Token { raw: b"@", quoted: false, at: first.at })?;
+            self.set_current_owner(Token { raw: b"@", quoted: false, at: first.at })?;
         }
         if !blank {
-            self.owner(first)?;
+            self.set_current_owner(first)?;
             if line.len() == 1 {
-                self.alone = Some(end(line));
+                self.alone = Some(line_end_offset(line));
                 return Ok(());
             }
         }
         let head = if blank { line } else { &line[1..] };
-        if self.is_stranger { Ok(()) } else { self.record(head, line) }
+        if self.is_stranger { Ok(()) } else { self.read_record(head, line) }
     }
 
     /// Checks all records, passes the entries to `each`, and returns the rest of the contents.
-    pub(crate) fn finish(mut self, text: &[u8], each: Each) -> Result<ZoneContents, Located> {
+    pub(crate) fn finish(mut self, text: &[u8], each: EntryCallback) -> Result<ZoneContents, FaultAtOffset> {
         if let Some(at) = self.alone {
             return Err((at, ZoneFault::NoType));
         }
@@ -159,7 +159,7 @@ impl<'a> Reader<'a> {
             return Err(stranger);
         }
         if let Some((ttl, at)) = self.long_ttl {
-            self.note(at, || {
+            self.add_warning(at, || {
                 format!(
                     "a TTL of {ttl} s is reduced to the maximum of {TTL_SECONDS_MAX} s, as is every other TTL above \
                      it"
@@ -169,31 +169,31 @@ impl<'a> Reader<'a> {
         let mut contents = self.contents;
         self.notes.sort();
         for (at, note, missing) in self.notes {
-            if missing.is_none_or(|name| !self.records.has(&name)) {
-                contents.warnings.push(format!("line {}: {note}", position(text, at).0));
+            if missing.is_none_or(|name| !self.records.has_owner(&name)) {
+                contents.warnings.push(format!("line {}: {note}", line_and_column(text, at).0));
             }
         }
-        self.records.gather(self.page, text, &mut contents, each)?;
+        self.records.sort_and_emit_entries(self.page, text, &mut contents, each)?;
         Ok(contents)
     }
 
     /// Keeps a warning about the line at this offset.
-    fn note(&mut self, at: usize, words: impl FnOnce() -> String) {
-        self.note_unless(at, None, words);
+    fn add_warning(&mut self, at: usize, words: impl FnOnce() -> String) {
+        self.warn_unless_name_exists(at, None, words);
     }
 
     /// Keeps a warning that counts unless the file has the name.
-    fn note_unless(&mut self, at: usize, name: Option<Missing>, words: impl FnOnce() -> String) {
+    fn warn_unless_name_exists(&mut self, at: usize, name: Option<ReferencedName>, words: impl FnOnce() -> String) {
         match self.notes.len() < WARNINGS_MAX {
             true => self.notes.push((at, words(), name)),
             false => self.contents.more_warnings += 1,
         }
     }
 
-    fn directive(&mut self, line: &[Token<'_>]) -> Result<(), Located> {
-        let word = lossy(line[0].raw);
+    fn read_directive(&mut self, line: &[Token<'_>]) -> Result<(), FaultAtOffset> {
+        let word = to_lossy_string(line[0].raw);
         if word.eq_ignore_ascii_case("$GENERATE") {
-            return self.generate(line);
+            return self.read_generate_directive(line);
         }
         let value = match line {
             [_, value] => Ok(*value),
@@ -204,7 +204,7 @@ impl<'a> Reader<'a> {
             "$TTL" => {
                 let value = value?;
                 let ttl = rdata::seconds(value.raw)
-                    .ok_or_else(|| (value.at, ZoneFault::DefaultTtl(lossy(value.raw))))?;
+                    .ok_or_else(|| (value.at, ZoneFault::DefaultTtl(to_lossy_string(value.raw))))?;
                 self.default_ttl = Some((ttl, value.at));
                 Ok(())
             }
@@ -214,36 +214,36 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the lines that `$GENERATE range name [TTL] [class] type data` stands for.
-    fn generate(&mut self, line: &[Token<'_>]) -> Result<(), Located> {
+    fn read_generate_directive(&mut self, line: &[Token<'_>]) -> Result<(), FaultAtOffset> {
         let at = line[0].at;
         let [_, range, record @ ..] = line else { return Err((at, ZoneFault::Generate)) };
         if record.len() < 3 {
             return Err((at, ZoneFault::Generate));
         }
-        let range = Range::read(&lossy(range.raw)).map_err(|fault| (range.at, fault))?;
-        self.generated += range.count();
+        let range = GenerateRange::parse(&to_lossy_string(range.raw)).map_err(|fault| (range.at, fault))?;
+        self.generated += range.line_count();
         if self.generated > GENERATED_MAX {
             return Err((at, ZoneFault::TooManyGenerated));
         }
         for number in range.numbers() {
-            let expand = |token: &Token<'_>| generate::expand(token.raw, number);
+            let expand = |token: &Token<'_>| generate::expand_template(token.raw, number);
             let words: Result<Vec<Vec<u8>>, ZoneFault> = record.iter().map(expand).collect();
             let words = words.map_err(|fault| (at, fault))?;
             let with = |(raw, token): (_, &Token<'_>)| Token { raw, quoted: token.quoted, at };
             let tokens: Vec<Token<'_>> =
                 words.iter().map(Vec::as_slice).zip(record).map(with).collect();
-            self.owner(tokens[0])?;
+            self.set_current_owner(tokens[0])?;
             if !self.is_stranger {
-                self.record(&tokens[1..], &tokens)?;
+                self.read_record(&tokens[1..], &tokens)?;
             }
         }
         Ok(())
     }
 
-    fn set_origin(&mut self, value: Token<'_>) -> Result<(), Located> {
-        let text = lossy(value.raw);
+    fn set_origin(&mut self, value: Token<'_>) -> Result<(), FaultAtOffset> {
+        let text = to_lossy_string(value.raw);
         if let Some(doubt) = rdata::of_target(&text, &self.origin) {
-            self.note(value.at, || doubt);
+            self.add_warning(value.at, || doubt);
         }
         let mut wire = Vec::new();
         let origin = rdata::push_name(value.raw, &self.origin, &mut wire)
@@ -256,7 +256,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Makes the line's owner the current one.
-    fn owner(&mut self, token: Token<'_>) -> Result<(), Located> {
+    fn set_current_owner(&mut self, token: Token<'_>) -> Result<(), FaultAtOffset> {
         if self.named && !self.owner_text.is_empty() && self.owner_text == token.raw {
             return Ok(());
         }
@@ -269,15 +269,15 @@ impl<'a> Reader<'a> {
         self.named = true;
         self.owner_text.clear();
         self.owner_text.extend_from_slice(token.raw);
-        let Some(labels) = below(&self.scratch, self.page) else {
-            let refusal = not_below(&self.scratch, self.page);
+        let Some(labels) = strip_page_suffix(&self.scratch, self.page) else {
+            let refusal = name_outside_page_error(&self.scratch, self.page);
             let text = format!("{refusal} and is left out");
             self.stranger.get_or_insert((token.at, ZoneFault::Owner(refusal)));
             self.is_stranger = true;
-            self.note(token.at, || text);
+            self.add_warning(token.at, || text);
             return Ok(());
         };
-        if self.is_stranger || self.records.owner() != Some(labels) {
+        if self.is_stranger || self.records.current_owner() != Some(labels) {
             self.records.start_run(labels);
         }
         self.is_stranger = false;
@@ -291,49 +291,49 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads `[TTL] [class] type data` of the current owner.
-    fn record(&mut self, tokens: &[Token<'_>], line: &[Token<'_>]) -> Result<(), Located> {
+    fn read_record(&mut self, tokens: &[Token<'_>], line: &[Token<'_>]) -> Result<(), FaultAtOffset> {
         // Windows DNS marks records of its clients with their age.
         let tokens = match tokens.split_first() {
             Some((first, rest)) if first.raw.starts_with(b"[AGE:") => rest,
             _ => tokens,
         };
-        let rtype = tokens.iter().find(|token| !is_before_type(token));
-        if let Some(wins) = rtype.filter(|token| is_wins(token.raw)) {
-            self.note(line[0].at, || {
-                format!("{} is specific to Windows and is left out", lossy(wins.raw))
+        let rtype = tokens.iter().find(|token| !is_ttl_or_class(token));
+        if let Some(wins) = rtype.filter(|token| is_wins_type(token.raw)) {
+            self.add_warning(line[0].at, || {
+                format!("{} is specific to Windows and is left out", to_lossy_string(wins.raw))
             });
             return Ok(());
         }
-        let head = head(tokens, end(line))?;
+        let head = read_ttl_class_and_type(tokens, line_end_offset(line))?;
         let rtype = head.rtype;
         if let Some((ttl, _)) = head.ttl {
             self.stated_ttl = Some(ttl);
         }
         if rtype.is_dnssec_made() && !self.marked {
-            self.leave_aside(rtype);
+            self.count_skipped_record(rtype);
             return Ok(());
         }
         let data = &tokens[head.data..];
         let start = self.records.rdata.len();
         rdata::parse_into(rtype, data, &self.origin, &mut self.records.rdata).map_err(
             |(index, refusal)| {
-                let at = data.get(index).map_or_else(|| end(line), |token| token.at);
+                let at = data.get(index).map_or_else(|| line_end_offset(line), |token| token.at);
                 (at, ZoneFault::Rdata { rtype, refusal })
             },
         )?;
-        if self.is_made(rtype, start) {
+        if self.is_generated_record(rtype, start) {
             if rtype == RecordType::SOA && head.ttl.is_none() && self.stated_ttl.is_none() {
                 // As BIND does.
                 let minimum = self.soa_minimum.map(|ttl| (ttl, line[0].at));
                 self.default_ttl = self.default_ttl.or(minimum);
             }
-            self.records.drop_data();
-            self.leave_aside(rtype);
+            self.records.discard_pending_rdata();
+            self.count_skipped_record(rtype);
             return Ok(());
         }
-        if rtype == RecordType::DNAME && self.records.owner().is_some_and(<[u8]>::is_empty) {
-            self.records.drop_data();
-            self.note(line[0].at, || {
+        if rtype == RecordType::DNAME && self.records.current_owner().is_some_and(<[u8]>::is_empty) {
+            self.records.discard_pending_rdata();
+            self.add_warning(line[0].at, || {
                 "a DNAME at the page's own name is left out: a page cannot be an alias".to_owned()
             });
             return Ok(());
@@ -341,20 +341,20 @@ impl<'a> Reader<'a> {
         if let Some(doubt) = rdata::doubt(rtype, data, &self.origin) {
             let target = rdata::target(rtype, &self.records.rdata[start..]);
             let target = target.map(<[u8]>::to_ascii_lowercase);
-            let name = target.and_then(|target| below(&target, self.page).map(<[u8]>::to_vec));
-            self.note_unless(line[0].at, name, || doubt);
+            let name = target.and_then(|target| strip_page_suffix(&target, self.page).map(<[u8]>::to_vec));
+            self.warn_unless_name_exists(line[0].at, name, || doubt);
         }
         let is_text = [RecordType::TXT, RecordType::SPF].contains(&rtype);
         if let Some(last) = data.last().filter(|last| self.is_cut && is_text && !last.quoted) {
-            let word = lossy(last.raw);
-            self.note(line[0].at, || {
+            let word = to_lossy_string(last.raw);
+            self.add_warning(line[0].at, || {
                 format!("the text ends at `{word}`, since `;` begins a comment: put it in quotes")
             });
         }
         if let Some(doubt) = self.doubt.take() {
-            self.note(line[0].at, || doubt);
+            self.add_warning(line[0].at, || doubt);
         }
-        let (mut ttl, at) = self.ttl(head.ttl, line[0].at);
+        let (mut ttl, at) = self.resolve_ttl(head.ttl, line[0].at);
         if ttl > TTL_SECONDS_MAX {
             self.long_ttl.get_or_insert((ttl, at));
             ttl = TTL_SECONDS_MAX;
@@ -365,20 +365,20 @@ impl<'a> Reader<'a> {
 
     /// The record's TTL: its own, else `$TTL` (RFC 2308 section 4), else the last one stated (RFC
     /// 1035 section 5.1), else the SOA's minimum (as servers before `$TTL` did).
-    fn ttl(&self, own: Option<(u32, usize)>, at: usize) -> (u32, usize) {
+    fn resolve_ttl(&self, own: Option<(u32, usize)>, at: usize) -> (u32, usize) {
         let inherited = || self.stated_ttl.or(self.soa_minimum).unwrap_or(TTL_DEFAULT);
         own.or(self.default_ttl).unwrap_or_else(|| (inherited(), at))
     }
 
-    fn leave_aside(&mut self, rtype: RecordType) {
+    fn count_skipped_record(&mut self, rtype: RecordType) {
         *self.contents.left_aside.entry(rtype).or_default() += 1;
     }
 
     /// Whether the page generates this record, so that it is not stored (P8). For the addresses of
     /// the root page's own server, that is only the first of each: a second one belongs to an
     /// entry.
-    fn is_made(&mut self, rtype: RecordType, start: usize) -> bool {
-        let owner = self.records.owner().unwrap_or_default();
+    fn is_generated_record(&mut self, rtype: RecordType, start: usize) -> bool {
+        let owner = self.records.current_owner().unwrap_or_default();
         let rdata = &self.records.rdata[start..];
         // Exports of some providers lack the final dot of its owner.
         if rtype == RecordType::SOA {
@@ -398,7 +398,7 @@ impl<'a> Reader<'a> {
 }
 
 /// Reads TTL and class in either order, and the type after them; `end` is the end of the line.
-fn head(tokens: &[Token<'_>], end: usize) -> Result<Head, Located> {
+fn read_ttl_class_and_type(tokens: &[Token<'_>], end: usize) -> Result<RecordLineHeader, FaultAtOffset> {
     let mut ttl = None;
     let mut class = false;
     for (i, token) in tokens.iter().enumerate() {
@@ -409,26 +409,26 @@ fn head(tokens: &[Token<'_>], end: usize) -> Result<Head, Located> {
             if is_address {
                 return Err(refuse(ZoneFault::NoType));
             }
-            let seconds = rdata::seconds(raw).ok_or_else(|| refuse(ZoneFault::Ttl(lossy(raw))))?;
+            let seconds = rdata::seconds(raw).ok_or_else(|| refuse(ZoneFault::Ttl(to_lossy_string(raw))))?;
             ttl = Some((seconds, token.at));
         } else if !class && is_class(raw) {
             if !raw.eq_ignore_ascii_case(b"IN") && !raw.eq_ignore_ascii_case(b"CLASS1") {
-                return Err(refuse(ZoneFault::Class(lossy(raw))));
+                return Err(refuse(ZoneFault::Class(to_lossy_string(raw))));
             }
             class = true;
         } else {
-            return Ok(Head { rtype: rtype(raw).map_err(refuse)?, ttl, data: i + 1 });
+            return Ok(RecordLineHeader { rtype: parse_record_type(raw).map_err(refuse)?, ttl, data: i + 1 });
         }
     }
     Err((end, ZoneFault::NoType))
 }
 
 /// Whether a word is a TTL or a class.
-fn is_before_type(token: &Token<'_>) -> bool {
+fn is_ttl_or_class(token: &Token<'_>) -> bool {
     token.raw.first().is_some_and(u8::is_ascii_digit) || is_class(token.raw)
 }
 
-fn is_wins(raw: &[u8]) -> bool {
+fn is_wins_type(raw: &[u8]) -> bool {
     raw.eq_ignore_ascii_case(b"WINS") || raw.eq_ignore_ascii_case(b"WINSR")
 }
 
@@ -438,7 +438,7 @@ fn is_class(raw: &[u8]) -> bool {
         || raw.get(..5).is_some_and(|word| word.eq_ignore_ascii_case(b"CLASS"))
 }
 
-fn rtype(raw: &[u8]) -> Result<RecordType, ZoneFault> {
+fn parse_record_type(raw: &[u8]) -> Result<RecordType, ZoneFault> {
     match raw {
         b"A" => Ok(RecordType::A),
         b"AAAA" => Ok(RecordType::AAAA),
@@ -446,12 +446,12 @@ fn rtype(raw: &[u8]) -> Result<RecordType, ZoneFault> {
         b"DS" => Ok(RecordType::DS),
         b"TXT" => Ok(RecordType::TXT),
         b"CNAME" => Ok(RecordType::CNAME),
-        _ => Ok(lossy(raw).parse()?),
+        _ => Ok(to_lossy_string(raw).parse()?),
     }
 }
 
 /// The labels that `name` has below `page`; `None` when it is not below.
-fn below<'n>(name: &'n [u8], page: &Name) -> Option<&'n [u8]> {
+fn strip_page_suffix<'n>(name: &'n [u8], page: &Name) -> Option<&'n [u8]> {
     let cut = name.len().checked_sub(page.wire().len())?;
     let mut at = 0;
     while at < cut {
@@ -460,17 +460,17 @@ fn below<'n>(name: &'n [u8], page: &Name) -> Option<&'n [u8]> {
     (at == cut && name[cut..] == *page.wire()).then_some(&name[..cut])
 }
 
-fn not_below(name: &[u8], page: &Name) -> NameRefusal {
+fn name_outside_page_error(name: &[u8], page: &Name) -> NameRefusal {
     let mut text = String::new();
     rdata::write_name(name, &mut text);
     NameRefusal::NotBelow(text, page.to_string())
 }
 
 /// The offset after the last token of a line.
-fn end(line: &[Token<'_>]) -> usize {
+fn line_end_offset(line: &[Token<'_>]) -> usize {
     line.last().map_or(0, |token| token.at + token.raw.len() + 2 * usize::from(token.quoted))
 }
 
-fn lossy(raw: &[u8]) -> String {
+fn to_lossy_string(raw: &[u8]) -> String {
     String::from_utf8_lossy(raw).into_owned()
 }

@@ -3,7 +3,7 @@
 //! A file may have millions of records: owners and data lie in one buffer each, and names are
 //! sorted by a key that compares bytewise instead of being hashed.
 
-use super::{Each, Located, WARNINGS_MAX, ZoneContents, ZoneFault, order, position};
+use super::{EntryCallback, FaultAtOffset, WARNINGS_MAX, ZoneContents, ZoneFault, order, line_and_column};
 use crate::page::{
     entry::{EntryRef, RecordSets, copy_sets, encoded},
     name::{Name, Owner},
@@ -12,26 +12,26 @@ use crate::page::{
 
 /// Records in the order of the file, in runs of one owner.
 #[derive(Default)]
-pub(super) struct Records {
+pub(super) struct RecordCollector {
     /// Labels of the runs' owners, lower-case.
     owners: Vec<u8>,
-    /// Sort keys of the runs' owners, see [`order::push_key`].
+    /// Sort keys of the runs' owners, see [`order::push_sort_key`].
     keys: Vec<u8>,
     /// Record data, one after the other.
     pub rdata: Vec<u8>,
-    runs: Vec<Run>,
-    records: Vec<Record>,
+    runs: Vec<OwnerRun>,
+    records: Vec<CollectedRecord>,
 }
 
 /// Consecutive records of one owner.
-struct Run {
+struct OwnerRun {
     owner_end: usize,
     key_end: usize,
     /// Index of the first record; the run ends where the next one starts.
     first: usize,
 }
 
-struct Record {
+struct CollectedRecord {
     rtype: RecordType,
     ttl: u32,
     rdata_end: usize,
@@ -39,11 +39,11 @@ struct Record {
     at: usize,
 }
 
-impl Records {
+impl RecordCollector {
     /// Reserves memory for a text, so that buffers do not move while it is read.
     /// Returns `None` if there is not enough memory.
-    pub(crate) fn for_text(text: &[u8]) -> Option<Records> {
-        let mut all = Records::default();
+    pub(crate) fn try_reserve_for_text(text: &[u8]) -> Option<RecordCollector> {
+        let mut all = RecordCollector::default();
         // Estimates: each line is a record, unless lines are shorter than most records can be.
         let lines = (memchr::memchr_iter(b'\n', text).count() + 1).min(text.len() / 16);
         all.owners.try_reserve_exact(text.len() / 2).ok()?;
@@ -58,9 +58,9 @@ impl Records {
     pub(crate) fn start_run(&mut self, owner: &[u8]) {
         self.drop_empty_run();
         self.owners.extend_from_slice(owner);
-        order::push_key(owner, &mut self.keys);
+        order::push_sort_key(owner, &mut self.keys);
         let first = self.records.len();
-        self.runs.push(Run { owner_end: self.owners.len(), key_end: self.keys.len(), first });
+        self.runs.push(OwnerRun { owner_end: self.owners.len(), key_end: self.keys.len(), first });
     }
 
     /// Whether no record is stored.
@@ -69,22 +69,22 @@ impl Records {
     }
 
     /// Whether an owner has records. Looks through all of them.
-    pub(crate) fn has(&self, owner: &[u8]) -> bool {
-        (0..self.runs.len()).any(|run| self.owner_of(run) == owner)
+    pub(crate) fn has_owner(&self, owner: &[u8]) -> bool {
+        (0..self.runs.len()).any(|run| self.owner_of_run(run) == owner)
     }
 
     /// The owner of the current run.
-    pub(crate) fn owner(&self) -> Option<&[u8]> {
-        self.runs.len().checked_sub(1).map(|run| self.owner_of(run))
+    pub(crate) fn current_owner(&self) -> Option<&[u8]> {
+        self.runs.len().checked_sub(1).map(|run| self.owner_of_run(run))
     }
 
     /// Adds a record whose data was appended to `rdata` already.
     pub(crate) fn push(&mut self, rtype: RecordType, ttl: u32, at: usize) {
-        self.records.push(Record { rtype, ttl, rdata_end: self.rdata.len(), at });
+        self.records.push(CollectedRecord { rtype, ttl, rdata_end: self.rdata.len(), at });
     }
 
     /// Removes data that was appended but is not stored.
-    pub(crate) fn drop_data(&mut self) {
+    pub(crate) fn discard_pending_rdata(&mut self) {
         self.rdata.truncate(self.records.last().map_or(0, |record| record.rdata_end));
     }
 
@@ -101,26 +101,26 @@ impl Records {
     ///
     /// # Errors
     /// The fault that comes first in the file, over all owners.
-    pub(crate) fn gather(
+    pub(crate) fn sort_and_emit_entries(
         mut self,
         page: &Name,
         text: &[u8],
         contents: &mut ZoneContents,
-        each: Each,
-    ) -> Result<(), Located> {
+        each: EntryCallback,
+    ) -> Result<(), FaultAtOffset> {
         self.drop_empty_run();
         let runs = self.sorted_runs();
-        let same = |a: &u32, b: &u32| self.key_of(*a as usize) == self.key_of(*b as usize);
-        let mut first_fault: Option<Located> = None;
+        let same = |a: &u32, b: &u32| self.sort_key_of_run(*a as usize) == self.sort_key_of_run(*b as usize);
+        let mut first_fault: Option<FaultAtOffset> = None;
         let mut records = Vec::new();
         let mut entry = Vec::new();
         for group in runs.chunk_by(same) {
             records.clear();
-            group.iter().for_each(|run| records.extend(self.records_of(*run as usize)));
+            group.iter().for_each(|run| records.extend(self.record_range_of_run(*run as usize)));
             let at = self.records[records[0]].at;
-            let owner = self.owner_of(group[0] as usize);
-            self.encode(owner, &mut records, text, contents, &mut entry);
-            match check(owner, &entry, page) {
+            let owner = self.owner_of_run(group[0] as usize);
+            self.encode_entry(owner, &mut records, text, contents, &mut entry);
+            match check_entry(owner, &entry, page) {
                 Ok(()) => each(&entry),
                 Err(fault) if first_fault.as_ref().is_none_or(|first| at < first.0) => {
                     first_fault = Some((at, fault));
@@ -133,7 +133,7 @@ impl Records {
 
     /// Replaces `entry` by the records of one owner: sorted sets, each record once, with the smallest TTL of its set
     /// (RFC 2181 section 5.2). The sets match [`RecordSets::gather`].
-    fn encode(
+    fn encode_entry(
         &self,
         owner: &[u8],
         records: &mut [usize],
@@ -142,16 +142,16 @@ impl Records {
         entry: &mut Vec<u8>,
     ) {
         if records.len() > 1 {
-            let order = |i: &usize| (self.records[*i].rtype, self.data_of(*i));
+            let order = |i: &usize| (self.records[*i].rtype, self.rdata_of_record(*i));
             records.sort_by(|a, b| order(a).cmp(&order(b)));
         }
         let same_set = |a: &usize, b: &usize| self.records[*a].rtype == self.records[*b].rtype;
         entry.clear();
-        encoded::write_initial_head(owner, records.chunk_by(same_set).count(), entry);
+        encoded::write_initial_entry_header(owner, records.chunk_by(same_set).count(), entry);
         for set in records.chunk_by(same_set) {
             let ttl = self.least_ttl(set, owner, text, contents);
-            let copies = set.chunk_by(|a, b| self.data_of(*a) == self.data_of(*b));
-            let data = copies.map(|copies| self.data_of(copies[0]));
+            let copies = set.chunk_by(|a, b| self.rdata_of_record(*a) == self.rdata_of_record(*b));
+            let data = copies.map(|copies| self.rdata_of_record(copies[0]));
             encoded::write_set(self.records[set[0]].rtype, ttl, data, entry);
         }
     }
@@ -160,7 +160,7 @@ impl Records {
     fn sorted_runs(&self) -> Vec<u32> {
         // A run takes at least one byte of text, and texts of 4 GiB are refused before.
         let all = 0..self.runs.len() as u32;
-        let key_of = |run: u32| self.key_of(run as usize);
+        let key_of = |run: u32| self.sort_key_of_run(run as usize);
         // Most large files were written by a server, in this order.
         if all.clone().is_sorted_by_key(key_of) {
             return all.collect();
@@ -177,22 +177,22 @@ impl Records {
         runs.iter().map(|(_, run)| *run).collect()
     }
 
-    fn owner_of(&self, run: usize) -> &[u8] {
+    fn owner_of_run(&self, run: usize) -> &[u8] {
         let start = run.checked_sub(1).map_or(0, |before| self.runs[before].owner_end);
         &self.owners[start..self.runs[run].owner_end]
     }
 
-    fn key_of(&self, run: usize) -> &[u8] {
+    fn sort_key_of_run(&self, run: usize) -> &[u8] {
         let start = run.checked_sub(1).map_or(0, |before| self.runs[before].key_end);
         &self.keys[start..self.runs[run].key_end]
     }
 
-    fn records_of(&self, run: usize) -> std::ops::Range<usize> {
+    fn record_range_of_run(&self, run: usize) -> std::ops::Range<usize> {
         let end = self.runs.get(run + 1).map_or(self.records.len(), |next| next.first);
         self.runs[run].first..end
     }
 
-    fn data_of(&self, record: usize) -> &[u8] {
+    fn rdata_of_record(&self, record: usize) -> &[u8] {
         let start = record.checked_sub(1).map_or(0, |before| self.records[before].rdata_end);
         &self.rdata[start..self.records[record].rdata_end]
     }
@@ -219,7 +219,7 @@ impl Records {
             contents.more_warnings += 1;
             return least.ttl;
         }
-        let (line, _) = position(text, most.at);
+        let (line, _) = line_and_column(text, most.at);
         let owner = Owner::from_wire(owner).unwrap_or_default();
         contents.warnings.push(format!(
             "line {line}: {} at `{owner}` has TTLs from {} to {} s. The smallest is used",
@@ -230,7 +230,7 @@ impl Records {
 }
 
 /// Checks the rules of P8 for an encoded entry.
-fn check(owner: &[u8], entry: &[u8], page: &Name) -> Result<(), ZoneFault> {
+fn check_entry(owner: &[u8], entry: &[u8], page: &Name) -> Result<(), ZoneFault> {
     if EntryRef::is_plain(entry, page) {
         return Ok(());
     }

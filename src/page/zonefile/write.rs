@@ -3,7 +3,7 @@
 use std::{borrow::Borrow, fmt::Write};
 
 use super::{
-    foreign::{MARK, Neighbours, refused_beside, server, servers_of},
+    foreign::{COMMENTED_RECORD_PREFIX, Neighbours, is_refused_given_ns, server, servers_of},
     order,
 };
 use crate::page::{
@@ -15,15 +15,15 @@ use crate::page::{
 };
 
 /// The first line of an export has these texts around the page's name. They are part of the format.
-const HEAD_START: &str = "; The page";
-const HEAD_END: &str = "as djdns wrote it.";
+const EXPORT_HEADER_PREFIX: &str = "; The page";
+const EXPORT_HEADER_SUFFIX: &str = "as djdns wrote it.";
 
 /// Whether a zone file began as an export, and so speaks for all records of its page.
 pub(crate) fn is_export(text: &[u8]) -> bool {
     let Ok(text) = crate::util::text_file::decode(text) else { return false };
     let first =
         String::from_utf8_lossy(text.split(|octet| *octet == b'\n').next().unwrap_or_default());
-    first.starts_with(HEAD_START) && first.contains(HEAD_END)
+    first.starts_with(EXPORT_HEADER_PREFIX) && first.contains(EXPORT_HEADER_SUFFIX)
 }
 
 /// Appends a whole zone file: the generated SOA and NS, then the entries in canonical order. djdns'
@@ -64,8 +64,8 @@ impl Writer {
         // Writing into a String cannot fail.
         let _ = write!(
             out,
-            "{HEAD_START} {origin} {HEAD_END} {}\n\
-             ; Lines that start with `{MARK}` are records that other software would refuse.\n\
+            "{EXPORT_HEADER_PREFIX} {origin} {EXPORT_HEADER_SUFFIX} {}\n\
+             ; Lines that start with `{COMMENTED_RECORD_PREFIX}` are records that other software would refuse.\n\
              $ORIGIN {origin}\n$TTL {}\n",
             match servers.are_public() {
                 true => "SOA and NS name its public nameservers.",
@@ -73,9 +73,9 @@ impl Writer {
             },
             apex::MADE_TTL
         );
-        record("@", apex::MADE_TTL, RecordType::SOA, &servers.soa_rdata(page, serial), out);
+        write_record("@", apex::MADE_TTL, RecordType::SOA, &servers.soa_rdata(page, serial), out);
         for server in servers.ns_rdata() {
-            record("@", apex::MADE_TTL, RecordType::NS, &server, out);
+            write_record("@", apex::MADE_TTL, RecordType::NS, &server, out);
         }
         let server = page.is_root().then(|| Owner::from_wire(server()).unwrap_or_default());
         Writer { page: page.clone(), server }
@@ -91,22 +91,22 @@ impl Writer {
         out: &mut String,
     ) {
         if let Some(server) = &self.server
-            && order::compare(owner, server).is_ge()
+            && order::compare_owners(owner, server).is_ge()
         {
             let sets = if owner == server { sets } else { &[] };
-            self.server(sets, out);
+            self.write_nameserver_addresses(sets, out);
         }
         let mut name = String::new();
         rdata::write_owner(owner, &mut name);
         let has_ns = sets.iter().any(|set| set.rtype == RecordType::NS);
         for set in sets {
             for (nth, data) in set.rdata.iter().enumerate() {
-                if refused_beside(&self.page, owner, has_ns, set.rtype, data)
+                if is_refused_given_ns(&self.page, owner, has_ns, set.rtype, data)
                     || refuse(set.rtype, nth)
                 {
-                    out.push_str(MARK);
+                    out.push_str(COMMENTED_RECORD_PREFIX);
                 }
-                record(&name, set.ttl, set.rtype, &data.0, out);
+                write_record(&name, set.ttl, set.rtype, &data.0, out);
             }
         }
     }
@@ -114,22 +114,22 @@ impl Writer {
     /// Writes what no entry gave an occasion for.
     pub fn end(mut self, out: &mut String) {
         if self.server.is_some() {
-            self.server(&[], out);
+            self.write_nameserver_addresses(&[], out);
         }
     }
 
     /// Writes the addresses of the generated name server. If its entry has such addresses too, their set keeps one
     /// TTL.
-    fn server(&mut self, sets: &[RecordSet], out: &mut String) {
+    fn write_nameserver_addresses(&mut self, sets: &[RecordSet], out: &mut String) {
         for (rtype, data) in apex::server_addresses() {
             let set = sets.iter().find(|set| set.rtype == rtype);
-            record("localhost", set.map_or(apex::MADE_TTL, |set| set.ttl), rtype, &data, out);
+            write_record("localhost", set.map_or(apex::MADE_TTL, |set| set.ttl), rtype, &data, out);
         }
         self.server = None;
     }
 }
 
-fn record(owner: &str, ttl: u32, rtype: RecordType, data: &[u8], out: &mut String) {
+fn write_record(owner: &str, ttl: u32, rtype: RecordType, data: &[u8], out: &mut String) {
     // Writing into a String cannot fail.
     let _ = match rdata::is_widely_known(rtype) {
         true => write!(out, "{owner}\t{ttl}\tIN\t{rtype}\t"),

@@ -131,7 +131,7 @@ fn follow_link(shared: &Shared, page: &Id, known: KnownSeal) {
     // The user may have no other copy of what a file has brought.
     let is_from_file = node.was_imported_with_tree(page);
     if is_from_file {
-        match node.store.set_contradicted_aside(page) {
+        match node.store.back_up_contradicted_log(page) {
             Ok(copy) => tracing::warn!(page = %name, "the log is kept as {}", copy.display()),
             Err(error) => {
                 return tracing::warn!(page = %name, %error, "the log could not be set aside");

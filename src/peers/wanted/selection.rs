@@ -10,7 +10,7 @@ use tokio::{
 use super::{Demand, Reason};
 use crate::{
     clock,
-    content::budget::Priority,
+    content::budget::RetentionPriority,
     dns::Lacking,
     id::Id,
     limits::*,
@@ -97,7 +97,7 @@ fn select_trees(shared: &Shared) -> bool {
     }
 
     let is_missing = !demands.is_empty();
-    if is_missing && shared.node.make_space(0, Priority::Spare).is_err() {
+    if is_missing && shared.node.make_space(0, RetentionPriority::Spare).is_err() {
         demands.clear();
     }
     shared.change_wanted(|wanted| wanted.select(Reason::Tree, demands, clock::tick()));

@@ -8,9 +8,9 @@ use std::{
 
 use zeroize::Zeroizing;
 
-use super::{Part, SavedFile, expected};
+use super::{Part, SavedFile, list_expected_files};
 use crate::{
-    content::tree::single_root,
+    content::tree::single_piece_root,
     hooks::Features,
     id::Id,
     os::file_system,
@@ -18,9 +18,9 @@ use crate::{
         PetitionBox, Store, atomic_file,
         disk::RealDisk,
         files::{
-            Class, Declared, Format, Loss, LostFile,
+            FileClass, FileSpec, FileFormat, FileLossKind, LostFile,
             inventory::Inventory,
-            ledger::{Found, REPAIRED, beside},
+            ledger::{FileOnDisk, REPAIRED_SUFFIX, path_with_suffix},
         },
         hooks::StoreHooks,
         journal,
@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// A backup's verdict on a file.
-pub(crate) enum Verdict {
+pub(crate) enum FileVerdict {
     /// These verified bytes.
     Bytes(Zeroizing<Vec<u8>>),
     /// The log of a page, which the caller verifies.
@@ -46,27 +46,27 @@ pub(crate) enum Verdict {
 }
 
 /// A data directory that is read for a backup.
-pub(crate) struct Survey {
+pub(crate) struct BackupSurvey {
     pub store: Store,
     dir: PathBuf,
     inventory: Inventory,
 }
 
-impl Survey {
+impl BackupSurvey {
     /// # Errors
     /// If there is no data directory.
-    pub(crate) fn of(dir: &Path) -> Result<Survey, StoreError> {
+    pub(crate) fn open(dir: &Path) -> Result<BackupSurvey, StoreError> {
         let store = Store::open_read_only(Arc::new(RealDisk), dir)?;
         let inventory = Inventory::read(&RealDisk, dir).unwrap_or_default();
-        Ok(Survey { store, dir: dir.to_owned(), inventory })
+        Ok(BackupSurvey { store, dir: dir.to_owned(), inventory })
     }
 
     /// The files that a backup should have, in their order. Some may be missing.
     ///
     /// # Errors
     /// The path that cannot be read, and the system's error.
-    pub(crate) fn files(&self) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
-        expected(&self.dir)
+    pub(crate) fn expected_files(&self) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
+        list_expected_files(&self.dir)
     }
 
     /// The recorded loss of a file. The file may exist again, without what it held before.
@@ -78,53 +78,53 @@ impl Survey {
     ///
     /// # Errors
     /// The system's, if the file exists.
-    pub(crate) fn verdict(&self, file: &SavedFile) -> io::Result<Verdict> {
+    pub(crate) fn verify_file(&self, file: &SavedFile) -> io::Result<FileVerdict> {
         let path = self.dir.join(&file.path);
-        let declared = Declared::checked().find(|declared| declared.name == file.name);
+        let declared = FileSpec::all_checked().find(|declared| declared.name == file.name);
         if let Part::Log(page) = file.part {
-            return Ok(Verdict::Log(page));
+            return Ok(FileVerdict::Log(page));
         }
-        let damaged = |loss: Loss| format!("the file `{}` {loss}", file.name);
+        let damaged = |loss: FileLossKind| format!("the file `{}` {loss}", file.name);
         if let Some(declared) = declared {
-            let loss = match Found::at(&RealDisk, &path, declared) {
-                Found::Sound(_) if declared.format == Format::Mail => {
+            let loss = match FileOnDisk::read(&RealDisk, &path, declared) {
+                FileOnDisk::Sound(_) if declared.format == FileFormat::Mail => {
                     match Features::verify_log(&self.store) {
-                        Ok(length) => return Ok(Verdict::Prefix(length)),
-                        Err(_) => fs::File::open(&path).map(|_| Loss::Damaged)?,
+                        Ok(length) => return Ok(FileVerdict::Prefix(length)),
+                        Err(_) => fs::File::open(&path).map(|_| FileLossKind::Damaged)?,
                     }
                 }
-                Found::Sound(bytes) if self.inventory.is_changed(declared, &bytes) => Loss::Changed,
-                Found::Sound(bytes) => return Ok(Verdict::Bytes(bytes)),
-                Found::Lost(Loss::Missing) if !self.inventory.has.contains_key(declared.name) => {
-                    return Ok(Verdict::Nothing);
+                FileOnDisk::Sound(bytes) if self.inventory.has_key_changed(declared, &bytes) => FileLossKind::Changed,
+                FileOnDisk::Sound(bytes) => return Ok(FileVerdict::Bytes(bytes)),
+                FileOnDisk::Lost(FileLossKind::Missing) if !self.inventory.has.contains_key(declared.name) => {
+                    return Ok(FileVerdict::Nothing);
                 }
-                Found::Lost(loss @ Loss::Unreadable(_)) => fs::File::open(&path).map(|_| loss)?,
-                Found::Lost(loss) => loss,
+                FileOnDisk::Lost(loss @ FileLossKind::Unreadable(_)) => fs::File::open(&path).map(|_| loss)?,
+                FileOnDisk::Lost(loss) => loss,
             };
-            if declared.class == Class::Cache {
-                return Ok(Verdict::Nothing);
+            if declared.class == FileClass::Cache {
+                return Ok(FileVerdict::Nothing);
             }
-            return Ok(Verdict::Damaged(self.inventory.loss(declared, loss).title()));
+            return Ok(FileVerdict::Damaged(self.inventory.describe_loss(declared, loss).title()));
         }
         let part = file.name.strip_prefix("sites/").and_then(|name| Id::from_hex(name.get(3..)?));
         let bytes = match fs::read(&path) {
             Ok(bytes) => Zeroizing::new(bytes),
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            Err(_) if part.is_some() => return Ok(Verdict::Damaged(site_part(&Loss::Missing))),
-            Err(_) => return Ok(Verdict::Nothing),
+            Err(_) if part.is_some() => return Ok(FileVerdict::Damaged(describe_site_file_loss(&FileLossKind::Missing))),
+            Err(_) => return Ok(FileVerdict::Nothing),
         };
-        let is_letter = |tray: PetitionBox| atomic_file::content(&bytes, &tray.magic()).is_some();
+        let is_letter = |tray: PetitionBox| atomic_file::verify_and_strip_header(&bytes, &tray.magic()).is_some();
         Ok(match file.part {
-            Part::Node if !journal::is_sound(&bytes) => {
-                Verdict::DamagedVotes(bytes, damaged(Loss::Damaged))
+            Part::Node if !journal::is_intact_file(&bytes) => {
+                FileVerdict::DamagedVotes(bytes, damaged(FileLossKind::Damaged))
             }
             Part::Petition if !is_letter(PetitionBox::Inbox) && !is_letter(PetitionBox::Outbox) => {
-                Verdict::Damaged(damaged(Loss::Damaged))
+                FileVerdict::Damaged(damaged(FileLossKind::Damaged))
             }
-            _ if part.is_some_and(|root| bytes.is_empty() || single_root(&bytes) != root) => {
-                Verdict::Damaged(site_part(&Loss::Damaged))
+            _ if part.is_some_and(|root| bytes.is_empty() || single_piece_root(&bytes) != root) => {
+                FileVerdict::Damaged(describe_site_file_loss(&FileLossKind::Damaged))
             }
-            _ => Verdict::Bytes(bytes),
+            _ => FileVerdict::Bytes(bytes),
         })
     }
 
@@ -140,7 +140,7 @@ impl Survey {
                 if is_temporary || file_system::is_file_manager_file(&name) {
                     continue;
                 }
-                match Declared::of(&path) {
+                match FileSpec::for_path(&path) {
                     Some(_) => {}
                     None if entry.file_type().is_ok_and(|kind| kind.is_dir()) => {
                         folders.push(path + "/");
@@ -154,7 +154,7 @@ impl Survey {
     }
 }
 
-fn site_part(loss: &Loss) -> String {
+fn describe_site_file_loss(loss: &FileLossKind) -> String {
     format!("a part of a site that was published here {loss}")
 }
 
@@ -162,6 +162,6 @@ fn site_part(loss: &Loss) -> String {
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn stage_repair(dir: &Path, file: &Declared, bytes: &[u8]) -> Result<(), StoreError> {
-    atomic_file::replace(&RealDisk, &beside(dir, file, REPAIRED), bytes)
+pub(crate) fn stage_repair(dir: &Path, file: &FileSpec, bytes: &[u8]) -> Result<(), StoreError> {
+    atomic_file::replace(&RealDisk, &path_with_suffix(dir, file, REPAIRED_SUFFIX), bytes)
 }

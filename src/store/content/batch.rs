@@ -14,7 +14,7 @@ use std::{
     thread,
 };
 
-use super::{ContentError, ContentStore, Incoming, Pin, StoredContent, encode_tree, failed};
+use super::{ContentError, ContentStore, Incoming, Pin, StoredContent, encode_tree, io_error_at};
 use crate::{
     content::tree::{Digested, Tree},
     id::Id,
@@ -24,7 +24,7 @@ use crate::{
 
 /// Complete files that are not stored yet. Dropping the batch removes them.
 #[derive(Default)]
-pub(crate) struct Batch {
+pub(crate) struct StagedFileBatch {
     files: BTreeMap<Id, (Incoming, Tree)>,
     bytes: u64,
 }
@@ -37,7 +37,7 @@ impl ContentStore {
     /// [`ContentError`]. Files of the batch may have been dropped.
     pub(crate) fn stage(
         &self,
-        batch: &mut Batch,
+        batch: &mut StagedFileBatch,
         mut incoming: Incoming,
         now: u64,
     ) -> Result<Digested, ContentError> {
@@ -71,19 +71,19 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub(crate) fn commit(&self, batch: &mut Batch, now: u64) -> Result<(), ContentError> {
-        let Batch { files, bytes } = std::mem::take(batch);
+    pub(crate) fn commit(&self, batch: &mut StagedFileBatch, now: u64) -> Result<(), ContentError> {
+        let StagedFileBatch { files, bytes } = std::mem::take(batch);
         if files.is_empty() {
             return Ok(());
         }
         // Other clients and downloads may have used the space meanwhile.
         self.make_room(bytes)?;
-        let moves = files.iter().map(|(content, (incoming, tree))| Move {
+        let moves = files.iter().map(|(content, (incoming, tree))| PendingMove {
             from: incoming.path.clone(),
             to: self.path(content),
             tree: encode_tree(tree, Pin::Person),
         });
-        settle(&RealDisk, &self.dir, &moves.collect::<Vec<_>>())?;
+        move_into_place(&RealDisk, &self.dir, &moves.collect::<Vec<_>>())?;
         for (content, (_incoming, tree)) in files {
             let stored = StoredContent { tree: Arc::new(tree), pin: Pin::Person, used: now };
             self.remove_unfinished(&content);
@@ -111,15 +111,15 @@ impl ContentStore {
 }
 
 /// A file that is written but not synced, its final path, and its encoded tree.
-struct Move {
+struct PendingMove {
     from: PathBuf,
     to: PathBuf,
     tree: Vec<u8>,
 }
 
 /// Moves files to their places in the store's directory, durably.
-fn settle(disk: &dyn Disk, dir: &Path, moves: &[Move]) -> Result<(), ContentError> {
-    let settled = write_trees(disk, moves).and_then(|()| rename(disk, dir, moves));
+fn move_into_place(disk: &dyn Disk, dir: &Path, moves: &[PendingMove]) -> Result<(), ContentError> {
+    let settled = write_trees(disk, moves).and_then(|()| rename_and_sync(disk, dir, moves));
     if settled.is_err() {
         // Frees the space on a full disk. After a crash, opening the store does this.
         moves.iter().for_each(|file| drop(disk.remove(&file.from.with_extension("tree"))));
@@ -128,43 +128,43 @@ fn settle(disk: &dyn Disk, dir: &Path, moves: &[Move]) -> Result<(), ContentErro
 }
 
 /// Writes the trees under temporary names, and syncs them and the files.
-fn write_trees(disk: &dyn Disk, moves: &[Move]) -> Result<(), ContentError> {
+fn write_trees(disk: &dyn Disk, moves: &[PendingMove]) -> Result<(), ContentError> {
     let mut written = Vec::with_capacity(2 * moves.len());
     for file in moves {
         let path = file.from.with_extension("tree");
         let tree = disk.open(&path, Access::Create);
-        tree.and_then(|tree| tree.write_at(0, &file.tree)).map_err(failed(&path))?;
+        tree.and_then(|tree| tree.write_at(0, &file.tree)).map_err(io_error_at(&path))?;
         written.extend([file.from.clone(), path]);
     }
-    in_parallel(&written, &|path| disk.open(path, Access::Write)?.sync())
+    sync_in_parallel(&written, &|path| disk.open(path, Access::Write)?.sync())
 }
 
 /// Gives synced files their final names, and syncs the names.
-fn rename(disk: &dyn Disk, dir: &Path, moves: &[Move]) -> Result<(), ContentError> {
+fn rename_and_sync(disk: &dyn Disk, dir: &Path, moves: &[PendingMove]) -> Result<(), ContentError> {
     // The store's directory and its folders may be new too.
     let mut folders: BTreeSet<PathBuf> = dir.ancestors().take(2).map(Path::to_owned).collect();
     folders.remove(Path::new(""));
-    for Move { from, to, .. } in moves {
+    for PendingMove { from, to, .. } in moves {
         let folder = to.parent().unwrap_or(dir);
         if folders.insert(folder.to_owned())
             && let Err(error) = disk.create_dir(folder)
             && error.kind() != io::ErrorKind::AlreadyExists
         {
-            return Err(failed(folder)(error));
+            return Err(io_error_at(folder)(error));
         }
         let tree = disk.rename(&from.with_extension("tree"), &to.with_extension("tree"));
-        tree.and_then(|()| disk.rename(from, to)).map_err(failed(to))?;
+        tree.and_then(|()| disk.rename(from, to)).map_err(io_error_at(to))?;
     }
-    in_parallel(&Vec::from_iter(folders), &|folder| disk.sync_dir(folder))
+    sync_in_parallel(&Vec::from_iter(folders), &|folder| disk.sync_dir(folder))
 }
 
 /// Syncs all paths, on up to [`CONTENT_SYNCS_MAX`] threads.
-fn in_parallel(
+fn sync_in_parallel(
     paths: &[PathBuf],
     sync: &(dyn Fn(&Path) -> io::Result<()> + Sync),
 ) -> Result<(), ContentError> {
     let sync_all = |paths: &[PathBuf]| -> Result<(), ContentError> {
-        paths.iter().try_for_each(|path| sync(path).map_err(failed(path)))
+        paths.iter().try_for_each(|path| sync(path).map_err(io_error_at(path)))
     };
     thread::scope(|scope| {
         let mut threads = Vec::new();

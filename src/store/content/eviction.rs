@@ -2,36 +2,36 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::{ContentError, ContentStore, Contents, Pin};
+use super::{ContentError, ContentStore, ContentTable, Pin};
 use crate::{
     content::{
-        budget::{self, ItemKind, Priority, StoredItem},
-        claims::{self, Claim},
+        budget::{self, ItemKind, RetentionPriority, StoredItem},
+        claims::{self, FileClaim},
     },
     id::Id,
 };
 
 impl Pin {
     /// The highest priority that gives way to a download with this pin.
-    pub(crate) fn displaces(self) -> Priority {
+    pub(crate) fn evictable_priority(self) -> RetentionPriority {
         match self {
-            Pin::None => Priority::Cached,
+            Pin::None => RetentionPriority::Cached,
             // Copies that displaced each other would be fetched in a loop.
-            Pin::Copy => Priority::Released,
-            Pin::Person | Pin::Task => Priority::Spare,
+            Pin::Copy => RetentionPriority::Released,
+            Pin::Person | Pin::Task => RetentionPriority::Spare,
         }
     }
 }
 
-impl Contents {
+impl ContentTable {
     /// The unfinished downloads that nothing continues.
-    fn abandoned(&self) -> impl Iterator<Item = StoredItem> {
+    fn abandoned_downloads(&self) -> impl Iterator<Item = StoredItem> {
         let abandoned = self
             .unfinished
             .iter()
             .filter(|(id, (_, user))| user.strong_count() == 0 && !self.lost.contains(*id));
         abandoned.map(|(id, (bytes, _))| StoredItem {
-            priority: Priority::Cached,
+            priority: RetentionPriority::Cached,
             kind: ItemKind::Content,
             used: 0,
             id: *id,
@@ -39,24 +39,24 @@ impl Contents {
         })
     }
 
-    fn priority(&self, content: &Id, pin: Pin) -> Priority {
+    fn eviction_priority(&self, content: &Id, pin: Pin) -> RetentionPriority {
         match pin {
-            Pin::None => Priority::Cached,
-            Pin::Copy if self.released.contains(content) => Priority::Released,
-            Pin::Copy if self.spare.contains(content) => Priority::Spare,
-            Pin::Task | Pin::Copy | Pin::Person => Priority::Needed,
+            Pin::None => RetentionPriority::Cached,
+            Pin::Copy if self.released.contains(content) => RetentionPriority::Released,
+            Pin::Copy if self.spare.contains(content) => RetentionPriority::Spare,
+            Pin::Task | Pin::Copy | Pin::Person => RetentionPriority::Needed,
         }
     }
 }
 
 impl ContentStore {
     /// All contents with their priorities, except the running downloads.
-    pub(crate) fn items(&self) -> Vec<StoredItem> {
+    pub(crate) fn stored_items(&self) -> Vec<StoredItem> {
         let contents = self.lock();
-        let mut items: Vec<StoredItem> = contents.abandoned().collect();
+        let mut items: Vec<StoredItem> = contents.abandoned_downloads().collect();
         for (id, stored) in &contents.by_hash {
             items.push(StoredItem {
-                priority: contents.priority(id, stored.pin),
+                priority: contents.eviction_priority(id, stored.pin),
                 kind: ItemKind::Content,
                 used: stored.used,
                 id: *id,
@@ -67,16 +67,16 @@ impl ContentStore {
     }
 
     /// What this node tells peers about each whole content, by the head of its root.
-    pub(crate) fn claims(&self) -> HashMap<[u8; 8], Claim> {
+    pub(crate) fn claims_for_peers(&self) -> HashMap<[u8; 8], FileClaim> {
         let contents = self.lock();
         let mut all = HashMap::new();
         for (id, stored) in &contents.by_hash {
             let claim = match stored.pin {
-                Pin::Person => Claim::Pinned,
-                Pin::Copy if !contents.released.contains(id) => Claim::Copy,
-                _ => Claim::Cached,
+                Pin::Person => FileClaim::Pinned,
+                Pin::Copy if !contents.released.contains(id) => FileClaim::Copy,
+                _ => FileClaim::Cached,
             };
-            all.insert(claims::head(&stored.tree.root()), claim);
+            all.insert(claims::root_prefix(&stored.tree.root()), claim);
         }
         all
     }
@@ -88,19 +88,19 @@ impl ContentStore {
     }
 
     /// The bytes that the configured limit leaves if items up to the priority `highest` give way, and `reused` more bytes.
-    pub(crate) fn available_bytes(&self, highest: Priority, reused: u64) -> u64 {
-        let staying = self.items().into_iter().filter(|item| item.priority > highest);
+    pub(crate) fn available_bytes(&self, highest: RetentionPriority, reused: u64) -> u64 {
+        let staying = self.stored_items().into_iter().filter(|item| item.priority > highest);
         let staying: u64 = staying.map(|item| item.bytes).sum();
         self.room().1.saturating_add(reused).saturating_sub(staying)
     }
 
     /// Ends the promise to keep exactly these copies. Writes nothing, so it works on a full disk.
-    pub(crate) fn release(&self, copies: BTreeSet<Id>) {
+    pub(crate) fn set_released_copies(&self, copies: BTreeSet<Id>) {
         self.lock().released = copies;
     }
 
     /// Says whether a copy can be fetched again from another keeper.
-    pub(crate) fn set_spare(&self, content: Id, is_spare: bool) {
+    pub(crate) fn set_refetchable(&self, content: Id, is_spare: bool) {
         let mut contents = self.lock();
         if is_spare {
             contents.spare.insert(content);
@@ -120,13 +120,13 @@ impl ContentStore {
     /// [`ContentStore::make_room`] for a content with this pin.
     pub(super) fn make_room_for(&self, wanted: u64, pin: Pin) -> Result<Vec<Id>, ContentError> {
         let (held, max) = self.room();
-        let abandoned: u64 = self.lock().abandoned().map(|item| item.bytes).sum();
+        let abandoned: u64 = self.lock().abandoned_downloads().map(|item| item.bytes).sum();
         let lacking = (held + abandoned).saturating_add(wanted).saturating_sub(max);
         if lacking == 0 {
             return Ok(Vec::new());
         }
 
-        let eviction = budget::evict(self.items(), pin.displaces(), lacking, 0);
+        let eviction = budget::plan_eviction(self.stored_items(), pin.evictable_priority(), lacking, 0);
         if !eviction.is_enough {
             return Err(ContentError::NoRoom { wanted, held, max });
         }
@@ -139,7 +139,7 @@ impl ContentStore {
     /// Removes a content, unless it has become needed since it was selected.
     pub(crate) fn evict(&self, content: &Id) -> Result<(), ContentError> {
         let pin = self.get(content).map_or(Pin::None, |stored| stored.pin);
-        if self.lock().priority(content, pin) == Priority::Needed {
+        if self.lock().eviction_priority(content, pin) == RetentionPriority::Needed {
             return Ok(());
         }
         self.forget_if_present(content)

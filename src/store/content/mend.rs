@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The content that a file is named after, if the file has no tree that fits its size.
-pub(super) fn without_tree(file: &Path) -> Option<Id> {
+pub(super) fn content_id_if_tree_missing(file: &Path) -> Option<Id> {
     let content = Id::from_hex(file.file_name()?.to_str()?)?;
     let size = fs::metadata(file).ok()?.len();
     let tree = read_tree(&file.with_extension("tree"));
@@ -25,7 +25,7 @@ pub(super) fn without_tree(file: &Path) -> Option<Id> {
 /// it is unknown whether a person wanted them.
 pub(super) fn rebuild_lost_trees(files: &[PathBuf]) -> Vec<PathBuf> {
     let rebuild = |file: &PathBuf| {
-        rebuild_tree(file, &without_tree(file)?, Pin::Person).map(|_| file.with_extension("tree"))
+        rebuild_tree(file, &content_id_if_tree_missing(file)?, Pin::Person).map(|_| file.with_extension("tree"))
     };
     files.iter().filter_map(rebuild).collect()
 }
@@ -45,7 +45,7 @@ pub(super) fn rebuild_tree(file: &Path, content: &Id, pin: Pin) -> Option<Tree> 
 }
 
 /// Whether a whole content is still right after a crash, if it was not synced before. Else it is removed.
-pub(super) fn survived(whole: &Path, content: &Id) -> Result<bool, ContentError> {
+pub(super) fn verify_after_crash(whole: &Path, content: &Id) -> Result<bool, ContentError> {
     let have = whole.with_extension("have");
     if !have.exists() {
         return Ok(true);

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{ContentError, ContentStore, Pin, entries, mend::without_tree, read_tree};
+use super::{ContentError, ContentStore, Pin, list_dir, mend::content_id_if_tree_missing, read_tree};
 use crate::id::Id;
 
 /// A whole content that a person added or pinned.
@@ -25,10 +25,10 @@ pub struct PinnedContent {
 /// When the directory cannot be read.
 pub fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError> {
     let mut found = Vec::new();
-    for folder in entries(&data_dir.join("content"))? {
-        for file in entries(&folder)? {
+    for folder in list_dir(&data_dir.join("content"))? {
+        for file in list_dir(&folder)? {
             let is_pinned = || !matches!(read_tree(&file.with_extension("tree")), Ok((_, pin, _)) if pin != Pin::Person);
-            if let Some(content) = without_tree(&file).filter(|_| is_pinned()) {
+            if let Some(content) = content_id_if_tree_missing(&file).filter(|_| is_pinned()) {
                 let bytes = fs::metadata(&file).map_or(0, |meta| meta.len());
                 found.push(PinnedContent { content, path: file.clone(), bytes });
             }
@@ -50,9 +50,9 @@ pub fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError> {
 }
 
 /// The number of contents that a person added or pinned, and whose files are missing.
-pub(crate) fn lost_pinned(data_dir: &Path) -> usize {
-    let folders = entries(&data_dir.join("content")).unwrap_or_default();
-    let files = folders.iter().flat_map(|folder| entries(folder).unwrap_or_default());
+pub(crate) fn count_lost_pinned(data_dir: &Path) -> usize {
+    let folders = list_dir(&data_dir.join("content")).unwrap_or_default();
+    let files = folders.iter().flat_map(|folder| list_dir(folder).unwrap_or_default());
     let is_lost = |file: &PathBuf| {
         file.extension().is_some_and(|ending| ending == "tree")
             && !file.with_extension("").exists()
@@ -63,7 +63,7 @@ pub(crate) fn lost_pinned(data_dir: &Path) -> usize {
 
 impl ContentStore {
     /// The contents that a person wants here, and whose files were found missing or changed.
-    pub(crate) fn lost(&self) -> BTreeSet<Id> {
+    pub(crate) fn lost_pinned_contents(&self) -> BTreeSet<Id> {
         self.lock().lost.clone()
     }
 

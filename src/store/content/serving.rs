@@ -15,21 +15,21 @@ use crate::{
 };
 
 /// A stored content was found damaged, and now waits for its repair.
-pub(crate) struct Damaged;
+pub(crate) struct DamagedContent;
 
 impl ContentStore {
     /// Some pieces of the whole content with this root, as far as it has them.
     pub fn pieces(&self, root: &Id, first: u32, count: u32) -> Option<Vec<u8>> {
-        self.checked_pieces(root, first, count).ok().flatten()
+        self.read_verified_pieces(root, first, count).ok().flatten()
     }
 
     /// [`ContentStore::pieces`], which tells damage from absence. A damaged content is demoted.
-    pub(crate) fn checked_pieces(
+    pub(crate) fn read_verified_pieces(
         &self,
         root: &Id,
         first: u32,
         count: u32,
-    ) -> Result<Option<Vec<u8>>, Damaged> {
+    ) -> Result<Option<Vec<u8>>, DamagedContent> {
         let Some((content, stored)) = self.by_root(root) else { return Ok(None) };
         let pieces = first..first.saturating_add(count);
         let wanted: usize = pieces.clone().map(|piece| length(stored.tree.size(), piece)).sum();
@@ -38,7 +38,7 @@ impl ContentStore {
         }
 
         let bytes = match File::open(self.path(&content)) {
-            Ok(file) => read_from(file, first, wanted).ok(),
+            Ok(file) => read_from_piece(file, first, wanted).ok(),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             // The file may be intact: the process may have too many open files.
             Err(_) => return Ok(None),
@@ -55,7 +55,7 @@ impl ContentStore {
         if let Err(error) = self.demote(&content) {
             tracing::warn!(%error, "a damaged file could not be set aside");
         }
-        Err(Damaged)
+        Err(DamagedContent)
     }
 
     fn is_intact(&self, content: Id, tree: &Tree, piece: u32, bytes: &[u8]) -> bool {
@@ -78,7 +78,7 @@ impl ContentStore {
 }
 
 /// Reads at most `wanted` bytes from the start of a piece.
-fn read_from(mut file: File, piece: u32, wanted: usize) -> io::Result<Vec<u8>> {
+fn read_from_piece(mut file: File, piece: u32, wanted: usize) -> io::Result<Vec<u8>> {
     file.seek(SeekFrom::Start(u64::from(piece) * CONTENT_PIECE_BYTES as u64))?;
     // The kind of the answer is added to it.
     let mut bytes = Vec::with_capacity(wanted + 1);

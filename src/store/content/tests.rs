@@ -16,8 +16,8 @@ fn add(store: &ContentStore, bytes: &[u8], now: u64) -> Result<Digested, Content
 }
 
 fn files(dir: &Path) -> usize {
-    let count = |folder: &PathBuf| entries(folder).unwrap().len();
-    entries(&dir.join("content")).unwrap().iter().map(count).sum()
+    let count = |folder: &PathBuf| list_dir(folder).unwrap().len();
+    list_dir(&dir.join("content")).unwrap().iter().map(count).sum()
 }
 
 /// C2 accepts: a file that is stored once, found again after a restart, and proved piece by piece.
@@ -67,7 +67,7 @@ fn changed_bytes_and_a_full_store_are_found() {
     assert_eq!(store.proved_piece(&three, 0, 7).unwrap(), None);
     assert!(store.get(&three).is_none(), "it is fetched again");
     assert_eq!(
-        entries(&dir.path().join("content")).unwrap().iter().filter(|f| is_leftover(f)).count(),
+        list_dir(&dir.path().join("content")).unwrap().iter().filter(|f| is_temp_file(f)).count(),
         0
     );
 }
@@ -83,7 +83,7 @@ fn a_damaged_copy_is_not_served_and_keeps_its_pin() {
     assert_eq!(store.pieces(&tree.root(), 0, 1), Some(bytes.clone()));
 
     fs::write(store.path(&content), sample(2, 100_000)).unwrap();
-    assert!(store.checked_pieces(&tree.root(), 0, 1).is_err());
+    assert!(store.read_verified_pieces(&tree.root(), 0, 1).is_err());
     store.demote(&content).unwrap();
 
     let partial = store.fetch(&content, tree).unwrap();
@@ -108,7 +108,7 @@ fn adding_the_original_mends_a_content() {
 
         add(&store, &bytes, 2).unwrap();
         assert!(store.verify(&content, &mut |_| {}).unwrap());
-        assert_eq!((files(dir.path()), store.lost().len()), (2, 0));
+        assert_eq!((files(dir.path()), store.lost_pinned_contents().len()), (2, 0));
     }
 }
 
@@ -129,12 +129,12 @@ fn a_download_displaces_nothing_above_itself() {
     store.forget(&result).unwrap();
 
     let withdrawn = stored_as(Pin::Copy);
-    store.release(BTreeSet::from([withdrawn]));
+    store.set_released_copies(BTreeSet::from([withdrawn]));
     assert!(!displaced_by(Pin::None) && displaced_by(Pin::Copy));
 
     let spare = stored_as(Pin::Copy);
     assert!(!displaced_by(Pin::Person));
-    store.set_spare(spare, true);
+    store.set_refetchable(spare, true);
     assert!(!displaced_by(Pin::Copy) && displaced_by(Pin::Person));
 }
 

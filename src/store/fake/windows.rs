@@ -15,11 +15,11 @@ use std::{
     path::Path,
 };
 
-use super::{Node, State};
+use super::{FsNode, FakeDiskState};
 
 /// The open files of a disk that follows the rules of Windows.
 #[derive(Debug, Default)]
-pub(super) struct Handles {
+pub(super) struct OpenHandles {
     /// The number of handles of each node.
     open: BTreeMap<usize, usize>,
     /// Nodes that were removed while they were open.
@@ -27,13 +27,13 @@ pub(super) struct Handles {
 }
 
 /// The error of the real disk when a file stays in use.
-fn busy<T>() -> io::Result<T> {
+fn busy_error<T>() -> io::Result<T> {
     Err(io::ErrorKind::ResourceBusy.into())
 }
 
-impl State {
+impl FakeDiskState {
     /// The name in a directory that `name` refers to.
-    pub(super) fn spelling(&self, names: &BTreeMap<String, usize>, name: &str) -> Option<String> {
+    pub(super) fn find_name_ignoring_case(&self, names: &BTreeMap<String, usize>, name: &str) -> Option<String> {
         self.windows.as_ref()?;
         names.keys().find(|other| other.eq_ignore_ascii_case(name)).cloned()
     }
@@ -41,11 +41,11 @@ impl State {
     /// Refuses a path with a reserved name, and the path of a file that is being removed.
     pub(super) fn check_name(&self, path: &Path) -> io::Result<()> {
         let Some(handles) = &self.windows else { return Ok(()) };
-        if path.file_name().is_some_and(|name| is_reserved(&name.to_string_lossy())) {
+        if path.file_name().is_some_and(|name| is_reserved_name(&name.to_string_lossy())) {
             return Err(io::ErrorKind::InvalidFilename.into());
         }
-        match self.find(path) {
-            Ok(node) if handles.delete_pending.contains(&node) => busy(),
+        match self.resolve_path(path) {
+            Ok(node) if handles.delete_pending.contains(&node) => busy_error(),
             _ => Ok(()),
         }
     }
@@ -53,52 +53,52 @@ impl State {
     pub(super) fn check_rename(&self, node: usize, to: &Path) -> io::Result<()> {
         let Some(handles) = &self.windows else { return Ok(()) };
         self.check_name(to)?;
-        let target = self.find(to).ok();
+        let target = self.resolve_path(to).ok();
         if target.is_some_and(|target| self.dir(target).is_ok()) {
             return Err(io::ErrorKind::PermissionDenied.into());
         }
         let is_in_use = |node| self.holds_open_file(handles, node);
-        if is_in_use(node) || target.is_some_and(is_in_use) { busy() } else { Ok(()) }
+        if is_in_use(node) || target.is_some_and(is_in_use) { busy_error() } else { Ok(()) }
     }
 
-    fn holds_open_file(&self, handles: &Handles, node: usize) -> bool {
+    fn holds_open_file(&self, handles: &OpenHandles, node: usize) -> bool {
         match &self.nodes[node] {
-            Node::File(_) => handles.open.contains_key(&node),
-            Node::Dir(dir) => dir.live.values().any(|child| self.holds_open_file(handles, *child)),
+            FsNode::File(_) => handles.open.contains_key(&node),
+            FsNode::Dir(dir) => dir.live.values().any(|child| self.holds_open_file(handles, *child)),
         }
     }
 
     /// Removes the closed files below a node, and marks the open files. Returns whether the node's own name can be removed now.
-    pub(super) fn remove_closed(&mut self, node: usize) -> bool {
+    pub(super) fn remove_closed_files(&mut self, node: usize) -> bool {
         let Some(handles) = &mut self.windows else { return true };
-        let Node::Dir(dir) = &mut self.nodes[node] else {
+        let FsNode::Dir(dir) = &mut self.nodes[node] else {
             let is_open = handles.open.contains_key(&node);
             handles.delete_pending.extend(is_open.then_some(node));
             return !is_open;
         };
         let mut left = std::mem::take(&mut dir.live);
-        left.retain(|_, child| !self.remove_closed(*child));
+        left.retain(|_, child| !self.remove_closed_files(*child));
         let is_empty = left.is_empty();
-        if let Node::Dir(dir) = &mut self.nodes[node] {
+        if let FsNode::Dir(dir) = &mut self.nodes[node] {
             dir.live = left;
         }
         is_empty
     }
 
-    pub(super) fn note_open(&mut self, node: usize) {
+    pub(super) fn on_file_opened(&mut self, node: usize) {
         if let Some(handles) = &mut self.windows {
             *handles.open.entry(node).or_default() += 1;
         }
     }
 
-    pub(super) fn note_close(&mut self, node: usize) {
+    pub(super) fn on_file_closed(&mut self, node: usize) {
         let Some(handles) = &mut self.windows else { return };
         let others = handles.open.remove(&node).unwrap_or(1) - 1;
         if others > 0 {
             handles.open.insert(node, others);
         } else if handles.delete_pending.remove(&node) && !self.crashed {
             for parent in &mut self.nodes {
-                if let Node::Dir(dir) = parent {
+                if let FsNode::Dir(dir) = parent {
                     dir.live.retain(|_, child| *child != node);
                 }
             }
@@ -106,7 +106,7 @@ impl State {
     }
 }
 
-fn is_reserved(name: &str) -> bool {
+fn is_reserved_name(name: &str) -> bool {
     let stem = name.split('.').next().unwrap_or_default().to_ascii_lowercase();
     matches!(stem.as_str(), "con" | "prn" | "aux" | "nul")
         || matches!(

@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use super::{Declared, INVENTORY, Loss, LostFile};
+use super::{FileSpec, INVENTORY, FileLossKind, LostFile};
 use crate::{
     id::Id,
     store::{
@@ -17,10 +17,10 @@ use crate::{
     },
 };
 
-const SINCE_0_6: &str = "since 0.6";
+const SINCE_0_6_MARKER: &str = "since 0.6";
 const MAGIC: Magic = *b"djdnsin1";
-const LOSSES: [(&str, Loss); 3] =
-    [("damaged", Loss::Damaged), ("missing", Loss::Missing), ("changed", Loss::Changed)];
+const LOSS_NAMES: [(&str, FileLossKind); 3] =
+    [("damaged", FileLossKind::Damaged), ("missing", FileLossKind::Missing), ("changed", FileLossKind::Changed)];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::store) struct Inventory {
@@ -37,14 +37,14 @@ impl Inventory {
         let text = atomic_file::read(disk, &dir.join(INVENTORY.name), &MAGIC).ok()??;
         let mut inventory = Inventory::default();
         for line in String::from_utf8_lossy(&text).lines() {
-            inventory.is_since_0_6 |= line == SINCE_0_6;
+            inventory.is_since_0_6 |= line == SINCE_0_6_MARKER;
             let words: Vec<&str> = line.split(' ').collect();
-            let Some(file) = words.get(1).and_then(|name| Declared::of(name)) else { continue };
+            let Some(file) = words.get(1).and_then(|name| FileSpec::for_path(name)) else { continue };
             match words[..] {
                 ["has", _, hash] => _ = inventory.has.insert(file.name, Id::from_hex(hash)),
                 ["lost", _, word, hash] => {
-                    let known = LOSSES.into_iter().find(|(known, _)| *known == word);
-                    let loss = known.map_or(Loss::Damaged, |(_, loss)| loss);
+                    let known = LOSS_NAMES.into_iter().find(|(known, _)| *known == word);
+                    let loss = known.map_or(FileLossKind::Damaged, |(_, loss)| loss);
                     let lost = LostFile { file, loss, fingerprint: Id::from_hex(hash) };
                     inventory.lost.insert(file.name, lost);
                 }
@@ -58,22 +58,22 @@ impl Inventory {
         let hash = |hash: &Option<Id>| hash.map_or_else(|| "-".to_owned(), |id| id.to_string());
         let has = self.has.iter().map(|(name, id)| format!("has {name} {}\n", hash(id)));
         let lost = self.lost.iter().map(|(name, lost)| {
-            let word = LOSSES.iter().find(|(_, loss)| *loss == lost.loss).map(|(word, _)| *word);
+            let word = LOSS_NAMES.iter().find(|(_, loss)| *loss == lost.loss).map(|(word, _)| *word);
             format!("lost {name} {} {}\n", word.unwrap_or("damaged"), hash(&lost.fingerprint))
         });
-        let origin = self.is_since_0_6.then(|| format!("{SINCE_0_6}\n"));
+        let origin = self.is_since_0_6.then(|| format!("{SINCE_0_6_MARKER}\n"));
         let text: String = has.chain(lost).chain(origin).collect();
         atomic_file::write(disk, dir, INVENTORY.name, &MAGIC, text.as_bytes())
     }
 
     /// Records a loss. An earlier loss of the file stays, since it has the fingerprint of the right key.
-    pub(crate) fn note_lost(&mut self, file: &'static Declared, loss: Loss) {
+    pub(crate) fn record_loss(&mut self, file: &'static FileSpec, loss: FileLossKind) {
         let fingerprint = self.has.remove(file.name).flatten();
         self.lost.entry(file.name).or_insert(LostFile { file, loss, fingerprint });
     }
 
     /// The loss of a file that is not recorded yet.
-    pub(crate) fn loss(&self, file: &'static Declared, loss: Loss) -> LostFile {
+    pub(crate) fn describe_loss(&self, file: &'static FileSpec, loss: FileLossKind) -> LostFile {
         let recorded = self.lost.get(file.name).and_then(|lost| lost.fingerprint);
         LostFile {
             file,
@@ -83,7 +83,7 @@ impl Inventory {
     }
 
     /// Whether a sound file has another key than before.
-    pub(crate) fn is_changed(&self, file: &Declared, bytes: &[u8]) -> bool {
+    pub(crate) fn has_key_changed(&self, file: &FileSpec, bytes: &[u8]) -> bool {
         let known = self.has.get(file.name).copied().flatten();
         known.is_some_and(|known| Some(known) != file.fingerprint(bytes))
     }

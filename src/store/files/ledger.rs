@@ -1,4 +1,4 @@
-//! Reads, writes and checks the small files beside the logs, by the [`Class`] of each.
+//! Reads, writes and checks the small files beside the logs, by the [`FileClass`] of each.
 //!
 //! The ledger keeps the bytes of secrets and choices in memory. So damage is mended while the process runs, and a change that
 //! closes access can wait there for disk space.
@@ -12,25 +12,25 @@ use std::{
 
 use zeroize::Zeroizing;
 
-use super::{Class, Declared, FileNotice, Format, INVENTORY, Loss, LostFile, inventory::Inventory};
+use super::{FileClass, FileSpec, FileNotice, FileFormat, INVENTORY, FileLossKind, LostFile, inventory::Inventory};
 use crate::{
     limits::{DAMAGED_FILES_KEPT, NOTE_BYTES_MAX},
     store::{
         Store, atomic_file,
         disk::{Access, Disk},
-        report::{StoreError, failed},
+        report::{StoreError, io_error_context},
     },
     util::mutex::lock,
 };
 
 /// The ending of a file that `djdns repair` has taken from a backup. It replaces the lost file at the next start.
-pub(in crate::store) const REPAIRED: &str = ".repaired";
+pub(in crate::store) const REPAIRED_SUFFIX: &str = ".repaired";
 
 type Bytes = Zeroizing<Vec<u8>>;
 
 /// A process's record of the small files.
 #[derive(Default)]
-pub(in crate::store) struct Ledger {
+pub(in crate::store) struct FileLedger {
     inventory: Inventory,
     /// The inventory as the disk has it. `None` before the first check.
     written: Option<Inventory>,
@@ -47,56 +47,56 @@ pub(in crate::store) struct Ledger {
 }
 
 /// A file as it is on the disk.
-pub(crate) enum Found {
+pub(crate) enum FileOnDisk {
     Sound(Bytes),
-    Lost(Loss),
+    Lost(FileLossKind),
 }
 
-impl Found {
-    pub(crate) fn at(disk: &dyn Disk, path: &Path, file: &Declared) -> Found {
-        let read = || -> io::Result<Found> {
+impl FileOnDisk {
+    pub(crate) fn read(disk: &dyn Disk, path: &Path, file: &FileSpec) -> FileOnDisk {
+        let read = || -> io::Result<FileOnDisk> {
             if !disk.exists(path)? {
-                return Ok(Found::Lost(Loss::Missing));
+                return Ok(FileOnDisk::Lost(FileLossKind::Missing));
             }
-            if file.format == Format::Mail {
-                return Ok(Found::Sound(Bytes::default()));
+            if file.format == FileFormat::Mail {
+                return Ok(FileOnDisk::Sound(Bytes::default()));
             }
             let opened = disk.open(path, Access::Read)?;
             let length = opened.length()?;
             if length > NOTE_BYTES_MAX as u64 {
-                return Ok(Found::Lost(Loss::Damaged));
+                return Ok(FileOnDisk::Lost(FileLossKind::Damaged));
             }
             let mut bytes = Zeroizing::new(vec![0; length as usize]);
             let count = opened.read_at(0, &mut bytes)?;
             bytes.truncate(count);
-            Ok(match file.is_sound(&bytes) {
-                true => Found::Sound(bytes),
+            Ok(match file.has_valid_format(&bytes) {
+                true => FileOnDisk::Sound(bytes),
                 // An empty password is made again, like a missing password.
-                false if file.format == Format::Password && count == 0 => {
-                    Found::Lost(Loss::Missing)
+                false if file.format == FileFormat::Password && count == 0 => {
+                    FileOnDisk::Lost(FileLossKind::Missing)
                 }
-                false => Found::Lost(Loss::Damaged),
+                false => FileOnDisk::Lost(FileLossKind::Damaged),
             })
         };
-        read().unwrap_or_else(|error| Found::Lost(Loss::Unreadable(error.to_string())))
+        read().unwrap_or_else(|error| FileOnDisk::Lost(FileLossKind::Unreadable(error.to_string())))
     }
 }
 
-impl Ledger {
+impl FileLedger {
     /// Why a secret cannot be used. A key without a checksum is made again by its owner, so only its damage counts.
-    fn refusal(&self, file: &Declared) -> Option<&LostFile> {
+    fn blocking_loss(&self, file: &FileSpec) -> Option<&LostFile> {
         let recorded = self.inventory.lost.get(file.name);
-        self.blocked.get(file.name).or(recorded.filter(|_| file.class == Class::Secret))
+        self.blocked.get(file.name).or(recorded.filter(|_| file.class == FileClass::Secret))
     }
 }
 
 impl Store {
-    fn ledger(&self) -> MutexGuard<'_, Ledger> {
+    fn lock_ledger(&self) -> MutexGuard<'_, FileLedger> {
         lock(&self.ledger)
     }
 
     /// The content of a choice or a cache. It is empty if the file was never written, or is lost.
-    pub(crate) fn load(&self, file: &'static Declared) -> Vec<u8> {
+    pub(crate) fn load(&self, file: &'static FileSpec) -> Vec<u8> {
         self.load_secret(file).map_or_else(|_| Vec::new(), |content| content.to_vec())
     }
 
@@ -104,19 +104,19 @@ impl Store {
     ///
     /// # Errors
     /// The file is lost.
-    pub(crate) fn load_secret(&self, file: &'static Declared) -> Result<Bytes, LostFile> {
-        let ledger = self.ledger();
+    pub(crate) fn load_secret(&self, file: &'static FileSpec) -> Result<Bytes, LostFile> {
+        let ledger = self.lock_ledger();
         let content = |bytes: &[u8]| Zeroizing::new(bytes[atomic_file::HEAD_BYTES..].to_vec());
         if let Some(bytes) = ledger.sound.get(file.name) {
             return Ok(content(bytes));
         }
-        if let Some(lost) = ledger.refusal(file) {
+        if let Some(lost) = ledger.blocking_loss(file) {
             return Err(lost.clone());
         }
-        match Found::at(&*self.disk, &self.dir.join(file.name), file) {
-            Found::Sound(bytes) => Ok(content(&bytes)),
-            Found::Lost(Loss::Missing) => Ok(Bytes::default()),
-            Found::Lost(loss) => Err(ledger.inventory.loss(file, loss)),
+        match FileOnDisk::read(&*self.disk, &self.dir.join(file.name), file) {
+            FileOnDisk::Sound(bytes) => Ok(content(&bytes)),
+            FileOnDisk::Lost(FileLossKind::Missing) => Ok(Bytes::default()),
+            FileOnDisk::Lost(loss) => Err(ledger.inventory.describe_loss(file, loss)),
         }
     }
 
@@ -124,19 +124,19 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
-    pub(crate) fn save(&self, file: &'static Declared, content: &[u8]) -> Result<(), StoreError> {
-        self.owner()?;
-        let mut ledger = self.ledger();
-        let bytes = framed(file, content)?;
+    pub(crate) fn save(&self, file: &'static FileSpec, content: &[u8]) -> Result<(), StoreError> {
+        self.require_writer()?;
+        let mut ledger = self.lock_ledger();
+        let bytes = encode_for_disk(file, content)?;
         if let Some(lost) = ledger.blocked.get(file.name) {
-            return Err(failed("replace", &self.dir.join(file.name))(io::Error::other(
+            return Err(io_error_context("replace", &self.dir.join(file.name))(io::Error::other(
                 lost.title(),
             )));
         }
         self.write_file(file, &bytes)?;
         ledger.unsaved.remove(file.name);
         if ledger.written.is_some() {
-            self.note_sound(&mut ledger, file, bytes);
+            self.record_intact_file(&mut ledger, file, bytes);
             // The next check tries again.
             let _ = self.write_inventory(&mut ledger);
         }
@@ -144,18 +144,18 @@ impl Store {
     }
 
     /// Keeps a content that [`Store::save`] could not write. [`Store::save_pending`] tries again.
-    pub(crate) fn save_later(&self, file: &'static Declared, content: &[u8]) {
-        let Ok(bytes) = framed(file, content) else { return };
-        let mut ledger = self.ledger();
+    pub(crate) fn save_later(&self, file: &'static FileSpec, content: &[u8]) {
+        let Ok(bytes) = encode_for_disk(file, content) else { return };
+        let mut ledger = self.lock_ledger();
         ledger.sound.insert(file.name, bytes);
         ledger.unsaved.insert(file.name);
     }
 
     /// Writes what waits for disk space. Returns the files that still wait.
-    pub(crate) fn save_pending(&self) -> Vec<&'static Declared> {
-        let Ledger { sound, unsaved, .. } = &mut *self.ledger();
-        let waiting = std::mem::take(unsaved).into_iter().filter_map(Declared::of);
-        let fails = |file: &&Declared| {
+    pub(crate) fn save_pending(&self) -> Vec<&'static FileSpec> {
+        let FileLedger { sound, unsaved, .. } = &mut *self.lock_ledger();
+        let waiting = std::mem::take(unsaved).into_iter().filter_map(FileSpec::for_path);
+        let fails = |file: &&FileSpec| {
             sound.get(file.name).is_some_and(|bytes| self.write_file(file, bytes).is_err())
         };
         let waiting: Vec<_> = waiting.filter(fails).collect();
@@ -167,24 +167,24 @@ impl Store {
     /// dropped. [`Store::lost_files`] has the other losses.
     pub(crate) fn check_files(&self) -> Vec<FileNotice> {
         let is_empty =
-            self.ledger().written.is_none() && self.pages().is_ok_and(|pages| pages.is_empty());
-        let mut ledger = self.ledger();
+            self.lock_ledger().written.is_none() && self.pages().is_ok_and(|pages| pages.is_empty());
+        let mut ledger = self.lock_ledger();
         let mut messages = Vec::new();
         if ledger.written.is_none() {
             let read = Inventory::read(&*self.disk, &self.dir);
             if read.is_none() && self.disk.exists(&self.dir.join(INVENTORY.name)).unwrap_or(true) {
-                messages.push(FileNotice::Dropped(INVENTORY.name.to_owned(), Loss::Damaged));
+                messages.push(FileNotice::Dropped(INVENTORY.name.to_owned(), FileLossKind::Damaged));
             }
             ledger.inventory = read.unwrap_or_default();
             ledger.inventory.is_since_0_6 |= is_empty;
             ledger.written = Some(ledger.inventory.clone());
-            for file in Declared::checked() {
-                if let Err(error) = self.take_repaired(&mut ledger, file) {
+            for file in FileSpec::all_checked() {
+                if let Err(error) = self.install_repaired_file(&mut ledger, file) {
                     messages.push(FileNotice::NotRepaired(file.name.to_owned(), error.to_string()));
                 }
             }
         }
-        for file in Declared::checked() {
+        for file in FileSpec::all_checked() {
             messages.extend(self.check_file(&mut ledger, file));
         }
         // On a full or read-only disk the next start finds the same losses again.
@@ -192,44 +192,44 @@ impl Store {
         messages
     }
 
-    fn check_file(&self, ledger: &mut Ledger, file: &'static Declared) -> Option<FileNotice> {
+    fn check_file(&self, ledger: &mut FileLedger, file: &'static FileSpec) -> Option<FileNotice> {
         // The node has started without this choice, so a later change would overwrite it.
-        let stays_blocked = file.class == Class::Choice && ledger.blocked.contains_key(file.name);
+        let stays_blocked = file.class == FileClass::Choice && ledger.blocked.contains_key(file.name);
         if stays_blocked || ledger.unsaved.contains(file.name) {
             return None;
         }
-        let loss = match Found::at(&*self.disk, &self.dir.join(file.name), file) {
-            Found::Sound(bytes) if !ledger.inventory.is_changed(file, &bytes) => {
-                self.note_sound(ledger, file, bytes);
+        let loss = match FileOnDisk::read(&*self.disk, &self.dir.join(file.name), file) {
+            FileOnDisk::Sound(bytes) if !ledger.inventory.has_key_changed(file, &bytes) => {
+                self.record_intact_file(ledger, file, bytes);
                 return None;
             }
-            Found::Sound(bytes) if !ledger.sound.contains_key(file.name) => {
-                ledger.inventory.note_lost(file, Loss::Changed);
-                self.note_sound(ledger, file, bytes);
+            FileOnDisk::Sound(bytes) if !ledger.sound.contains_key(file.name) => {
+                ledger.inventory.record_loss(file, FileLossKind::Changed);
+                self.record_intact_file(ledger, file, bytes);
                 return None;
             }
-            Found::Sound(_) => Loss::Changed,
-            Found::Lost(Loss::Missing) if !ledger.inventory.has.contains_key(file.name) => {
+            FileOnDisk::Sound(_) => FileLossKind::Changed,
+            FileOnDisk::Lost(FileLossKind::Missing) if !ledger.inventory.has.contains_key(file.name) => {
                 ledger.blocked.remove(file.name);
                 return None;
             }
-            Found::Lost(loss) => loss,
+            FileOnDisk::Lost(loss) => loss,
         };
-        let is_unreadable = matches!(loss, Loss::Unreadable(_));
+        let is_unreadable = matches!(loss, FileLossKind::Unreadable(_));
         if let Some(bytes) = ledger.sound.get(file.name) {
             // The process may only have too many open files.
             if is_unreadable {
                 return None;
             }
-            if self.set_aside(file).and_then(|()| self.write_file(file, bytes)).is_err() {
+            if self.rename_as_damaged(file).and_then(|()| self.write_file(file, bytes)).is_err() {
                 ledger.unsaved.insert(file.name);
             }
             return Some(FileNotice::Rewritten(file.name.to_owned(), loss));
         }
         match file.class {
-            Class::Cache => {
+            FileClass::Cache => {
                 ledger.inventory.has.remove(file.name);
-                if loss == Loss::Damaged {
+                if loss == FileLossKind::Damaged {
                     // If it stays, its next version replaces it.
                     let _ = self.disk.remove(&self.dir.join(file.name));
                 }
@@ -238,30 +238,30 @@ impl Store {
                     .insert(file.name)
                     .then(|| FileNotice::Dropped(file.name.to_owned(), loss));
             }
-            _ if loss == Loss::Missing => {
+            _ if loss == FileLossKind::Missing => {
                 ledger.blocked.remove(file.name);
-                ledger.inventory.note_lost(file, loss);
+                ledger.inventory.record_loss(file, loss);
             }
-            Class::Choice if !is_unreadable && self.give_up(ledger, file).is_ok() => {}
-            _ => _ = ledger.blocked.insert(file.name, ledger.inventory.loss(file, loss)),
+            FileClass::Choice if !is_unreadable && self.record_loss_and_quarantine(ledger, file).is_ok() => {}
+            _ => _ = ledger.blocked.insert(file.name, ledger.inventory.describe_loss(file, loss)),
         }
         None
     }
 
-    fn note_sound(&self, ledger: &mut Ledger, file: &'static Declared, bytes: Bytes) {
+    fn record_intact_file(&self, ledger: &mut FileLedger, file: &'static FileSpec, bytes: Bytes) {
         let fingerprint = file.fingerprint(&bytes);
         ledger.blocked.remove(file.name);
         ledger.inventory.has.insert(file.name, fingerprint);
         // The user has put the secret back.
         let is_back = |lost: &LostFile| match file.format {
-            Format::Framed(_) => file.class == Class::Secret,
+            FileFormat::Framed(_) => file.class == FileClass::Secret,
             _ => fingerprint.is_some() && lost.fingerprint == fingerprint,
         };
         if ledger.inventory.lost.get(file.name).is_some_and(is_back) {
             ledger.inventory.lost.remove(file.name);
         }
         // A password that the user deletes must not return.
-        if file.class != Class::Cache && !matches!(file.format, Format::Password | Format::Mail) {
+        if file.class != FileClass::Cache && !matches!(file.format, FileFormat::Password | FileFormat::Mail) {
             ledger.sound.insert(file.name, bytes);
         }
     }
@@ -270,25 +270,25 @@ impl Store {
     ///
     /// # Errors
     /// A disk error. The file is then still in its place.
-    pub(crate) fn give_up_file(&self, file: &'static Declared) -> Result<(), StoreError> {
-        self.give_up(&mut self.ledger(), file)
+    pub(crate) fn quarantine_file(&self, file: &'static FileSpec) -> Result<(), StoreError> {
+        self.record_loss_and_quarantine(&mut self.lock_ledger(), file)
     }
 
     /// Records the loss before the file is moved, so that a crash cannot hide the loss.
-    fn give_up(&self, ledger: &mut Ledger, file: &'static Declared) -> Result<(), StoreError> {
+    fn record_loss_and_quarantine(&self, ledger: &mut FileLedger, file: &'static FileSpec) -> Result<(), StoreError> {
         ledger.sound.remove(file.name);
-        ledger.inventory.note_lost(file, Loss::Damaged);
-        self.write_inventory(ledger).and_then(|()| self.set_aside(file))
+        ledger.inventory.record_loss(file, FileLossKind::Damaged);
+        self.write_inventory(ledger).and_then(|()| self.rename_as_damaged(file))
     }
 
     /// Goes on without a lost file. A damaged file is set aside.
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn reset_file(&self, file: &'static Declared) -> Result<(), StoreError> {
-        let mut ledger = self.ledger();
+    pub(crate) fn reset_lost_file(&self, file: &'static FileSpec) -> Result<(), StoreError> {
+        let mut ledger = self.lock_ledger();
         if ledger.blocked.contains_key(file.name) {
-            self.set_aside(file)?;
+            self.rename_as_damaged(file)?;
             ledger.blocked.remove(file.name);
             ledger.inventory.has.remove(file.name);
         }
@@ -297,74 +297,74 @@ impl Store {
     }
 
     /// Puts a file from `djdns repair` in the place of the present file.
-    fn take_repaired(
+    fn install_repaired_file(
         &self,
-        ledger: &mut Ledger,
-        file: &'static Declared,
+        ledger: &mut FileLedger,
+        file: &'static FileSpec,
     ) -> Result<(), StoreError> {
         let path = self.dir.join(file.name);
-        let repaired = self.beside(file, REPAIRED);
-        if file.class == Class::Cache
-            || matches!(Found::at(&*self.disk, &repaired, file), Found::Lost(_))
+        let repaired = self.path_with_suffix(file, REPAIRED_SUFFIX);
+        if file.class == FileClass::Cache
+            || matches!(FileOnDisk::read(&*self.disk, &repaired, file), FileOnDisk::Lost(_))
         {
             return Ok(());
         }
-        self.set_aside(file)?;
+        self.rename_as_damaged(file)?;
         ledger.inventory.has.remove(file.name);
         ledger.inventory.lost.remove(file.name);
         self.write_inventory(ledger)?;
         self.make_folder(&path)?;
-        self.disk.rename(&repaired, &path).map_err(failed("rename", &repaired))?;
+        self.disk.rename(&repaired, &path).map_err(io_error_context("rename", &repaired))?;
         ledger.repaired.insert(file.name);
-        self.disk.sync_dir(&self.dir).map_err(failed("sync", &self.dir))
+        self.disk.sync_dir(&self.dir).map_err(io_error_context("sync", &self.dir))
     }
 
     /// The secrets and choices that are lost.
     pub(crate) fn lost_files(&self) -> Vec<LostFile> {
-        let ledger = self.ledger();
-        let lost = |file: &Declared| {
+        let ledger = self.lock_ledger();
+        let lost = |file: &FileSpec| {
             ledger.blocked.get(file.name).or_else(|| ledger.inventory.lost.get(file.name)).cloned()
         };
-        Declared::checked().filter_map(lost).collect()
+        FileSpec::all_checked().filter_map(lost).collect()
     }
 
     /// Whether a secret or a choice is lost, or this process has dropped a cache.
-    pub(crate) fn is_lost(&self, file: &Declared) -> bool {
-        let Ledger { inventory, blocked, dropped, .. } = &*self.ledger();
+    pub(crate) fn is_file_lost(&self, file: &FileSpec) -> bool {
+        let FileLedger { inventory, blocked, dropped, .. } = &*self.lock_ledger();
         let name = file.name;
         blocked.contains_key(name) || inventory.lost.contains_key(name) || dropped.contains(name)
     }
 
     /// Whether version 0.6 or later has created the data directory.
-    pub(crate) fn is_since_0_6(&self) -> bool {
-        self.ledger().inventory.is_since_0_6
+    pub(crate) fn is_created_since_0_6(&self) -> bool {
+        self.lock_ledger().inventory.is_since_0_6
     }
 
     /// Whether a file exists, by the last check.
-    pub(crate) fn has_file(&self, file: &Declared) -> bool {
-        self.ledger().inventory.has.contains_key(file.name)
+    pub(crate) fn has_file(&self, file: &FileSpec) -> bool {
+        self.lock_ledger().inventory.has.contains_key(file.name)
     }
 
     /// Whether this process has put a file from `djdns repair` in place.
-    pub(crate) fn was_repaired(&self, file: &Declared) -> bool {
-        self.ledger().repaired.contains(file.name)
+    pub(crate) fn was_repaired(&self, file: &FileSpec) -> bool {
+        self.lock_ledger().repaired.contains(file.name)
     }
 
     /// Whether a file from `djdns repair` waits for the next start.
-    pub(crate) fn is_repair_waiting(&self, file: &Declared) -> bool {
-        self.disk.exists(&self.beside(file, REPAIRED)).unwrap_or(false)
+    pub(crate) fn is_repair_waiting(&self, file: &FileSpec) -> bool {
+        self.disk.exists(&self.path_with_suffix(file, REPAIRED_SUFFIX)).unwrap_or(false)
     }
 
-    fn write_inventory(&self, ledger: &mut Ledger) -> Result<(), StoreError> {
+    fn write_inventory(&self, ledger: &mut FileLedger) -> Result<(), StoreError> {
         if ledger.written.as_ref() != Some(&ledger.inventory) {
-            self.owner()?;
+            self.require_writer()?;
             ledger.inventory.write(&*self.disk, &self.dir)?;
             ledger.written = Some(ledger.inventory.clone());
         }
         Ok(())
     }
 
-    fn write_file(&self, file: &Declared, bytes: &[u8]) -> Result<(), StoreError> {
+    fn write_file(&self, file: &FileSpec, bytes: &[u8]) -> Result<(), StoreError> {
         let path = self.dir.join(file.name);
         self.make_folder(&path)?;
         atomic_file::replace(&*self.disk, &path, bytes)
@@ -374,15 +374,15 @@ impl Store {
         let Some(folder) = path.parent().filter(|folder| *folder != self.dir) else {
             return Ok(());
         };
-        if !self.disk.exists(folder).map_err(failed("look for", folder))? {
-            self.disk.create_dir(folder).map_err(failed("create", folder))?;
+        if !self.disk.exists(folder).map_err(io_error_context("look for", folder))? {
+            self.disk.create_dir(folder).map_err(io_error_context("create", folder))?;
         }
         Ok(())
     }
 
     /// Renames a file to `NAME.damaged-N`, if it exists. The last number is reused when all are taken.
-    fn set_aside(&self, file: &Declared) -> Result<(), StoreError> {
-        let exists = |path: &Path| self.disk.exists(path).map_err(failed("look for", path));
+    fn rename_as_damaged(&self, file: &FileSpec) -> Result<(), StoreError> {
+        let exists = |path: &Path| self.disk.exists(path).map_err(io_error_context("look for", path));
         let path = self.dir.join(file.name);
         if !exists(&path)? {
             return Ok(());
@@ -390,25 +390,25 @@ impl Store {
         let aside = |number| self.dir.join(format!("{}.damaged-{number}", file.name));
         let mut free = (1..DAMAGED_FILES_KEPT).filter(|n| exists(&aside(*n)).is_ok_and(|is| !is));
         let aside = aside(free.next().unwrap_or(DAMAGED_FILES_KEPT));
-        self.disk.rename(&path, &aside).map_err(failed("rename", &path))
+        self.disk.rename(&path, &aside).map_err(io_error_context("rename", &path))
     }
 
-    fn beside(&self, file: &Declared, ending: &str) -> PathBuf {
-        beside(&self.dir, file, ending)
+    fn path_with_suffix(&self, file: &FileSpec, ending: &str) -> PathBuf {
+        path_with_suffix(&self.dir, file, ending)
     }
 }
 
 /// A path at the top of a data directory that has the name of a file and an ending.
-pub(in crate::store) fn beside(dir: &Path, file: &Declared, ending: &str) -> PathBuf {
+pub(in crate::store) fn path_with_suffix(dir: &Path, file: &FileSpec, ending: &str) -> PathBuf {
     dir.join(file.name.replace('/', "-") + ending)
 }
 
-fn framed(file: &Declared, content: &[u8]) -> Result<Bytes, StoreError> {
+fn encode_for_disk(file: &FileSpec, content: &[u8]) -> Result<Bytes, StoreError> {
     if content.len() + atomic_file::HEAD_BYTES > NOTE_BYTES_MAX {
         return Err(StoreError::NoteTooLarge(content.len()));
     }
     Ok(Zeroizing::new(match file.format {
-        Format::Framed(magic) => atomic_file::framed(&magic, content),
+        FileFormat::Framed(magic) => atomic_file::add_header(&magic, content),
         _ => content.to_vec(),
     }))
 }

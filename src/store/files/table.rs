@@ -8,15 +8,15 @@ macro_rules! files {
     ($($($constant:ident =)? $name:literal $class:ident $format:expr, $saved:ident, $holds:literal;)*) => {
         $(files!(@constant $($constant)? = $name $class $format, $saved, $holds);)*
 
-        pub(crate) const FILES: &[$crate::store::files::Declared] = &[$(files!(@row $name $class $format, $saved, $holds)),*];
+        pub(crate) const FILES: &[$crate::store::files::FileSpec] = &[$(files!(@row $name $class $format, $saved, $holds)),*];
     };
     (@constant = $($row:tt)*) => {};
     (@constant $constant:ident = $($row:tt)*) => {
-        pub(crate) const $constant: &$crate::store::files::Declared = &files!(@row $($row)*);
+        pub(crate) const $constant: &$crate::store::files::FileSpec = &files!(@row $($row)*);
     };
     (@row $name:literal $class:ident $format:expr, $saved:ident, $holds:literal) => {{
-        use $crate::store::files::{Class, Declared, Format::*, Saved};
-        Declared { name: $name, class: Class::$class, format: $format, saved: Saved::$saved, holds: $holds }
+        use $crate::store::files::{FileClass, FileSpec, FileFormat::*, BackupPolicy};
+        FileSpec { name: $name, class: FileClass::$class, format: $format, saved: BackupPolicy::$saved, holds: $holds }
     }};
 }
 pub(crate) use files;

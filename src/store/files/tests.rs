@@ -17,11 +17,11 @@ fn open(disk: &FakeDisk) -> Store {
 
 #[test]
 fn paths_find_their_declarations() {
-    let class = |path| Declared::of(path).map(|file| file.class);
-    assert_eq!(class("pages/ab/log"), Some(Class::Data));
-    assert_eq!(class("sites/versions"), Some(Class::Choice));
-    assert_eq!(class("index/blobs/7"), Some(Class::Cache));
-    assert_eq!(class("anchors.damaged-2"), Some(Class::Other));
+    let class = |path| FileSpec::for_path(path).map(|file| file.class);
+    assert_eq!(class("pages/ab/log"), Some(FileClass::Data));
+    assert_eq!(class("sites/versions"), Some(FileClass::Choice));
+    assert_eq!(class("index/blobs/7"), Some(FileClass::Cache));
+    assert_eq!(class("anchors.damaged-2"), Some(FileClass::Other));
     assert_eq!(class("pages/ab/other"), None);
 }
 
@@ -33,7 +33,7 @@ fn damage_is_mended_from_memory() {
     store.save(NAME_KEYS, b"keys").unwrap();
     let sound = disk.bytes(path);
     disk.set_bytes(path, b"garbage");
-    assert_eq!(store.check_files(), [FileNotice::Rewritten("name-keys".to_owned(), Loss::Damaged)]);
+    assert_eq!(store.check_files(), [FileNotice::Rewritten("name-keys".to_owned(), FileLossKind::Damaged)]);
     assert_eq!((disk.bytes(path), store.lost_files()), (sound, Vec::new()));
     assert_eq!(disk.bytes(Path::new("/data/name-keys.damaged-1")), b"garbage");
 }
@@ -45,10 +45,10 @@ fn a_damaged_secret_is_never_overwritten() {
     open(&disk).save(AGENTS, b"keys").unwrap();
     disk.set_bytes(path, b"garbage");
     let store = open(&disk);
-    assert_eq!(store.load_secret(AGENTS).unwrap_err().loss, Loss::Damaged);
+    assert_eq!(store.load_secret(AGENTS).unwrap_err().loss, FileLossKind::Damaged);
     assert!(store.save(AGENTS, b"new").is_err());
     assert_eq!(disk.bytes(path), b"garbage");
-    store.reset_file(AGENTS).unwrap();
+    store.reset_lost_file(AGENTS).unwrap();
     store.save(AGENTS, b"new").unwrap();
     assert_eq!(disk.bytes(Path::new("/data/agents.damaged-1")), b"garbage");
 }

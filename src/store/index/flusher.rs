@@ -10,19 +10,19 @@ use crate::util::mutex::lock;
 
 /// Schedules flushes. Dropping it cancels a pending flush, and waits for a running one.
 pub(crate) struct Flusher {
-    shared: Arc<Shared>,
+    shared: Arc<FlusherShared>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
-struct Shared {
+struct FlusherShared {
     delay: Duration,
     flush: Box<dyn Fn() + Send + Sync>,
-    state: Mutex<State>,
+    state: Mutex<FlushState>,
     stopped: Condvar,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum State {
+enum FlushState {
     /// There is no thread.
     Flushed,
     Written,
@@ -33,18 +33,18 @@ enum State {
 impl Flusher {
     /// `flush` is called when `delay` has passed since the first write after the previous call.
     pub(crate) fn new(delay: Duration, flush: Box<dyn Fn() + Send + Sync>) -> Flusher {
-        let state = Mutex::new(State::Flushed);
+        let state = Mutex::new(FlushState::Flushed);
         let stopped = Condvar::new();
         Flusher {
-            shared: Arc::new(Shared { delay, flush, state, stopped }),
+            shared: Arc::new(FlusherShared { delay, flush, state, stopped }),
             thread: Mutex::default(),
         }
     }
 
     /// Schedules a flush. Call it after the write.
-    pub(crate) fn written(&self) {
+    pub(crate) fn schedule_flush(&self) {
         let mut state = lock(&self.shared.state);
-        if *state == State::Flushed {
+        if *state == FlushState::Flushed {
             let shared = self.shared.clone();
             let thread = thread::Builder::new();
             // Without a thread the next write tries again.
@@ -53,36 +53,36 @@ impl Flusher {
             };
             *lock(&self.thread) = Some(thread);
         }
-        *state = State::Written;
+        *state = FlushState::Written;
     }
 }
 
-impl Shared {
+impl FlusherShared {
     /// Flushes until nothing was written during a flush.
     fn run(&self) {
         let mut state = lock(&self.state);
-        while *state == State::Written {
+        while *state == FlushState::Written {
             let waited = self
                 .stopped
-                .wait_timeout_while(state, self.delay, |state| *state != State::Stopped);
+                .wait_timeout_while(state, self.delay, |state| *state != FlushState::Stopped);
             (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
-            if *state == State::Stopped {
+            if *state == FlushState::Stopped {
                 return;
             }
-            *state = State::Flushing;
+            *state = FlushState::Flushing;
             drop(state);
             (self.flush)();
             state = lock(&self.state);
         }
-        if *state == State::Flushing {
-            *state = State::Flushed;
+        if *state == FlushState::Flushing {
+            *state = FlushState::Flushed;
         }
     }
 }
 
 impl Drop for Flusher {
     fn drop(&mut self) {
-        *lock(&self.shared.state) = State::Stopped;
+        *lock(&self.shared.state) = FlushState::Stopped;
         self.shared.stopped.notify_one();
         if let Some(thread) = lock(&self.thread).take() {
             let _ = thread.join();
@@ -102,7 +102,7 @@ mod tests {
         let flush = Box::new(move || flushed.send(()).unwrap());
         let flusher = Flusher::new(Duration::ZERO, flush);
         for _ in 0..3 {
-            flusher.written();
+            flusher.schedule_flush();
             flushes.recv().unwrap();
         }
         drop(flusher);
@@ -114,7 +114,7 @@ mod tests {
         let (flushed, flushes) = mpsc::channel();
         let flush = Box::new(move || flushed.send(()).unwrap());
         let flusher = Flusher::new(Duration::from_secs(86_400), flush);
-        flusher.written();
+        flusher.schedule_flush();
         drop(flusher);
         assert_eq!(flushes.iter().count(), 0);
     }

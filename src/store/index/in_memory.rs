@@ -5,32 +5,32 @@ use std::sync::{Mutex, MutexGuard};
 
 use crate::id::Id;
 use crate::store::frame::LogPosition;
-use crate::store::log::Spot;
+use crate::store::log::RecordLocation;
 use crate::util::mutex::lock;
 
 #[derive(Default)]
-pub(crate) struct InMemory(Mutex<Tables>);
+pub(crate) struct MemoryIndex(Mutex<Tables>);
 
 #[derive(Default)]
 struct Tables {
     /// By record id and page id, because two pages can have the same statement.
-    spots: BTreeMap<(Id, Id), Spot>,
+    spots: BTreeMap<(Id, Id), RecordLocation>,
     /// The position up to which each page is indexed.
     places: BTreeMap<Id, LogPosition>,
 }
 
-impl InMemory {
-    pub(crate) fn places(&self) -> BTreeMap<Id, LogPosition> {
+impl MemoryIndex {
+    pub(crate) fn indexed_positions(&self) -> BTreeMap<Id, LogPosition> {
         self.tables().places.clone()
     }
 
-    pub(crate) fn add(&self, page: &Id, spots: &[(Id, Spot)], end: &LogPosition) {
+    pub(crate) fn add(&self, page: &Id, spots: &[(Id, RecordLocation)], end: &LogPosition) {
         let mut tables = self.tables();
         tables.spots.extend(spots.iter().map(|(id, spot)| ((*id, *page), *spot)));
         tables.places.insert(*page, *end);
     }
 
-    pub(crate) fn find(&self, id: &Id) -> Vec<(Id, Spot)> {
+    pub(crate) fn find(&self, id: &Id) -> Vec<(Id, RecordLocation)> {
         let tables = self.tables();
         let from_here = tables.spots.range((*id, Id::ZERO)..);
         let rows = from_here.take_while(|((found, _), _)| found == id);
@@ -45,7 +45,7 @@ impl InMemory {
         ids
     }
 
-    pub(crate) fn forget(&self, page: &Id) {
+    pub(crate) fn remove_page(&self, page: &Id) {
         let mut tables = self.tables();
         tables.spots.retain(|(_, of), _| of != page);
         tables.places.remove(page);

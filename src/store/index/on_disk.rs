@@ -16,14 +16,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use std::{fs, io};
 
-use super::{Age, IndexFault, flusher::Flusher};
+use super::{IndexAge, IndexFault, flusher::Flusher};
 use crate::os::{file_system, scheduling::TimerSlack};
 use crate::store::frame::LogPosition;
-use crate::store::log::Spot;
+use crate::store::log::RecordLocation;
 use crate::{id::Id, runtime::panic_message};
 
 /// An open database.
-pub(crate) struct OnDisk {
+pub(crate) struct SledIndex {
     flusher: Flusher,
     /// Keeps the database open as long as its trees.
     db: sled::Db,
@@ -34,12 +34,12 @@ pub(crate) struct OnDisk {
     places: sled::Tree,
     /// The same for shortened logs, which have no rows in `spots`. Released versions do not know it, and index them again.
     short_places: sled::Tree,
-    /// Calls of [`OnDisk::add`] so far.
+    /// Calls of [`SledIndex::add`] so far.
     additions: AtomicU64,
 }
 
 /// The value of [`FORMAT_KEY`]. An index with another format is deleted.
-const FORMAT: &[u8] = b"djdns index 1";
+const FORMAT_VERSION: &[u8] = b"djdns index 1";
 const FORMAT_KEY: &[u8] = b"format";
 /// sled's page cache in bytes, of which it takes several times as much memory. Keys are hashes, so additions fill any cache
 /// and rarely hit it. The system caches the file anyway.
@@ -50,76 +50,76 @@ const FLUSH_DELAY: Duration = Duration::from_secs(2);
 const TIMER_SLACK: Duration = Duration::from_secs(120);
 /// So many additions are written immediately, because a command exits before the first flush. Later additions wait for the
 /// flush, which saves a daemon two writes for each change.
-const DIRECT_ADDITIONS: u64 = 64;
+const IMMEDIATE_WRITES_MAX: u64 = 64;
 /// How often, and for how long each time, to wait for another sled instance to close.
 const LOCK_TRIES: usize = 200;
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
 /// Opens sled, and waits if another instance still has the database. This process holds the lock of the data
 /// directory, so it can only be an instance whose threads are shutting down.
-fn open_unlocked(config: &sled::Config) -> sled::Result<sled::Db> {
+fn open_waiting_for_lock(config: &sled::Config) -> sled::Result<sled::Db> {
     for _ in 0..LOCK_TRIES {
-        match with_slack(|| config.open()) {
+        match with_timer_slack(|| config.open()) {
             Err(sled::Error::Io(error)) if error.to_string().contains("acquire lock") => {
                 std::thread::park_timeout(LOCK_PAUSE);
             }
             opened => return opened,
         }
     }
-    with_slack(|| config.open())
+    with_timer_slack(|| config.open())
 }
 
-fn with_slack<T>(call: impl FnOnce() -> T) -> T {
+fn with_timer_slack<T>(call: impl FnOnce() -> T) -> T {
     let _slack = TimerSlack::set(TIMER_SLACK);
     call()
 }
 
 /// The flusher that makes writes durable.
-fn flusher(db: &sled::Db, dir: &Path) -> Flusher {
+fn create_flusher(db: &sled::Db, dir: &Path) -> Flusher {
     let file = dir.join("db");
     let db = db.clone();
     let flush = move || {
         // sled keeps an error, and returns it from the next call.
-        let _ = guarded(|| with_slack(|| db.flush()));
+        let _ = catch_sled_panic(|| with_timer_slack(|| db.flush()));
         // On Linux, `flush` syncs neither the length of the file nor the disk's cache.
         let _ = fs::File::options().write(true).open(&file).and_then(|file| file.sync_all());
     };
     Flusher::new(FLUSH_DELAY, Box::new(flush))
 }
 
-impl OnDisk {
+impl SledIndex {
     /// Opens the index in `dir`, or creates it.
     ///
     /// # Errors
-    /// [`IndexFault`] if it is unusable. Call [`OnDisk::delete`] and open it again.
-    pub(crate) fn open(dir: &Path) -> Result<(OnDisk, Age), IndexFault> {
-        guarded(|| {
+    /// [`IndexFault`] if it is unusable. Call [`SledIndex::delete`] and open it again.
+    pub(crate) fn open(dir: &Path) -> Result<(SledIndex, IndexAge), IndexFault> {
+        catch_sled_panic(|| {
             let config =
                 sled::Config::default().path(dir).cache_capacity(CACHE_BYTES).flush_every_ms(None);
-            let db = open_unlocked(&config)?;
-            let flusher = flusher(&db, dir);
+            let db = open_waiting_for_lock(&config)?;
+            let flusher = create_flusher(&db, dir);
             let slack = TimerSlack::set(TIMER_SLACK);
             let spots = db.open_tree("spots")?;
             let places = db.open_tree("places")?;
             let age = match db.get(FORMAT_KEY)? {
-                Some(format) if format == FORMAT => Age::Old,
-                Some(_) => return Err(unsupported("it has another format")),
+                Some(format) if format == FORMAT_VERSION => IndexAge::Old,
+                Some(_) => return Err(unsupported_error("it has another format")),
                 None if !spots.is_empty() || !places.is_empty() => {
-                    return Err(unsupported("it has no format"));
+                    return Err(unsupported_error("it has no format"));
                 }
                 None => {
-                    db.insert(FORMAT_KEY, FORMAT)?;
-                    Age::New
+                    db.insert(FORMAT_KEY, FORMAT_VERSION)?;
+                    IndexAge::New
                 }
             };
             let short_places = db.open_tree("short places")?;
             let additions = AtomicU64::new(0);
             // The flusher's thread must not inherit the slack.
             drop(slack);
-            if age == Age::New {
-                flusher.written();
+            if age == IndexAge::New {
+                flusher.schedule_flush();
             }
-            Ok((OnDisk { flusher, db, spots, places, short_places, additions }, age))
+            Ok((SledIndex { flusher, db, spots, places, short_places, additions }, age))
         })
     }
 
@@ -132,33 +132,33 @@ impl OnDisk {
     }
 
     /// The size of its files.
-    pub(crate) fn bytes(&self) -> u64 {
+    pub(crate) fn disk_bytes(&self) -> u64 {
         self.db.size_on_disk().unwrap_or(0)
     }
 
     /// The position up to which each page is indexed.
-    pub(crate) fn places(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
-        guarded(|| {
+    pub(crate) fn indexed_positions(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
+        catch_sled_panic(|| {
             let rows = self.short_places.iter().chain(&self.places).map(|row| {
                 let (page, place) = row?;
-                page_key(&page)
-                    .zip(decode_place(&place))
-                    .ok_or_else(|| unsupported("an index entry has an invalid log position"))
+                decode_page_key(&page)
+                    .zip(decode_position(&place))
+                    .ok_or_else(|| unsupported_error("an index entry has an invalid log position"))
             });
             rows.collect()
         })
     }
 
     /// The pages that have only a position here.
-    pub(crate) fn short_logs(&self) -> Result<BTreeSet<Id>, IndexFault> {
-        guarded(|| {
+    pub(crate) fn shortened_log_pages(&self) -> Result<BTreeSet<Id>, IndexFault> {
+        catch_sled_panic(|| {
             let mut pages = BTreeSet::new();
             for page in self.short_places.iter().keys() {
                 let page = page?;
                 if self.places.contains_key(&page)? {
                     self.short_places.remove(page)?;
                 } else {
-                    pages.extend(page_key(&page));
+                    pages.extend(decode_page_key(&page));
                 }
             }
             Ok(pages)
@@ -166,10 +166,10 @@ impl OnDisk {
     }
 
     /// Sets or removes the position of a shortened log.
-    pub(crate) fn set_short_place(&self, page: &Id, end: Option<&LogPosition>) -> Result<(), IndexFault> {
-        self.write(&|| match end {
+    pub(crate) fn set_shortened_log_position(&self, page: &Id, end: Option<&LogPosition>) -> Result<(), IndexFault> {
+        self.write_and_schedule_flush(&|| match end {
             Some(end) => {
-                self.short_places.insert(page.as_bytes(), &encode_place(end)[..]).map(drop)
+                self.short_places.insert(page.as_bytes(), &encode_position(end)[..]).map(drop)
             }
             None => self.short_places.remove(page.as_bytes()).map(drop),
         })
@@ -179,16 +179,16 @@ impl OnDisk {
     pub(crate) fn add(
         &self,
         page: &Id,
-        spots: &[(Id, Spot)],
+        spots: &[(Id, RecordLocation)],
         end: &LogPosition,
     ) -> Result<(), IndexFault> {
-        self.write(&|| {
+        self.write_and_schedule_flush(&|| {
             for (id, spot) in spots {
-                self.spots.insert(spot_key(id, page), &encode_spot(spot)[..])?;
+                self.spots.insert(location_key(id, page), &encode_location(spot)[..])?;
             }
             // Written last: after a crash in between, the same records are added again.
-            let place = encode_place(end);
-            if self.additions.fetch_add(1, Ordering::Relaxed) < DIRECT_ADDITIONS {
+            let place = encode_position(end);
+            if self.additions.fetch_add(1, Ordering::Relaxed) < IMMEDIATE_WRITES_MAX {
                 // sled writes a batch, and everything before it, to its file immediately.
                 let mut batch = sled::Batch::default();
                 batch.insert(page.as_bytes(), &place[..]);
@@ -201,13 +201,13 @@ impl OnDisk {
     }
 
     /// Possible locations of a record, sorted by page id.
-    pub(crate) fn find(&self, id: &Id) -> Result<Vec<(Id, Spot)>, IndexFault> {
-        guarded(|| {
+    pub(crate) fn find(&self, id: &Id) -> Result<Vec<(Id, RecordLocation)>, IndexFault> {
+        catch_sled_panic(|| {
             let rows = self.spots.scan_prefix(id.as_bytes()).map(|row| {
                 let (key, spot) = row?;
-                let page = key.get(32..).and_then(page_key);
-                page.zip(decode_spot(&spot))
-                    .ok_or_else(|| unsupported("an index entry has an invalid log location"))
+                let page = key.get(32..).and_then(decode_page_key);
+                page.zip(decode_location(&spot))
+                    .ok_or_else(|| unsupported_error("an index entry has an invalid log location"))
             });
             rows.collect()
         })
@@ -220,11 +220,11 @@ impl OnDisk {
         let Ok(bytes) = data_encoding::HEXLOWER.decode(whole_bytes.as_bytes()) else {
             return Ok(Vec::new());
         };
-        guarded(|| {
+        catch_sled_panic(|| {
             let mut ids = Vec::new();
             for row in self.spots.scan_prefix(&bytes) {
-                let id = row?.0.get(..32).and_then(page_key);
-                let id = id.ok_or_else(|| unsupported("an index entry has an invalid key"))?;
+                let id = row?.0.get(..32).and_then(decode_page_key);
+                let id = id.ok_or_else(|| unsupported_error("an index entry has an invalid key"))?;
                 if id.has_hex_prefix(prefix) && ids.last() != Some(&id) {
                     ids.push(id);
                 }
@@ -234,8 +234,8 @@ impl OnDisk {
     }
 
     /// Removes a page. This scans the whole index, which is acceptable because removals are rare.
-    pub(crate) fn forget(&self, page: &Id) -> Result<(), IndexFault> {
-        self.write(&|| {
+    pub(crate) fn remove_page(&self, page: &Id) -> Result<(), IndexFault> {
+        self.write_and_schedule_flush(&|| {
             // Removed first: after a crash in between, the page is indexed again from its start.
             self.places.remove(page.as_bytes())?;
             for row in &self.spots {
@@ -251,15 +251,15 @@ impl OnDisk {
     }
 
     /// Runs a call that writes, and schedules the flush.
-    fn write(&self, call: &dyn Fn() -> sled::Result<()>) -> Result<(), IndexFault> {
-        let written = guarded(|| with_slack(call));
-        self.flusher.written();
+    fn write_and_schedule_flush(&self, call: &dyn Fn() -> sled::Result<()>) -> Result<(), IndexFault> {
+        let written = catch_sled_panic(|| with_timer_slack(call));
+        self.flusher.schedule_flush();
         written
     }
 }
 
 /// Runs a call to sled, and turns panics into faults.
-fn guarded<T>(call: impl FnOnce() -> Result<T, sled::Error>) -> Result<T, IndexFault> {
+fn catch_sled_panic<T>(call: impl FnOnce() -> Result<T, sled::Error>) -> Result<T, IndexFault> {
     // After any fault the database is dropped, so a panic leaves no inconsistent state in use.
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(result) => result.map_err(|error| IndexFault(error.to_string())),
@@ -267,35 +267,35 @@ fn guarded<T>(call: impl FnOnce() -> Result<T, sled::Error>) -> Result<T, IndexF
     }
 }
 
-fn unsupported(what: &str) -> sled::Error {
+fn unsupported_error(what: &str) -> sled::Error {
     sled::Error::Unsupported(what.to_owned())
 }
 
-fn page_key(bytes: &[u8]) -> Option<Id> {
+fn decode_page_key(bytes: &[u8]) -> Option<Id> {
     bytes.try_into().ok().map(Id::from_bytes)
 }
 
-fn spot_key(id: &Id, page: &Id) -> [u8; 64] {
+fn location_key(id: &Id, page: &Id) -> [u8; 64] {
     let mut key = [0; 64];
     key[..32].copy_from_slice(id.as_bytes());
     key[32..].copy_from_slice(page.as_bytes());
     key
 }
 
-fn encode_spot(spot: &Spot) -> [u8; 12] {
+fn encode_location(spot: &RecordLocation) -> [u8; 12] {
     let mut bytes = [0; 12];
     bytes[..8].copy_from_slice(&spot.offset.to_be_bytes());
     bytes[8..].copy_from_slice(&spot.position.to_be_bytes());
     bytes
 }
 
-fn decode_spot(bytes: &[u8]) -> Option<Spot> {
+fn decode_location(bytes: &[u8]) -> Option<RecordLocation> {
     let (offset, position) = bytes.split_first_chunk()?;
     let position = u32::from_be_bytes(position.try_into().ok()?);
-    Some(Spot { offset: u64::from_be_bytes(*offset), position })
+    Some(RecordLocation { offset: u64::from_be_bytes(*offset), position })
 }
 
-fn encode_place(place: &LogPosition) -> [u8; 48] {
+fn encode_position(place: &LogPosition) -> [u8; 48] {
     let mut bytes = [0; 48];
     bytes[..8].copy_from_slice(&place.offset.to_be_bytes());
     bytes[8..16].copy_from_slice(&place.sequence.to_be_bytes());
@@ -303,7 +303,7 @@ fn encode_place(place: &LogPosition) -> [u8; 48] {
     bytes
 }
 
-fn decode_place(bytes: &[u8]) -> Option<LogPosition> {
+fn decode_position(bytes: &[u8]) -> Option<LogPosition> {
     let (offset, rest) = bytes.split_first_chunk()?;
     let (sequence, digest) = rest.split_first_chunk()?;
     let digest = digest.try_into().ok()?;

@@ -6,7 +6,7 @@ use std::{cmp::Reverse, collections::BTreeMap, net::SocketAddr, time::Duration};
 
 use super::turnover::pick_lowest_ranked;
 use crate::{
-    beacon::scope::neighbourhood,
+    beacon::scope::rate_limit_subnet,
     key::PublicKey,
     limits::*,
     sync::{
@@ -99,9 +99,9 @@ impl SyncEngine {
 
     /// The rest of the network's limit for one address stays free for visits.
     fn has_capacity_for_address(&self, address: SocketAddr) -> bool {
-        let Some(own) = neighbourhood(address.ip()) else { return true };
+        let Some(own) = rate_limit_subnet(address.ip()) else { return true };
         let neighbours =
-            self.long_term_peers().filter(|(_, peer)| neighbourhood(peer.address.ip()) == Some(own));
+            self.long_term_peers().filter(|(_, peer)| rate_limit_subnet(peer.address.ip()) == Some(own));
         is_relayed(address) || neighbours.count() < PLACES_PER_ADDRESS
     }
 

@@ -11,7 +11,7 @@ use std::{
 
 use super::{policy::LocalPageRole, state::DialAction, turnover::pick_lowest_ranked};
 use crate::{
-    beacon::{Beacon, host_names_of, web_addresses_of},
+    beacon::{Beacon, find_host_names, find_web_addresses},
     id::Id,
     key::PublicKey,
     limits::*,
@@ -112,10 +112,10 @@ impl SyncEngine {
         if self.dialler.facts.trusted.contains(id)
             && let Some(held) = replica.held(id)
         {
-            for address in web_addresses_of(&held.governance) {
+            for address in find_web_addresses(&held.governance) {
                 self.web_addresses_mut().add(address, WebAddressSource::Club);
             }
-            let host_names = host_names_of(&held.governance);
+            let host_names = find_host_names(&held.governance);
             self.pages.entry(*id).and_modify(|page| page.seat_calls.host_names = host_names);
             return self.resolve_host_names(id);
         }

@@ -60,7 +60,7 @@ pub(crate) struct LadderFetch {
 /// The seats of a whole copy with which a fetch begins. Empty on a small page.
 pub(crate) fn local_seat_excerpts(held: &LocalPage) -> Vec<Excerpt> {
     let roll = held.ladder.recent_roll();
-    if roll.bytes() > PLAIN_LADDER_BYTES_MAX { vec![roll] } else { Vec::new() }
+    if roll.approximate_encoded_size() > PLAIN_LADDER_BYTES_MAX { vec![roll] } else { Vec::new() }
 }
 
 impl LadderFetch {
@@ -109,11 +109,11 @@ impl LadderFetch {
         let Some(first) = whole.next() else { return Vec::new() };
 
         if self.earlier > 0 {
-            let parts = current.wanted(PARTS_MAX, &self.sources);
+            let parts = current.missing_subtrees(PARTS_MAX, &self.sources);
             return vec![WantedExcerpt { base: Vec::new(), parts, ..first }];
         }
 
-        let parts = current.wanted(PARTS_MAX, &[]);
+        let parts = current.missing_subtrees(PARTS_MAX, &[]);
         let free = PARTS_MAX - parts.len();
         [WantedExcerpt { parts, ..first }].into_iter().chain(whole.take(free)).collect()
     }
@@ -146,7 +146,7 @@ impl LadderFetch {
 
             for (part, Rdata(bytes)) in wanted.parts.iter().zip(parts.by_ref()) {
                 let free_memory = LADDER_MEMORY_MAX - self.memory;
-                self.memory += match current.take(part, bytes, base, &self.sources, free_memory) {
+                self.memory += match current.verify_and_add_part(part, bytes, base, &self.sources, free_memory) {
                     Err(PieceRefusal::Encoding(PartsRefusal::TooLarge(_))) => {
                         return Err(LadderFailure::TooLarge);
                     }

@@ -14,7 +14,7 @@ use crate::{
     page::{
         codec::{self, CodecRefusal, tagged},
         entry::Rdata,
-        excerpt_parts::WantedPart,
+        excerpt_parts::MissingSubtree,
         trie::Path,
     },
 };
@@ -57,7 +57,7 @@ pub(crate) struct WantedExcerpt {
     pub digest: Id,
     /// None or one: an excerpt that the requester has when it reads these parts.
     pub base: Vec<Id>,
-    pub parts: Vec<WantedPart>,
+    pub parts: Vec<MissingSubtree>,
 }
 
 /// The response to a [`HeadsRequest`].
@@ -113,7 +113,7 @@ pub(super) fn want_full_excerpts(digests: &[Id], from: usize) -> impl Iterator<I
         WantedExcerpt {
             digest,
             base: digests[..position].last().copied().into_iter().collect(),
-            parts: vec![WantedPart { path: Path::ROOT, digest, is_outline: false }],
+            parts: vec![MissingSubtree { path: Path::ROOT, digest, is_outline: false }],
         }
     })
 }

@@ -36,7 +36,7 @@ pub(crate) fn run(bytes: &[u8]) {
     match kind % 3 {
         0 => {
             let Ok(proof) = ChainProof::decode(bytes) else { return };
-            let _ = deciding_excerpt(&proof).sample().leaves();
+            let _ = deciding_excerpt(&proof).sample_paths().leaves();
             let proofs = [proof];
             if let Ok(Some(seal)) = copy.seal.follow(&proofs) {
                 copy.move_to(seal, &proofs, Timestamp(1));
@@ -65,7 +65,7 @@ fn fetch_and_check_buckets(copy: &mut LightCopy, state: &Trie, bits: u8) {
     for (key, value) in state.iter().take(4) {
         let buckets = Arc::make_mut(&mut copy.buckets);
         while let BucketUpdate::Missing(wants) =
-            buckets.update(Prefix::of(key, bits), &mut shown, Timestamp(1))
+            buckets.update(KeyPrefix::of(key, bits), &mut shown, Timestamp(1))
         {
             for want in wants {
                 let piece = state.piece(&want.path, want.bytes_max as usize);

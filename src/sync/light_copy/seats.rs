@@ -28,7 +28,7 @@ impl LightSeats {
     fn new(excerpts: Vec<Excerpt>) -> LightSeats {
         let empty = Excerpt::default();
         let previous = [&empty].into_iter().chain(&excerpts);
-        let memory = excerpts.iter().zip(previous).map(|(excerpt, base)| excerpt.memory_beside(base)).sum();
+        let memory = excerpts.iter().zip(previous).map(|(excerpt, base)| excerpt.unshared_memory(base)).sum();
         LightSeats { excerpts: excerpts.into(), memory }
     }
 
@@ -43,16 +43,16 @@ impl LightSeats {
     /// Whether a file with the `saved` seats lacks enough to be written again.
     pub fn outdates(&self, saved: &LightSeats) -> bool {
         match (self.excerpts.last(), saved.excerpts.last()) {
-            (Some(own), Some(saved)) => own.memory_beside(saved) > self.memory / UNSAVED_SEATS_DIVISOR,
+            (Some(own), Some(saved)) => own.unshared_memory(saved) > self.memory / UNSAVED_SEATS_DIVISOR,
             (own, saved) => own.is_some() != saved.is_some(),
         }
     }
 
     pub fn encode(&self) -> Vec<u8> {
-        excerpt_parts::write_all(&self.excerpts)
+        excerpt_parts::encode_excerpts(&self.excerpts)
     }
 
     pub fn decode(bytes: &[u8]) -> Option<LightSeats> {
-        excerpt_parts::read_all(bytes).map(LightSeats::new)
+        excerpt_parts::decode_excerpts(bytes).map(LightSeats::new)
     }
 }

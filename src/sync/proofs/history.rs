@@ -54,7 +54,7 @@ pub(crate) struct HistoryCollector<'a> {
 
 /// The entry in a leaf, if it is unchanged since the founding.
 pub(crate) fn founding_entry(leaf: &[u8]) -> Option<&[u8]> {
-    Page::entry_of(leaf).filter(|entry| Entry::is_origin(entry))
+    Page::entry_of(leaf).filter(|entry| Entry::is_unchanged_since_genesis(entry))
 }
 
 impl HistoryCollector<'_> {

@@ -193,7 +193,7 @@ impl<'a> EntryDescriber<'a> {
     }
 
     fn describe_site(&self, data: &[u8], is_new: bool) -> Option<Clause> {
-        let site = SiteRecord::read(data)?;
+        let site = SiteRecord::from_rdata(data)?;
         let (verb, which) =
             if is_new { ("publish", "a site at ") } else { ("update", "the site at ") };
         let files = format!(", {} ({})", format_number_with_noun(site.files as usize, "file"), size(site.bytes));
@@ -276,10 +276,10 @@ impl<'a> EntryDescriber<'a> {
                 format!("page {}", PageLink::from_rdata(data)?.page.short()).into()
             }
             (RecordType::SITE, _) => {
-                format!("with {}", format_number_with_noun(SiteRecord::read(data)?.files as usize, "file")).into()
+                format!("with {}", format_number_with_noun(SiteRecord::from_rdata(data)?.files as usize, "file")).into()
             }
             (RecordType::SERVICE, _) => {
-                let node = PublicKey::admit(ServiceRecord::read(data)?.node).ok()?;
+                let node = PublicKey::admit(ServiceRecord::from_rdata(data)?.node).ok()?;
                 words!["on ", self.describe_machine(&node)]
             }
             (RecordType::AGENT, _) => {

@@ -7,7 +7,7 @@ use crate::{
     limits::CONTENT_BYTES_MAX,
     store::{
         content::ContentError,
-        files::{Declared, FileNotice, Loss, LostFile, Saved},
+        files::{FileSpec, FileNotice, FileLossKind, LostFile, BackupPolicy},
     },
     text::{
         advice::{Advice, advice, display_advice},
@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The consequence of a lost file. The test below checks that every file has a sentence.
-pub(crate) fn describe_file_loss(file: &Declared) -> &'static str {
+pub(crate) fn describe_file_loss(file: &FileSpec) -> &'static str {
     let mut rows = FILE_LOSS_CONSEQUENCES.iter().chain(Features::FILE_LOSS_CONSEQUENCES.iter().copied().flatten());
     let row = rows.find(|(names, _)| names.contains(&file.name));
     row.map_or("", |(_, consequence)| consequence)
@@ -91,9 +91,9 @@ display_advice!(LostFile);
 
 impl LostFile {
     pub(crate) fn advice(&self) -> Advice {
-        let is_unreadable = matches!(self.loss, Loss::Unreadable(_));
+        let is_unreadable = matches!(self.loss, FileLossKind::Unreadable(_));
         let give = "Give the file to the user that runs djdns, and restart djdns\n";
-        let backup = if self.file.saved == Saved::Always { "" } else { " with keys" };
+        let backup = if self.file.saved == BackupPolicy::Always { "" } else { " with keys" };
         advice!(
             "{}", self.title();
             "{}\n{}Take the file from a backup{backup}: `djdns repair --from BACKUP`. Or go on without it: `djdns repair --reset {}`",
@@ -112,7 +112,7 @@ impl FileNotice {
             }
             FileNotice::Dropped(name, loss) => {
                 let fact = advice!("the file `{name}` {loss}, and is made again");
-                match Declared::of(name) {
+                match FileSpec::for_path(name) {
                     Some(file) => {
                         fact.because(advice!(": it held {}", file.holds; "{}", describe_file_loss(file)))
                     }
@@ -159,16 +159,16 @@ mod tests {
         const HEAD: &str =
             "| file | class | in backups | holds | if it is lost |\n|---|---|---|---|---|\n";
         let mut table = HEAD.to_owned();
-        for file @ Declared { name, class, saved, holds, .. } in Declared::all() {
+        for file @ FileSpec { name, class, saved, holds, .. } in FileSpec::all() {
             let lost = describe_file_loss(file);
             assert!(!lost.is_empty(), "{name} has no consequence");
             let class = format!("{class:?}").to_lowercase();
             let saved = match saved {
-                Saved::Always => "always",
-                Saved::WithKeys => "with `--keys`",
-                Saved::SameNode => "with `--keys`, for `--same-node`",
-                Saved::Own => "your own",
-                Saved::Never => "never",
+                BackupPolicy::Always => "always",
+                BackupPolicy::WithKeys => "with `--keys`",
+                BackupPolicy::SameNode => "with `--keys`, for `--same-node`",
+                BackupPolicy::Own => "your own",
+                BackupPolicy::Never => "never",
             };
             writeln!(table, "| `{name}` | {class} | {saved} | {holds} | {lost} |").unwrap();
         }

@@ -82,9 +82,9 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
             )
         }
         NamesTakenOver { name, usage } => advice!(
-            "{name} {}", usage.fact();
+            "{name} {}", usage.describe_use();
             "On this machine the page now replaces all {} below {name}\n\
-             To undo this, run `djdns page forget {} --untrust`", usage.names(), shell_quote(name)
+             To undo this, run `djdns page forget {} --untrust`", usage.describe_replaced_names(), shell_quote(name)
         ),
         NameserverWithoutAddress { page, server } => advice!(
             "the nameserver `{server}` is inside the page but has no address record";

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::{
     api::error::plan::{PlanError, PlanNote},
-    page::{record::RecordType, relations::Reference},
+    page::{record::RecordType, relations::NameReference},
     text::{display_domain, change::full_name, shell_word::quote_page_name},
 };
 
@@ -48,7 +48,7 @@ impl fmt::Display for PlanError {
 impl fmt::Display for PlanNote {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            PlanNote::DeadTarget(page, Reference { source, rtype, target }) => write!(
+            PlanNote::DeadTarget(page, NameReference { source, rtype, target }) => write!(
                 f,
                 "{} still points to {}, which this change leaves without an address\n\
                  Change its {rtype} record with `djdns set`",

@@ -6,7 +6,7 @@ use crate::{
     api::problem::{LogDamage, MemoryLimit, StorageProblem},
     id::Id,
     page::name::Name,
-    store::files::{Declared, Loss, LostFile},
+    store::files::{FileSpec, FileLossKind, LostFile},
     text::advice::{Advice, advice, display_advice},
     util::plural::size,
 };
@@ -59,8 +59,8 @@ impl StorageProblem {
     }
 }
 
-pub(super) fn describe_lost_file(name: &str, loss: &Loss, is_repair_waiting: bool) -> Advice {
-    let Some(file) = Declared::of(name) else { return advice!("the file `{name}` {loss}") };
+pub(super) fn describe_lost_file(name: &str, loss: &FileLossKind, is_repair_waiting: bool) -> Advice {
+    let Some(file) = FileSpec::for_path(name) else { return advice!("the file `{name}` {loss}") };
     let lost = LostFile { file, loss: loss.clone(), fingerprint: None };
     if is_repair_waiting {
         advice!("{}", lost.title(); "Restart djdns to use the file from the backup")
@@ -70,7 +70,7 @@ pub(super) fn describe_lost_file(name: &str, loss: &Loss, is_repair_waiting: boo
 }
 
 pub(super) fn describe_unsaved_file(name: &str) -> Advice {
-    let holds = Declared::of(name).map(|file| format!(": it holds {}", file.holds));
+    let holds = FileSpec::for_path(name).map(|file| format!(": it holds {}", file.holds));
     advice!(
         "the file `{name}` is not stored yet{}", holds.unwrap_or_default();
         "Free up space on the data directory's disk before you restart djdns"

@@ -273,7 +273,7 @@ impl ParsedNameList {
         }
 
         let mut words = Vec::new();
-        for token in rdata::fields_of(record).ok_or(LineFault::LocalData)? {
+        for token in rdata::tokenize_fields(record).ok_or(LineFault::LocalData)? {
             let word = String::from_utf8_lossy(token.raw);
             words.push(if token.quoted { format!("\"{word}\"") } else { word.into_owned() });
         }

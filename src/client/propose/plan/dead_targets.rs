@@ -5,7 +5,7 @@ use crate::{
     api::error::plan::PlanNote,
     client::{Client, propose::diff::EntryDiff},
     control::calls,
-    page::relations::{Reference, loses_addresses, references},
+    page::relations::{NameReference, loses_addresses, find_references},
     text::display_domain,
     util::{plural::counted, sort::Order as _},
 };
@@ -39,9 +39,9 @@ pub(super) fn warn_of_dangling_references(client: &mut Client, plan: &EditPlan, 
 }
 
 /// Whether a served reference is still there after these changes.
-fn survives_changes(reference: &Reference, plan: &EditPlan, changes: &[&EntryDiff]) -> bool {
+fn survives_changes(reference: &NameReference, plan: &EditPlan, changes: &[&EntryDiff]) -> bool {
     let Some(change) = changes.iter().find(|change| change.owner == reference.source) else {
         return true;
     };
-    references(&plan.page.name, &change.owner, &change.after).contains(reference)
+    find_references(&plan.page.name, &change.owner, &change.after).contains(reference)
 }

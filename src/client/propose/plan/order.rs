@@ -7,7 +7,7 @@ use crate::{
     client::propose::diff::EntryDiff,
     page::{
         name::{Name, Owner},
-        relations::targets_in,
+        relations::find_targets_in_page,
     },
     util::sort::Order as _,
 };
@@ -77,7 +77,7 @@ fn find_step_dependencies(page: &Name, steps: &[EntryPlanStep]) -> Vec<(usize, u
 
     let mut pairs = Vec::new();
     for (place, EntryPlanStep { change, .. }) in steps.iter().enumerate() {
-        for target in targets_in(page, &change.after) {
+        for target in find_targets_in_page(page, &change.after) {
             if let Some(&other) = places.get(&target)
                 && other != place
                 && !is_deletion(&steps[other].change)
@@ -86,7 +86,7 @@ fn find_step_dependencies(page: &Name, steps: &[EntryPlanStep]) -> Vec<(usize, u
             }
         }
 
-        for target in targets_in(page, &change.before) {
+        for target in find_targets_in_page(page, &change.before) {
             if let Some(&other) = places.get(&target)
                 && other != place
                 && is_deletion(&steps[other].change)

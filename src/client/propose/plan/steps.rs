@@ -12,7 +12,7 @@ use crate::{
     },
     id::Id,
     page::{
-        delta::{Delta, set_of},
+        delta::{EntryDelta, find_record_set},
         entry::RecordSet,
         name::{Name, Owner},
         record::RecordType,
@@ -40,7 +40,7 @@ impl<'e> NameEdit<'e> {
 
     /// Makes the same difference, also if the name has changed in the meantime.
     pub(crate) fn from_diff(EntryDiff { owner, before, after }: EntryDiff) -> NameEdit<'e> {
-        let delta = Delta { before, after };
+        let delta = EntryDelta { before, after };
         NameEdit::new(owner, move |sets| {
             delta.apply(sets);
             Ok(())
@@ -127,12 +127,12 @@ fn find_added_types(
     for set in after {
         // A retry cannot put such a record beside the winner's record.
         let is_single = matches!(set.rtype, RecordType::CNAME | RecordType::DNAME);
-        if is_single || set.rtype.is_private() || set_of(&draft.ratified, set.rtype).is_some() {
+        if is_single || set.rtype.is_private() || find_record_set(&draft.ratified, set.rtype).is_some() {
             continue;
         }
 
         let adds = plan.added_types.contains(&set.rtype);
-        let is_added = match set_of(draft.records(), set.rtype) {
+        let is_added = match find_record_set(draft.records(), set.rtype) {
             None => adds,
             Some(pending) => {
                 let has_new = set.rdata.iter().any(|record| !pending.rdata.contains(record));
@@ -150,7 +150,7 @@ fn find_added_types(
 /// Whether an edit by itself gives the served entry records of a type, as a `set` of the records that she has added does.
 fn adds_record_type(edit: &NameEdit<'_>, draft: &EntryDraft, rtype: RecordType) -> bool {
     let mut sets = draft.ratified.clone();
-    (edit.edit)(&mut sets).is_ok() && set_of(&sets, rtype).is_some()
+    (edit.edit)(&mut sets).is_ok() && find_record_set(&sets, rtype).is_some()
 }
 
 /// The author's failed operations that an edit makes pointless. All other failures are still reported to her.
@@ -198,8 +198,8 @@ pub(super) fn apply_edit_to_draft(
     let conflict = match edited.and_then(|()| check(sets)) {
         Ok(mut sets) => {
             // Records that take the place of her own deletion keep the served TTL, unless the edit gives a TTL.
-            for set in sets.iter_mut().filter(|set| set_of(pending, set.rtype).is_none()) {
-                if let Some(same) = set_of(alone.as_deref().unwrap_or_default(), set.rtype) {
+            for set in sets.iter_mut().filter(|set| find_record_set(pending, set.rtype).is_none()) {
+                if let Some(same) = find_record_set(alone.as_deref().unwrap_or_default(), set.rtype) {
                     set.ttl = same.ttl;
                 }
             }
@@ -219,14 +219,14 @@ pub(super) fn apply_edit_to_draft(
     // The edit names a served record that her open change removes, or its result excludes that change. She means the served
     // records.
     let mut merged = pending.clone();
-    let delta = Delta::new(&draft.ratified, &alone);
+    let delta = EntryDelta::new(&draft.ratified, &alone);
     match has_new_records(&draft.ratified, &alone) {
         true => delta.apply(&mut merged),
         false => delta.merge(&mut merged, &[]),
     }
 
     let is_ambiguous =
-        set_of(&merged, RecordType::SITE).and(set_of(&merged, RecordType::SERVICE)).is_some();
+        find_record_set(&merged, RecordType::SITE).and(find_record_set(&merged, RecordType::SERVICE)).is_some();
     match check(merged) {
         Ok(merged) if !is_ambiguous => Ok(merged),
         _ => Ok(alone),
@@ -236,7 +236,7 @@ pub(super) fn apply_edit_to_draft(
 /// Whether `after` has a record that `before` lacks. A mere deletion takes the place of no proposed record.
 fn has_new_records(before: &[RecordSet], after: &[RecordSet]) -> bool {
     after.iter().any(|set| {
-        let known = set_of(before, set.rtype).map_or(&[][..], |known| &known.rdata);
+        let known = find_record_set(before, set.rtype).map_or(&[][..], |known| &known.rdata);
         set.rdata.iter().any(|record| !known.contains(record))
     })
 }

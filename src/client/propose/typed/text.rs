@@ -107,7 +107,7 @@ pub(in crate::client::propose) fn is_quoted(argument: &str) -> bool {
     let has_only_strings = |tokens: Vec<rdata::Token<'_>>| {
         !tokens.is_empty() && tokens.iter().all(|token| token.quoted)
     };
-    argument.starts_with('"') || rdata::fields_of(argument).is_some_and(has_only_strings)
+    argument.starts_with('"') || rdata::tokenize_fields(argument).is_some_and(has_only_strings)
 }
 
 /// The byte for which the escape at the start of a text stands, and the rest of the text.

@@ -1,4 +1,4 @@
-//! Keepers with unequal disks come and go, and each does what [`compute`] decides.
+//! Keepers with unequal disks come and go, and each does what [`plan_replication`] decides.
 
 use std::collections::BTreeSet;
 
@@ -10,13 +10,13 @@ use crate::key::SecretKey;
 /// The rounds after which the copies must have settled. They need about five.
 const ROUNDS_MAX: usize = 40;
 
-fn keeper(number: usize, copies: usize) -> Keeper {
+fn keeper(number: usize, copies: usize) -> ReplicaHolder {
     let key = SecretKey::from_seed(&[number as u8; 32]).public();
-    Keeper { is_member: true, ..Keeper::new(key, copies) }
+    ReplicaHolder { is_member: true, ..ReplicaHolder::new(key, copies) }
 }
 
-fn files(sizes: &[u64]) -> Vec<File> {
-    let file = |(number, size): (usize, &u64)| File {
+fn files(sizes: &[u64]) -> Vec<ListedFile> {
+    let file = |(number, size): (usize, &u64)| ListedFile {
         root: Id::hash(&[&[number as u8]]),
         size: *size,
         is_cover: false,
@@ -25,30 +25,30 @@ fn files(sizes: &[u64]) -> Vec<File> {
     sizes.iter().enumerate().map(file).collect()
 }
 
-fn claiming(mut keeper: Keeper, files: &[File], claim: Claim) -> Keeper {
+fn claiming(mut keeper: ReplicaHolder, files: &[ListedFile], claim: FileClaim) -> ReplicaHolder {
     keeper.claims.extend(files.iter().map(|file| (file.root, claim)));
     keeper
 }
 
-fn capacity(bytes: u64) -> Capacity {
-    Capacity { limit: bytes, disk: bytes, disk_for_rare: bytes }
+fn capacity(bytes: u64) -> ReplicaCapacity {
+    ReplicaCapacity { limit: bytes, disk: bytes, disk_for_rare: bytes }
 }
 
 /// A page's files and machines. Machine 0 is the laptop that added all files.
 struct Club {
-    files: Vec<File>,
-    machines: Vec<Keeper>,
+    files: Vec<ListedFile>,
+    machines: Vec<ReplicaHolder>,
     limits: Vec<u64>,
     /// The machines as each machine saw them last.
-    views: Vec<Vec<Keeper>>,
+    views: Vec<Vec<ReplicaHolder>>,
 }
 
 impl Club {
     fn new(sizes: &[u64], disks: &[u64], copies: usize) -> Club {
         let files = files(sizes);
-        let mut machines = vec![claiming(keeper(0, 0), &files, Claim::Pinned)];
+        let mut machines = vec![claiming(keeper(0, 0), &files, FileClaim::Pinned)];
         for (number, disk) in disks.iter().enumerate() {
-            machines.push(Keeper { room: *disk, ..keeper(number + 1, copies) });
+            machines.push(ReplicaHolder { room: *disk, ..keeper(number + 1, copies) });
         }
         let limits = machines.iter().map(|machine| machine.room).collect();
         Club { files, views: vec![machines.clone(); machines.len()], machines, limits }
@@ -59,12 +59,12 @@ impl Club {
     }
 
     fn copies(&self, root: &Id) -> usize {
-        known_copies(root, &self.machines)
+        count_known_copies(root, &self.machines)
     }
 
     fn online_copies(&self, root: &Id) -> usize {
         let online = self.machines.iter().filter(|machine| machine.is_online);
-        online.filter(|machine| machine.claim(root).is_promise()).count()
+        online.filter(|machine| machine.claim_for(root).is_promise()).count()
     }
 
     /// Lets a machine ask its peers.
@@ -74,24 +74,24 @@ impl Club {
     }
 
     /// Lets a machine act on its last view. Returns what it did.
-    fn act(&mut self, number: usize) -> Share {
+    fn act(&mut self, number: usize) -> ReplicationPlan {
         let me = self.machines[number].clone();
         let mut peers = self.views[number].clone();
         peers.retain(|peer| peer.key != me.key);
-        let share = compute(&me, capacity(self.limits[number]), &self.files, &peers);
+        let share = plan_replication(&me, capacity(self.limits[number]), &self.files, &peers);
 
         for root in &share.drop {
-            assert_eq!(self.machines[number].claims.remove(root), Some(Claim::Copy));
+            assert_eq!(self.machines[number].claims.remove(root), Some(FileClaim::Copy));
             assert!(self.copies(root) > 0, "a last copy was dropped");
         }
         for root in &share.take {
             if self.online_copies(root) > 0 {
-                self.machines[number].claims.insert(*root, Claim::Copy);
+                self.machines[number].claims.insert(*root, FileClaim::Copy);
             }
         }
 
-        let kept = self.machines[number].kept_bytes(&self.files);
-        assert!(kept <= self.limits[number].max(me.kept_bytes(&self.files)));
+        let kept = self.machines[number].replica_bytes(&self.files);
+        assert!(kept <= self.limits[number].max(me.replica_bytes(&self.files)));
         self.machines[number].room = self.limits[number].saturating_sub(kept);
         share
     }
@@ -107,7 +107,7 @@ impl Club {
             let mut dropped = BTreeSet::new();
             for number in self.online() {
                 let was_within =
-                    self.machines[number].kept_bytes(&self.files) <= self.limits[number];
+                    self.machines[number].replica_bytes(&self.files) <= self.limits[number];
                 let share = self.act(number);
                 is_settled &= share.drop.is_empty() && share.take.is_empty();
                 is_settled &= self.machines[number].room == rooms[number];
@@ -199,7 +199,7 @@ proptest! {
         let common = common.min(songs).min(first.min(second) as usize);
         for number in [1, 2] {
             let machine = club.machines[number].clone();
-            club.machines[number] = claiming(machine, &club.files[..common], Claim::Copy);
+            club.machines[number] = claiming(machine, &club.files[..common], FileClaim::Copy);
             club.machines[number].room -= common as u64;
         }
         club.settle();
@@ -213,36 +213,36 @@ proptest! {
 #[test]
 fn caches_are_sources_but_no_copies() {
     let files = files(&[1]);
-    let listeners = [1, 2, 3].map(|number| claiming(keeper(number, 0), &files, Claim::Cached));
-    assert_eq!(known_copies(&files[0].root, &listeners), 0);
-    assert_eq!(compute(&keeper(0, 1), capacity(9), &files, &listeners).take, [files[0].root]);
+    let listeners = [1, 2, 3].map(|number| claiming(keeper(number, 0), &files, FileClaim::Cached));
+    assert_eq!(count_known_copies(&files[0].root, &listeners), 0);
+    assert_eq!(plan_replication(&keeper(0, 1), capacity(9), &files, &listeners).take, [files[0].root]);
 }
 
 /// C2 refuses: to drop a copy for the word of strangers, of older nodes, or of a peer that has left.
 #[test]
 fn a_copy_gives_way_only_to_a_members_promise() {
     let files = files(&[1, 1]);
-    let me = claiming(keeper(0, 3), &files[..1], Claim::Copy);
-    let dropped = |change: &dyn Fn(Keeper) -> Keeper| {
-        let laptop = claiming(keeper(1, 0), &files, Claim::Pinned);
-        let other = claiming(keeper(2, 0), &files[..1], Claim::Pinned);
-        compute(&me, capacity(1), &files, &[change(laptop), change(other)]).drop
+    let me = claiming(keeper(0, 3), &files[..1], FileClaim::Copy);
+    let dropped = |change: &dyn Fn(ReplicaHolder) -> ReplicaHolder| {
+        let laptop = claiming(keeper(1, 0), &files, FileClaim::Pinned);
+        let other = claiming(keeper(2, 0), &files[..1], FileClaim::Pinned);
+        plan_replication(&me, capacity(1), &files, &[change(laptop), change(other)]).drop
     };
 
     assert_eq!(dropped(&|peer| peer), [files[0].root]);
-    assert!(dropped(&|peer| Keeper { is_member: false, ..peer }).is_empty());
-    assert!(dropped(&|peer| Keeper { is_online: false, ..peer }).is_empty());
-    assert!(dropped(&|peer| claiming(peer, &files[..1], Claim::Unspecified)).is_empty());
+    assert!(dropped(&|peer| ReplicaHolder { is_member: false, ..peer }).is_empty());
+    assert!(dropped(&|peer| ReplicaHolder { is_online: false, ..peer }).is_empty());
+    assert!(dropped(&|peer| claiming(peer, &files[..1], FileClaim::Unspecified)).is_empty());
 }
 
 #[test]
 fn only_a_rare_file_displaces_released_copies() {
     let files = files(&[1, 1]);
     let peers = [
-        claiming(keeper(1, 0), &files, Claim::Pinned),
-        claiming(keeper(2, 0), &files[..1], Claim::Pinned),
+        claiming(keeper(1, 0), &files, FileClaim::Pinned),
+        claiming(keeper(2, 0), &files[..1], FileClaim::Pinned),
     ];
-    let share = compute(&keeper(0, 3), Capacity { disk: 0, ..capacity(9) }, &files, &peers);
+    let share = plan_replication(&keeper(0, 3), ReplicaCapacity { disk: 0, ..capacity(9) }, &files, &peers);
     assert_eq!(share.take, [files[1].root]);
     assert!(share.is_full);
 }
@@ -250,20 +250,20 @@ fn only_a_rare_file_displaces_released_copies() {
 #[test]
 fn a_lower_limit_deletes_last_copies_last() {
     let files = files(&[1, 1, 1]);
-    let me = claiming(keeper(0, 3), &files, Claim::Copy);
-    let peers = [claiming(keeper(1, 0), &files[2..], Claim::Pinned)];
+    let me = claiming(keeper(0, 3), &files, FileClaim::Copy);
+    let peers = [claiming(keeper(1, 0), &files[2..], FileClaim::Pinned)];
 
-    let some = excess(&me, 2, &files, &peers);
+    let some = select_excess_copies(&me, 2, &files, &peers);
     assert_eq!((some.replicated, some.last), (vec![files[2].root], vec![]));
-    assert_eq!(excess(&me, 0, &files, &peers).last.len(), 2);
+    assert_eq!(select_excess_copies(&me, 0, &files, &peers).last.len(), 2);
 }
 
 #[test]
 fn only_a_members_promise_counts_as_another_copy() {
     let files = files(&[1]);
-    let me = claiming(keeper(0, 3), &files, Claim::Copy);
-    let stranger = Keeper { is_member: false, ..claiming(keeper(1, 3), &files, Claim::Pinned) };
-    let older_node = claiming(keeper(2, 3), &files, Claim::Unspecified);
+    let me = claiming(keeper(0, 3), &files, FileClaim::Copy);
+    let stranger = ReplicaHolder { is_member: false, ..claiming(keeper(1, 3), &files, FileClaim::Pinned) };
+    let older_node = claiming(keeper(2, 3), &files, FileClaim::Unspecified);
 
-    assert_eq!(excess(&me, 0, &files, &[stranger, older_node]).last, [files[0].root]);
+    assert_eq!(select_excess_copies(&me, 0, &files, &[stranger, older_node]).last, [files[0].root]);
 }

@@ -29,7 +29,7 @@ pub(super) fn find_by_prefix(
 ) -> Result<Option<SiteVersionMatch>, Failure> {
     let versions = EntryVersionLog::read(node, page.page())?;
     let is_meant =
-        |sets: &RecordSets| sets.site().is_some_and(|site| site.root.has_hex_prefix(prefix));
+        |sets: &RecordSets| sets.site_record().is_some_and(|site| site.root.has_hex_prefix(prefix));
 
     // The operations that have published or replaced the version.
     let mut applied: Vec<(Id, EntryChange)> = Vec::new();

@@ -12,7 +12,7 @@ use crate::{
     id::Id,
     limits::SOFT_CHAIN_MAX,
     node::{Node, log::versions::EntryVersionLog},
-    page::{delta::Delta, entry::RecordSets},
+    page::{delta::EntryDelta, entry::RecordSets},
     util::sort::Order as _,
 };
 
@@ -103,7 +103,7 @@ fn rebase_as_correction(page: &Governance, change: &EntryChange, earlier: &State
     let admit = |sets| RecordSets::admit(sets, &change.owner, page.page().name()).ok();
 
     let mut after = earlier.sets.clone();
-    Delta::new(change.before.as_ref()?.as_slice(), change.after.as_slice()).apply(&mut after);
+    EntryDelta::new(change.before.as_ref()?.as_slice(), change.after.as_slice()).apply(&mut after);
 
     Some(EntryChange {
         owner: change.owner.clone(),

@@ -22,7 +22,7 @@ pub(super) struct ReportedHeights(Vec<(Timestamp, u64)>);
 
 impl ReportedHeights {
     pub(crate) fn read(node: &Node, page: &Id) -> ReportedHeights {
-        let stored = node.store.page_file(page, PageFile::Reported);
+        let stored = node.store.read_page_file(page, PageFile::Reported);
         ReportedHeights(
             stored.and_then(|bytes| codec::reader::from_slice(&bytes).ok()).unwrap_or_default(),
         )

@@ -18,7 +18,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     node::Node,
-    page::{codec, delta::Delta, entry::RecordSets, name::Owner, record::RecordType},
+    page::{codec, delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType},
     util::sort::Order as _,
 };
 
@@ -57,7 +57,7 @@ pub(super) fn draft_entry(
         let Some(after) = proposal.sets() else { continue };
         let id = proposal.statement().id();
         let parent = proposal.operation().change.parent();
-        let delta = Delta::new(find_records_at_version(page, owner, parent).as_slice(), after.as_slice());
+        let delta = EntryDelta::new(find_records_at_version(page, owner, parent).as_slice(), after.as_slice());
 
         draft.is_imported |= is_import(author_vote_reason(proposal, &author));
 

@@ -16,7 +16,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
     page::{
-        entry::{RecordSets, data},
+        entry::{RecordSets, rdata_for_type},
         name::Owner,
         rdata::ServiceRecord,
         record::RecordType,
@@ -122,11 +122,11 @@ pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey
 fn entry_effect(reviewer: &ChangeDescriber<'_>, author: &PublicKey, entry: &EntryChange) -> EntryEffect {
     let linked = entry.after.page_link().and_then(|link| reviewer.api.node.page(&link.page));
     let nodes_only_in = |sets: &RecordSets, other: &RecordSets| -> Vec<RawKey> {
-        let services = data(sets.as_slice(), RecordType::SERVICE);
+        let services = rdata_for_type(sets.as_slice(), RecordType::SERVICE);
         let changed = services.filter(|record| {
-            data(other.as_slice(), RecordType::SERVICE).all(|kept| kept != *record)
+            rdata_for_type(other.as_slice(), RecordType::SERVICE).all(|kept| kept != *record)
         });
-        changed.take(REVIEW_VALUES_MAX).filter_map(ServiceRecord::read).map(|service| service.node).collect()
+        changed.take(REVIEW_VALUES_MAX).filter_map(ServiceRecord::from_rdata).map(|service| service.node).collect()
     };
     let before = entry.known_before();
     let after = &entry.after;

@@ -14,7 +14,7 @@ use crate::{
         icann,
         name::{Name, Owner},
         record::RecordType,
-        relations::{Reference, loses_addresses, references, targets_in},
+        relations::{NameReference, loses_addresses, find_references, find_targets_in_page},
     },
     util::sort::Order as _,
 };
@@ -42,7 +42,7 @@ pub(super) fn find_likely_mistakes(reviewer: &ChangeDescriber<'_>, found: &[Know
 }
 
 /// The aliases and other records that these changes leave without a target. Delegations are in [`find_likely_mistakes`].
-pub(super) fn find_dangling_references(reviewer: &ChangeDescriber<'_>, found: &[KnownOperation]) -> Vec<Reference> {
+pub(super) fn find_dangling_references(reviewer: &ChangeDescriber<'_>, found: &[KnownOperation]) -> Vec<NameReference> {
     let changed = PagePreview::new(reviewer.page, found);
     let origin = reviewer.page.page().name();
 
@@ -55,7 +55,7 @@ pub(super) fn find_dangling_references(reviewer: &ChangeDescriber<'_>, found: &[
 
         for reference in reviewer.references().find_by_target(&entry.owner) {
             let sets = changed.records_at(&reference.source);
-            let stays = references(origin, &reference.source, sets.as_slice()).contains(reference);
+            let stays = find_references(origin, &reference.source, sets.as_slice()).contains(reference);
             if stays && reference.rtype != RecordType::NS {
                 dead.push(reference.clone());
             }
@@ -98,8 +98,8 @@ impl<'a> PagePreview<'a> {
             return Some(VoterWarning::MissingDot(entry.owner.clone()));
         }
 
-        let known = targets_in(origin, entry.known_before().as_slice());
-        for target in targets_in(origin, entry.after.as_slice()) {
+        let known = find_targets_in_page(origin, entry.known_before().as_slice());
+        for target in find_targets_in_page(origin, entry.after.as_slice()) {
             let is_public = target.labels().skip(1).last().is_some_and(icann::is_delegated);
             if (is_public || repeats_origin(&target))
                 && !known.contains(&target)
@@ -135,7 +135,7 @@ impl<'a> PagePreview<'a> {
 
 fn nameservers(page: &Governance, sets: &RecordSets) -> Vec<Owner> {
     let Some(set) = sets.get(RecordType::NS) else { return Vec::new() };
-    targets_in(page.page().name(), std::slice::from_ref(set))
+    find_targets_in_page(page.page().name(), std::slice::from_ref(set))
 }
 
 /// The votes on the operations that these operations replace, by people who have not voted again. Rejections come first.

@@ -101,7 +101,7 @@ impl RosterSnapshot {
         match self.changed.get(&key) {
             Some(power) => *power,
             // The key is only looked up, so it needs no check. A long chain has thousands.
-            None => reviewer.page.page().roster().power(&PublicKey::admitted_before(key)),
+            None => reviewer.page.page().roster().power(&PublicKey::from_prevalidated(key)),
         }
     }
 

@@ -20,7 +20,7 @@ use crate::{
     limits::{UNDONE_GENESIS_NAMES_MAX, UNDONE_NAMES_MAX, UNDONE_REQUEST_BYTES, UNDONE_STEPS_MAX},
     node::{Node, log::versions::EntryVersionLog},
     page::{
-        delta::{Delta, set_of},
+        delta::{EntryDelta, find_record_set},
         entry::{Rdata, RecordSet, RecordSets},
         name::Owner,
         origin_version,
@@ -173,11 +173,11 @@ fn find_undone_changes(
 ) -> Vec<usize> {
     let present = &changes[0].after;
     // Records that make room for records of another type are not missing by oversight.
-    let has_new_type = sets.iter().any(|set| set_of(present, set.rtype).is_none());
+    let has_new_type = sets.iter().any(|set| find_record_set(present, set.rtype).is_none());
 
     let mut undone = Vec::new();
-    for rtype in Delta::new(present, sets).types() {
-        let wanted = set_of(sets, rtype);
+    for rtype in EntryDelta::new(present, sets).types() {
+        let wanted = find_record_set(sets, rtype);
         if wanted.is_none() && (!counts_removals || has_new_type) {
             continue;
         }
@@ -185,7 +185,7 @@ fn find_undone_changes(
         // The TTL matters only if nothing else changes.
         let is_about_ttl = rdata_of_type(present, rtype) == rdata_of_type(sets, rtype);
         let differs = |first: &[RecordSet], other: &[RecordSet]| match is_about_ttl {
-            true => set_of(first, rtype) != set_of(other, rtype),
+            true => find_record_set(first, rtype) != find_record_set(other, rtype),
             false => rdata_of_type(first, rtype) != rdata_of_type(other, rtype),
         };
 
@@ -205,7 +205,7 @@ fn find_undone_changes(
 }
 
 fn rdata_of_type(sets: &[RecordSet], rtype: RecordType) -> Option<&[Rdata]> {
-    set_of(sets, rtype).map(|set| &set.rdata[..])
+    find_record_set(sets, rtype).map(|set| &set.rdata[..])
 }
 
 /// The requester whom a voter has cited for an operation, by operation and voter. Only the log has the ballots.

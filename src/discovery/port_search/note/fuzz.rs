@@ -15,7 +15,7 @@ fn note() -> Note {
         date: Timestamp(1_800_000_000),
         nonce: [3; 16],
         echo: Some([4; 16]),
-        proof: Some(Proof([5; 18])),
+        proof: Some(TicketProof([5; 18])),
     }
 }
 

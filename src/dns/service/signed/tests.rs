@@ -26,7 +26,7 @@ use crate::{
         store::SignatureTimes,
     },
     id::Id,
-    page::{Page, change::Change, credential::Credential, name::Name, rdata, record::RecordType},
+    page::{Page, change::RecordUpdate, credential::Credential, name::Name, rdata, record::RecordType},
     store::{
         disk::Disk,
         fake::{Bytes, FakeDisk, Names, Operation, Survival},
@@ -247,7 +247,7 @@ async fn record_data_arrives_unchanged() {
     ];
     let check = async |rtype, sent: &[u8], expect: Vec<u8>| {
         server.expect(&sign(add("home.ct", rtype, sent), NOW), UDP, "NOERROR").await;
-        let change = Change::Add { name: name("home.ct"), rtype, ttl: 60, rdata: expect };
+        let change = RecordUpdate::Add { name: name("home.ct"), rtype, ttl: 60, rdata: expect };
         assert_eq!(lock(&server.recorder.0).last().unwrap().changes, [change]);
     };
     for (rtype, text) in rows {

@@ -147,7 +147,7 @@ impl Client {
         let known = has_people.then(|| signing::KeyNames::load_with_key_suffixes(self));
         let names = reports.into_iter().map(|report| {
             let people =
-                report.people.iter().map(|key| PublicKey::admitted_before(*key).to_string());
+                report.people.iter().map(|key| PublicKey::from_prevalidated(*key).to_string());
             let named = people.filter_map(|key| Some(known.as_ref()?.name(&key)?.to_owned()));
             let people = named.collect::<Vec<_>>().join(" or ");
             report.local_name.or((!people.is_empty()).then_some(people))
@@ -159,7 +159,7 @@ impl Client {
 fn permissions(policy: Policy) -> AgentPermissions {
     let word = |sender: &Sender| match sender {
         Sender::Participants => PARTICIPANTS.to_owned(),
-        Sender::Key(key) => PublicKey::admitted_before(*key).to_string(),
+        Sender::Key(key) => PublicKey::from_prevalidated(*key).to_string(),
     };
     AgentPermissions {
         only_from: policy.only_from.iter().map(word).collect(),

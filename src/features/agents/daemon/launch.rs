@@ -62,7 +62,7 @@ impl Launcher {
 
     fn command(&self, node: &Node, assignment: &Assignment) -> io::Result<Command> {
         let Assignment { job, program, .. } = assignment;
-        let agent = PublicKey::admitted_before(job.agent);
+        let agent = PublicKey::from_prevalidated(job.agent);
         let (policy, key_dirs) = node
             .with_agents(|agents| match agents.own_agent(&agent) {
                 Some(_) => (agents.policy(&agent).cloned(), agents.key_dirs()),

@@ -100,7 +100,7 @@ pub(crate) fn senders(node: &Node, senders: &[RawKey]) -> Result<Vec<SenderRepor
     let pages = node.current_pages();
     node.with_agents(|agents| {
         let report = |sender: &RawKey| {
-            let key = PublicKey::admitted_before(*sender);
+            let key = PublicKey::from_prevalidated(*sender);
             let people = agents.home_of(&key).map(|home| people_of(&home, &pages));
             SenderReport {
                 local_name: agents.own_agent(&key).map(|own| own.name.clone()),

@@ -27,7 +27,7 @@ use crate::{
 impl Agents {
     /// The agents of other nodes for which this node has a card or a message.
     pub(crate) fn followed(&self) -> BTreeSet<PublicKey> {
-        let recipients = self.outgoing.values().map(|outgoing| PublicKey::admitted_before(outgoing.to.agent));
+        let recipients = self.outgoing.values().map(|outgoing| PublicKey::from_prevalidated(outgoing.to.agent));
         self.cards.keys().copied().chain(recipients).collect_tree()
     }
 
@@ -58,7 +58,7 @@ impl Agents {
 
     /// The current hosts of a recipient's page or, until they are known, its hosts when the message was written.
     pub(super) fn hosts_of(&self, to: &Recipient) -> Vec<NodeContact> {
-        let agent = PublicKey::admitted_before(to.agent);
+        let agent = PublicKey::from_prevalidated(to.agent);
         self.handover.hosts.get(&agent).unwrap_or(&to.hints).clone()
     }
 
@@ -139,7 +139,7 @@ impl Agents {
         now: Timestamp,
     ) {
         let Some(held) = self.held.get(id) else { return };
-        let agent = PublicKey::admitted_before(held.message.to);
+        let agent = PublicKey::from_prevalidated(held.message.to);
         if *verdict == Verdict::Taken {
             self.handover.messages.insert((*id, host));
             return;

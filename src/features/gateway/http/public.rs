@@ -34,7 +34,7 @@ use super::{
     visitor::{Holder, Via, Visitor},
 };
 use crate::{
-    beacon::{scope::neighbourhood, web_address},
+    beacon::{scope::rate_limit_subnet, web_address},
     features::{
         gateway::{
             pass::PassRefusal,
@@ -235,7 +235,7 @@ impl PublicRouter {
 
 /// The visitor's IPv4 address or IPv6 /64.
 fn client_address(headers: &HeaderMap, peer: IpAddr) -> IpAddr {
-    neighbourhood(crate::http::proxy::forwarded_for(headers).unwrap_or(peer)).unwrap_or(peer)
+    rate_limit_subnet(crate::http::proxy::forwarded_for(headers).unwrap_or(peer)).unwrap_or(peer)
 }
 
 /// If a request has a pass, its other cookies as one header, or `Some(None)` without other cookies.

@@ -79,7 +79,7 @@ impl Node {
 
     fn pass_register(&self) -> Result<Register, PassRefusal> {
         let bytes = self.store.load_secret(PASSES).ok();
-        let bytes = bytes.filter(|_| !self.store.is_lost(PASSES));
+        let bytes = bytes.filter(|_| !self.store.is_file_lost(PASSES));
         bytes.map(|bytes| Register::decode(&bytes)).ok_or(PassRefusal::Unavailable)
     }
 

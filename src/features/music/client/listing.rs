@@ -18,7 +18,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{
-        entry::{RecordSet, data},
+        entry::{RecordSet, rdata_for_type},
         name::{Name, Owner},
         rdata::Track,
         record::RecordType,
@@ -172,7 +172,7 @@ impl Listing {
 /// Whether a change adds nothing but the contents `own` to an entry.
 fn adds_only(own: &BTreeSet<Id>, before: &[RecordSet], after: &[RecordSet]) -> bool {
     let tracks = |sets: &[RecordSet]| -> Vec<Track> {
-        data(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
+        rdata_for_type(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
     };
     let old = tracks(before);
     let new = tracks(after);

@@ -64,7 +64,7 @@ pub(crate) fn proposed(
         bytes += data.map(|data| data.0.len()).sum::<usize>();
         entries.push(entry);
     }
-    let free_bytes = store.available_bytes(Pin::Person.displaces(), 0);
+    let free_bytes = store.available_bytes(Pin::Person.evictable_priority(), 0);
     ProposedMusic { entries, has_more: chains.next().is_some(), free_bytes }
 }
 

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use crate::{
     api::request::Failure,
     content::{
-        claims::Claim,
+        claims::FileClaim,
         replicas::{
             Keep,
-            share::{self, Keeper},
+            share::{self, ReplicaHolder},
         },
     },
     daemon::handlers::Api,
@@ -35,7 +35,7 @@ pub(crate) fn handle(api: Api<'_>, request: CopiesRequest) -> Result<CopiesAnswe
 }
 
 /// The claims of the connected peers about these roots. A peer is a member if any of the pages names it.
-fn ask_peers(api: Api<'_>, roots: &[Id], pages: &[Id]) -> Vec<Keeper> {
+fn ask_peers(api: Api<'_>, roots: &[Id], pages: &[Id]) -> Vec<ReplicaHolder> {
     let mut keepers = match api.peers() {
         Some(peers) if !roots.is_empty() => peers.survey(roots),
         _ => Vec::new(),
@@ -69,7 +69,7 @@ fn forget_checked(
     }
 
     let peers = ask_peers(api, &roots, &pages);
-    stored.retain(|(_, root)| share::member_copies(root, &peers) == 0);
+    stored.retain(|(_, root)| share::count_member_copies(root, &peers) == 0);
     let last: Vec<Id> = stored.into_iter().map(|(content, _)| content).collect();
 
     if policy == LastCopies::Stop && !last.is_empty() {
@@ -129,16 +129,16 @@ pub(super) fn keep(
 
     let music = node.listed_music().into_iter().find(|music| music.page == page);
     let files = music.map(|music| music.planned_files()).unwrap_or_default();
-    let mut me = Keeper::new(node.key(), copies);
+    let mut me = ReplicaHolder::new(node.key(), copies);
     for file in &files {
         if store.by_root(&file.root).is_some_and(|(_, stored)| stored.pin == Pin::Copy) {
-            me.claims.insert(file.root, Claim::Copy);
+            me.claims.insert(file.root, FileClaim::Copy);
         }
     }
     let roots: Vec<Id> = me.claims.keys().copied().collect();
     let peers =
-        if me.kept_bytes(&files) > limit { ask_peers(api, &roots, &[page]) } else { Vec::new() };
-    let excess = share::excess(&me, limit, &files, &peers);
+        if me.replica_bytes(&files) > limit { ask_peers(api, &roots, &[page]) } else { Vec::new() };
+    let excess = share::select_excess_copies(&me, limit, &files, &peers);
 
     let mut result = KeepResult { copies, bytes_max, freed: 0, last: excess.last.len() };
     if policy == LastCopies::Stop && result.last > 0 {

@@ -4,7 +4,7 @@ use crate::{
     api::request::Failure,
     features::music::api::{ContentAnswer, ImportRequest, Stored},
     node::Node,
-    store::content::{Batch, Incoming},
+    store::content::{StagedFileBatch, Incoming},
 };
 
 /// The files that one connection is adding.
@@ -12,7 +12,7 @@ use crate::{
 pub(crate) struct Importing {
     /// The file that is not complete yet.
     pub incoming: Option<Incoming>,
-    batch: Batch,
+    batch: StagedFileBatch,
     /// The complete files of this import, stored or in the batch.
     count: u64,
     /// The files that the client has asked to commit.

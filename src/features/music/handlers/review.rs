@@ -13,7 +13,7 @@ use crate::{
     id::Id,
     limits::REVIEW_PARTS_MAX,
     page::{
-        entry::data,
+        entry::rdata_for_type,
         rdata::{Album, Track},
         record::RecordType,
     },
@@ -93,8 +93,8 @@ fn strays(entries: &[&EntryChange], after: &Shelf) -> (usize, usize) {
     let shown: HashSet<Id> = shown.collect();
     let new = |rtype: RecordType| {
         let of_entry = |entry: &&EntryChange| {
-            let known: HashSet<&[u8]> = data(entry.known_before().as_slice(), rtype).collect();
-            let new = data(entry.after.as_slice(), rtype).filter(|record| !known.contains(record));
+            let known: HashSet<&[u8]> = rdata_for_type(entry.known_before().as_slice(), rtype).collect();
+            let new = rdata_for_type(entry.after.as_slice(), rtype).filter(|record| !known.contains(record));
             new.map(<[u8]>::to_vec).collect::<Vec<_>>()
         };
         entries.iter().flat_map(of_entry).collect::<Vec<_>>()

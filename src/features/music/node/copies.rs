@@ -15,8 +15,8 @@ use super::Track;
 use crate::{
     api::{request::Failure, space::ReplicationWarning},
     content::{
-        claims::Offer,
-        replicas::{Keep, share::File},
+        claims::StorageOffer,
+        replicas::{Keep, share::ListedFile},
     },
     features::music::{
         api::MusicError,
@@ -77,8 +77,8 @@ pub(crate) struct KeptMusic {
 
 impl KeptMusic {
     /// The files as the rule for copies sees them.
-    pub(crate) fn planned_files(&self) -> Vec<File> {
-        let planned = |file: &Track| File {
+    pub(crate) fn planned_files(&self) -> Vec<ListedFile> {
+        let planned = |file: &Track| ListedFile {
             root: file.root,
             size: file.size,
             is_cover: !is_audio(&file.media_type),
@@ -156,7 +156,7 @@ impl Node {
     /// The user's choice, or else a host's default. A machine from before 0.6 has no default.
     fn effective_keep(&self, choices: &KeepChoices, page: &Id) -> Option<Keep> {
         let has_default =
-            choices.keeps_hosted || self.store.is_since_0_6() && !self.store.is_lost(KEEPS);
+            choices.keeps_hosted || self.store.is_created_since_0_6() && !self.store.is_file_lost(KEEPS);
         choices
             .pages
             .get(page)
@@ -165,15 +165,15 @@ impl Node {
     }
 
     /// What peers may leave to this node of a page's music.
-    pub(crate) fn copy_offer(&self, page: &Id) -> Offer {
+    pub(crate) fn copy_offer(&self, page: &Id) -> StorageOffer {
         let choices = self.keep_choices();
         let Some(keep) = self.effective_keep(&choices, page).filter(|keep| keep.copies > 0) else {
-            return Offer::default();
+            return StorageOffer::default();
         };
 
         let all = lock(&self.copy_state().coverage);
         let coverage = all.get(page);
-        Offer {
+        StorageOffer {
             copies: keep.copies,
             room: coverage.map_or(keep.bytes_max, |coverage| coverage.room),
             is_full: coverage.is_some_and(|coverage| coverage.is_full),
@@ -283,7 +283,7 @@ impl Node {
     fn save_host_default(&self) {
         let _guard = lock(&self.copy_state().choosing);
         let choices = self.keep_choices();
-        if !choices.keeps_hosted && self.store.is_since_0_6() && !self.store.is_lost(KEEPS) {
+        if !choices.keeps_hosted && self.store.is_created_since_0_6() && !self.store.is_file_lost(KEEPS) {
             // The next plan tries again.
             let _ = self.store.save(KEEPS, &KeepChoices { keeps_hosted: true, ..choices }.encode());
         }
@@ -292,11 +292,11 @@ impl Node {
     fn release_copies(&self, plan: &[KeptMusic]) {
         let Ok(store) = self.content() else { return };
         let is_known = self.are_page_choices_known()
-            && !self.store.is_lost(KEEPS)
+            && !self.store.is_file_lost(KEEPS)
             && self.damage_problems().is_empty()
             && self.too_large_pages().is_empty();
         if !is_known {
-            return store.release(BTreeSet::new());
+            return store.set_released_copies(BTreeSet::new());
         }
 
         let kept = plan.iter().filter(|music| music.keep.copies > 0);
@@ -318,7 +318,7 @@ impl Node {
         let mut dates = unlisting_dates(unlisted.copied(), &earlier, now);
         dates
             .retain(|(content, since)| !has_expired(*since, now) || store.forget(content).is_err());
-        store.release(released);
+        store.set_released_copies(released);
 
         if dates != earlier {
             // The next plan tries again, and the copies stay longer.

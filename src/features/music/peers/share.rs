@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     content::{
-        budget::Priority,
-        claims::{self, Claim},
-        replicas::share::{self, Capacity, Keeper},
+        budget::RetentionPriority,
+        claims::{self, FileClaim},
+        replicas::share::{self, ReplicaCapacity, ReplicaHolder},
     },
     features::music::{
         library::is_audio,
@@ -28,7 +28,7 @@ pub(super) struct Downloads {
 }
 
 /// Drops the copies that give way, keeps the played songs that belong to the share, and notes the page's coverage. Waits for the disk.
-pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<Keeper>) -> Option<Downloads> {
+pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<ReplicaHolder>) -> Option<Downloads> {
     let store = node.content().ok()?;
     let page = node.page(&music.page)?;
     for peer in &mut peers {
@@ -41,30 +41,30 @@ pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<Keeper>) -> O
     let mut mended_bytes: u64 = 0;
     for file in &music.files {
         let Some(pin) = store.pin_before_damage(&file.content) else { continue };
-        let has_source = peers.iter().any(|peer| peer.is_online && peer.claim(&file.root).has_file());
+        let has_source = peers.iter().any(|peer| peer.is_online && peer.claim_for(&file.root).has_file());
         if has_source && (pin == Pin::Person || music.keep.copies > 0) {
-            me.claims.insert(file.root, Claim::Declined);
+            me.claims.insert(file.root, FileClaim::Declined);
             mended_bytes += if pin == Pin::Copy { file.size } else { 0 };
             downloads.push(file.clone());
         }
     }
 
     let files = music.planned_files();
-    let kept = me.kept_bytes(&files);
-    let disk = |highest: Priority| {
+    let kept = me.replica_bytes(&files);
+    let disk = |highest: RetentionPriority| {
         let bytes = store.available_bytes(highest, kept).min(node.space_for_copies(highest, kept));
         bytes.saturating_sub(mended_bytes)
     };
-    let capacity = Capacity {
+    let capacity = ReplicaCapacity {
         limit: music.keep.bytes_max.saturating_sub(mended_bytes),
-        disk: disk(Priority::Cached),
-        disk_for_rare: disk(Pin::Copy.displaces()),
+        disk: disk(RetentionPriority::Cached),
+        disk_for_rare: disk(Pin::Copy.evictable_priority()),
     };
-    let decided = share::compute(&me, capacity, &files, &peers);
+    let decided = share::plan_replication(&me, capacity, &files, &peers);
 
     let spare: BTreeSet<Id> = decided.spare.iter().copied().collect_tree();
     for file in &music.files {
-        store.set_spare(file.content, spare.contains(&file.root));
+        store.set_refetchable(file.content, spare.contains(&file.root));
     }
     for root in &decided.drop {
         if let Err(error) = store.drop_copy(root) {
@@ -92,7 +92,7 @@ pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<Keeper>) -> O
     let mut copies = 0;
     peers.push(own_claims(node, store, music));
     for file in &music.files {
-        let count = share::known_copies(&file.root, &peers);
+        let count = share::count_known_copies(&file.root, &peers);
         copies += count;
         if is_audio(&file.media_type) {
             coverage.without_copy += usize::from(count == 0);
@@ -104,13 +104,13 @@ pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<Keeper>) -> O
 }
 
 /// This node, as its peers see it.
-fn own_claims(node: &Node, store: &ContentStore, music: &KeptMusic) -> Keeper {
+fn own_claims(node: &Node, store: &ContentStore, music: &KeptMusic) -> ReplicaHolder {
     let offer = node.copy_offer(&music.page);
-    let stored = offer.with_declined(store.claims());
+    let stored = offer.add_declined_claims(store.claims_for_peers());
 
-    let mut me = Keeper::new(node.key(), offer.copies);
+    let mut me = ReplicaHolder::new(node.key(), offer.copies);
     for file in &music.files {
-        if let Some(claim) = stored.get(&claims::head(&file.root)) {
+        if let Some(claim) = stored.get(&claims::root_prefix(&file.root)) {
             me.claims.insert(file.root, *claim);
         }
     }

@@ -20,7 +20,7 @@ pub(crate) fn recorded(search: &mut GrantSearch<'_>) {
             let services = sets.as_slice().iter().filter(|set| set.rtype == RecordType::SERVICE);
             let records = services.flat_map(|set| &set.rdata);
 
-            for record in records.filter_map(|data| ServiceRecord::read(&data.0)) {
+            for record in records.filter_map(|data| ServiceRecord::from_rdata(&data.0)) {
                 let right = GrantedRight::Service { name: name.clone() };
                 search.add_recorded(&page, &owner, right, PublicKey::admit(record.node).ok());
             }

@@ -20,7 +20,7 @@ use tokio::{
 
 use super::{Admitted, BROKEN, InUse, REVOKED, ServiceHost, ServiceSocket, Usage, window::Window};
 use crate::{
-    beacon::scope::{Neighbourhood, neighbourhood},
+    beacon::scope::{RateLimitSubnet, rate_limit_subnet},
     features::services::{
         OPEN, Refusal, StreamRequest,
         limits::{
@@ -46,7 +46,7 @@ use crate::{
 #[derive(Clone)]
 struct Visitor {
     key: PublicKey,
-    from: Neighbourhood,
+    from: RateLimitSubnet,
     is_participant: bool,
     connection: Connection,
     usage: Usage,
@@ -114,7 +114,7 @@ pub(crate) async fn serve(
     let stalls = shared.services().visitors.stalls[usize::from(!is_participant)].clone();
     let visitor = Visitor {
         key,
-        from: neighbourhood(from.ip()),
+        from: rate_limit_subnet(from.ip()),
         is_participant,
         connection: connection.clone(),
         usage: Usage::default(),

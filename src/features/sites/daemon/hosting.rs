@@ -82,7 +82,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
         let planned = spawn_blocking(move || {
             let plan = tidying.tidy_sites();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
-            let proposed: HashMap<_, _> = proposed.map(|record| (record.label(), *record)).collect();
+            let proposed: HashMap<_, _> = proposed.map(|record| (record.preview_label(), *record)).collect();
             (plan, proposed)
         });
         let Ok((plan, open)) = planned.await else { return };

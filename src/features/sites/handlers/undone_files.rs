@@ -15,7 +15,7 @@ use crate::{
     },
     id::Id,
     node::Node,
-    page::{delta::set_of, entry::RecordSet, rdata::SiteRecord, record::RecordType},
+    page::{delta::find_record_set, entry::RecordSet, rdata::SiteRecord, record::RecordType},
 };
 
 /// For each change of the site whose work is undone, its number and the files. `history` has the newest change first.
@@ -89,7 +89,7 @@ pub(crate) fn find(
 }
 
 fn site(sets: &[RecordSet]) -> Option<SiteRecord> {
-    SiteRecord::read(&set_of(sets, RecordType::SITE)?.rdata.first()?.0)
+    SiteRecord::from_rdata(&find_record_set(sets, RecordType::SITE)?.rdata.first()?.0)
 }
 
 /// The list of files of a version.

@@ -32,7 +32,7 @@ pub(super) fn list(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure
     let page = node.select(&place.page.to_string())?;
     let published = published(node, &page, &place.owner);
     let mut found: Vec<(SiteRecord, VersionState, Option<Timestamp>)> = Vec::new();
-    found.extend(page.ratified(&place.owner).0.site().map(|record| (record, VersionState::Served, None)));
+    found.extend(page.ratified(&place.owner).0.site_record().map(|record| (record, VersionState::Served, None)));
     let kept = node.kept_site_versions(place.page, &place.owner);
     let since = |record: SiteRecord| kept.iter().find(|version| version.record == record)?.unused();
     // Other machines keep these versions, even if this machine never had them.
@@ -80,7 +80,7 @@ fn published(node: &Node, page: &Governance, owner: &Owner) -> Vec<(SiteRecord, 
             break;
         };
         let site = set.sets.iter().find(|set| set.rtype == RecordType::SITE);
-        if let Some(record) = site.and_then(|set| SiteRecord::read(&set.rdata.first()?.0)) {
+        if let Some(record) = site.and_then(|set| SiteRecord::from_rdata(&set.rdata.first()?.0)) {
             match versions.iter_mut().find(|(known, _)| *known == record) {
                 Some((_, author)) => *author = statement.author(),
                 None => versions.push((record, statement.author())),

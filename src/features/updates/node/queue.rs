@@ -87,7 +87,7 @@ fn commit(node: &Node, mut waiting: Vec<Queued>) {
 }
 
 fn are_secrets_lost(node: &Node) -> bool {
-    node.store.is_lost(UPDATE_SECRETS) || node.store.is_lost(files::NAME_KEYS)
+    node.store.is_file_lost(UPDATE_SECRETS) || node.store.is_file_lost(files::NAME_KEYS)
 }
 
 impl Updates for UpdateQueue {

@@ -14,24 +14,24 @@ use crate::{
     },
     page::{
         Page,
-        codec::fields::{Reader, Writer},
+        codec::fields::{FieldReader, FieldWriter},
         excerpt_parts,
     },
 };
 
 impl CertificateChain {
     /// Writes the rungs and the milestones.
-    pub(crate) fn write_checkpoint(&self, to: &mut Writer) {
-        to.bytes(&store_excerpts(&mut self.excerpts().iter()));
+    pub(crate) fn write_checkpoint(&self, to: &mut FieldWriter) {
+        to.write_bytes(&store_excerpts(&mut self.excerpts().iter()));
 
-        to.count(self.rungs.len());
+        to.write_list_len(self.rungs.len());
         for rung in &self.rungs {
             write_proof(rung.proof(), to);
-            to.number(rung.foot.height);
-            to.flag(rung.foot.is_whole);
+            to.write_u64(rung.foot.height);
+            to.write_bool(rung.foot.is_whole);
 
             let between = rung.between.as_deref().unwrap_or_default();
-            to.count(between.len());
+            to.write_list_len(between.len());
             between.iter().for_each(|steady| steady.write_diff(&self.here, to));
         }
 
@@ -39,18 +39,18 @@ impl CertificateChain {
     }
 
     /// Reads what [`CertificateChain::write_checkpoint`] wrote for this page and its newest seal.
-    pub(crate) fn read_checkpoint(page: &Page, newest: Seal, from: &mut Reader) -> Option<CertificateChain> {
-        let excerpts = ExcerptsByDigest::new(excerpt_parts::read_all(from.bytes()?)?);
+    pub(crate) fn read_checkpoint(page: &Page, newest: Seal, from: &mut FieldReader) -> Option<CertificateChain> {
+        let excerpts = ExcerptsByDigest::new(excerpt_parts::decode_excerpts(from.read_bytes()?)?);
         let here = ContinuousRoster::from_page(page);
 
         let mut rungs = Vector::new();
-        for _ in 0..from.number()? {
+        for _ in 0..from.read_u64()? {
             let proof = read_proof(&excerpts, from)?;
             let excerpt = proof.known_seal_seats().clone();
-            let foot = RungBaseSeats { height: from.number()?, excerpt, is_whole: from.flag()? };
+            let foot = RungBaseSeats { height: from.read_u64()?, excerpt, is_whole: from.read_bool()? };
 
             let between: Vec<ContinuousRoster> =
-                (0..from.number()?).map(|_| ContinuousRoster::read_diff(&here, from)).collect::<Option<_>>()?;
+                (0..from.read_u64()?).map(|_| ContinuousRoster::read_diff(&here, from)).collect::<Option<_>>()?;
             let between = Some(between).filter(|between| !between.is_empty());
 
             let seal = proof.seal.clone();

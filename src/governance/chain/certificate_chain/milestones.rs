@@ -24,7 +24,7 @@ use crate::{
     limits::MIB,
     page::{
         Page, Roll, Seat,
-        codec::fields::{Reader, Writer},
+        codec::fields::{FieldReader, FieldWriter},
         parameters_key,
         trie::Excerpt,
     },
@@ -104,7 +104,7 @@ fn shows_present_seats(excerpt: &Excerpt, under: &Seal, page: &Page) -> bool {
 fn changed_seats(then: &Excerpt, now: &Excerpt) -> Option<Roll> {
     let key = parameters_key();
     let leaves = then.leaves_not_in(now).into_iter().chain([(&key, then.get(&key)?)]);
-    Roll::of_leaves(leaves.map(|(key, value)| (*key, value)).collect_tree()).ok()
+    Roll::from_leaves(leaves.map(|(key, value)| (*key, value)).collect_tree()).ok()
 }
 
 /// The power in the roll `then` of the seats that have changed since. `now` is the roll of `page`.
@@ -166,7 +166,7 @@ impl CertificateChain {
         let milestone = Milestone {
             seal: KnownSeal { height: page.height(), id: page.seal() },
             ladder: ladder.collect(),
-            roll: page.whole_roll(&like),
+            roll: page.full_roll_excerpt(&like),
             memory: 0,
             moved_power: 0,
         };
@@ -184,7 +184,7 @@ impl CertificateChain {
     fn current_roll(&self, page: &Page) -> Excerpt {
         match self.milestones.kept.last().filter(|last| Some(last.seal) == self.known_seal()) {
             Some(milestone) => milestone.roll.clone(),
-            None => page.whole_roll(&self.recent_roll()),
+            None => page.full_roll_excerpt(&self.recent_roll()),
         }
     }
 
@@ -283,12 +283,12 @@ impl CertificateChain {
         let ladder: Vec<Arc<CompactProof>> =
             self.rungs.iter().map(|rung| rung.proof().clone()).collect();
         let Some(top) = ladder.last() else { return };
-        let roll = page.whole_roll(top.newest_seats());
+        let roll = page.full_roll_excerpt(top.newest_seats());
 
         let Milestones { kept, dropped, newest, .. } = &mut self.milestones;
         let (memory, moved_power) = kept.last().map_or((0, 0), |previous| {
             let below = top.newest_seats();
-            let seats = below.memory_beside(&previous.roll) + roll.memory_beside(below);
+            let seats = below.unshared_memory(&previous.roll) + roll.unshared_memory(below);
             (seats + top.head_bytes(), changed_seat_power(&previous.roll, &roll, page))
         });
 
@@ -335,22 +335,22 @@ impl Milestones {
     }
 
     /// Writes the kept milestones into a checkpoint, with each shared rung once.
-    pub(super) fn write_checkpoint(&self, to: &mut Writer) {
-        to.number(self.newest.map_or(0, |known| known.height));
-        to.optional_id(self.newest.as_ref().map(|known| &known.id));
-        to.number(self.dropped.start);
-        to.number(self.dropped.end);
+    pub(super) fn write_checkpoint(&self, to: &mut FieldWriter) {
+        to.write_u64(self.newest.map_or(0, |known| known.height));
+        to.write_optional_id(self.newest.as_ref().map(|known| &known.id));
+        to.write_u64(self.dropped.start);
+        to.write_u64(self.dropped.end);
 
-        to.count(self.kept.len());
+        to.write_list_len(self.kept.len());
         let mut earlier: &[Arc<CompactProof>] = &[];
         for milestone in &self.kept {
-            to.count(milestone.memory);
-            to.number(milestone.moved_power);
-            to.id(&milestone.roll.digest());
-            to.count(milestone.ladder.len());
+            to.write_list_len(milestone.memory);
+            to.write_u64(milestone.moved_power);
+            to.write_id(&milestone.roll.digest());
+            to.write_list_len(milestone.ladder.len());
             for (position, proof) in milestone.ladder.iter().enumerate() {
                 let is_shared = earlier.get(position).is_some_and(|other| other.seal == proof.seal);
-                to.flag(is_shared);
+                to.write_bool(is_shared);
                 if !is_shared {
                     write_proof(proof, to);
                 }
@@ -359,20 +359,20 @@ impl Milestones {
         }
     }
 
-    pub(super) fn read_checkpoint(excerpts: &ExcerptsByDigest, from: &mut Reader) -> Option<Milestones> {
-        let height = from.number()?;
-        let newest = from.optional_id()?.map(|id| KnownSeal { height, id });
-        let dropped = from.number()?..from.number()?;
+    pub(super) fn read_checkpoint(excerpts: &ExcerptsByDigest, from: &mut FieldReader) -> Option<Milestones> {
+        let height = from.read_u64()?;
+        let newest = from.read_optional_id()?.map(|id| KnownSeal { height, id });
+        let dropped = from.read_u64()?..from.read_u64()?;
 
         let mut kept: Vector<Arc<Milestone>> = Vector::new();
-        for _ in 0..from.number()? {
-            let memory = usize::try_from(from.number()?).ok()?;
-            let moved_power = from.number()?;
-            let roll = excerpts.get(&from.id()?)?.clone();
+        for _ in 0..from.read_u64()? {
+            let memory = usize::try_from(from.read_u64()?).ok()?;
+            let moved_power = from.read_u64()?;
+            let roll = excerpts.get(&from.read_id()?)?.clone();
 
             let mut ladder: Vec<Arc<CompactProof>> = Vec::new();
-            for _ in 0..from.number()? {
-                let proof = if from.flag()? {
+            for _ in 0..from.read_u64()? {
+                let proof = if from.read_bool()? {
                     kept.last()?.ladder.get(ladder.len())?.clone()
                 } else {
                     read_proof(excerpts, from)?

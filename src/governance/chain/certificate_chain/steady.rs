@@ -11,7 +11,7 @@ use crate::{
     limits::LADDER_ORDERS_MAX,
     page::{
         Page,
-        codec::fields::{Reader, Writer},
+        codec::fields::{FieldReader, FieldWriter},
         genesis::Genesis,
     },
 };
@@ -79,7 +79,7 @@ impl ContinuousRoster {
         }
 
         let mut power = self.power.clone();
-        for key in below.roster().differences(page.roster()) {
+        for key in below.roster().differing_keys(page.roster()) {
             match find_seat_tenure(page, &key) {
                 Some(row) => power.insert(key, row),
                 None => power.remove(&key),
@@ -134,9 +134,9 @@ impl ContinuousRoster {
     }
 
     /// Writes the set as its differences from `base`.
-    pub(crate) fn write_diff(&self, base: &ContinuousRoster, to: &mut Writer) {
-        to.number(self.quorum);
-        to.optional_id(self.version.as_ref());
+    pub(crate) fn write_diff(&self, base: &ContinuousRoster, to: &mut FieldWriter) {
+        to.write_u64(self.quorum);
+        to.write_optional_id(self.version.as_ref());
 
         for item in base.power.diff(&self.power) {
             let (key, row) = match item {
@@ -145,22 +145,22 @@ impl ContinuousRoster {
                 }
                 DiffItem::Remove(key, _) => (key, None),
             };
-            to.flag(true);
-            to.key(key);
+            to.write_bool(true);
+            to.write_key(key);
             // No participant has the power 0.
-            to.number(row.map_or(0, |(power, _)| (*power).into()));
-            to.optional_id(row.and_then(|(_, joined_by)| joined_by.as_ref()));
+            to.write_u64(row.map_or(0, |(power, _)| (*power).into()));
+            to.write_optional_id(row.and_then(|(_, joined_by)| joined_by.as_ref()));
         }
-        to.flag(false);
+        to.write_bool(false);
     }
 
-    pub(crate) fn read_diff(base: &ContinuousRoster, from: &mut Reader) -> Option<ContinuousRoster> {
-        let quorum = from.number()?;
-        let version = from.optional_id()?;
+    pub(crate) fn read_diff(base: &ContinuousRoster, from: &mut FieldReader) -> Option<ContinuousRoster> {
+        let quorum = from.read_u64()?;
+        let version = from.read_optional_id()?;
 
         let mut power = base.power.clone();
-        while from.flag()? {
-            match (from.key()?, from.small_number()?, from.optional_id()?) {
+        while from.read_bool()? {
+            match (from.read_key()?, from.read_u32()?, from.read_optional_id()?) {
                 (key, 0, _) => power.remove(&key),
                 (key, own, joined_by) => power.insert(key, (own, joined_by)),
             };

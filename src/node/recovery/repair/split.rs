@@ -12,7 +12,7 @@ use crate::{
         rewrite::{drop_unfinished_snapshot, height_after_record, decode_seal_record},
     },
     page::bundle,
-    store::{Record, salvage::Salvaged},
+    store::{Record, salvage::SalvagedRecords},
 };
 
 /// A damaged log in two parts.
@@ -26,8 +26,8 @@ pub(super) struct SplitLog {
 }
 
 /// Splits the log of a page. `fault` describes its damage.
-pub(super) fn split_damaged_log(page: &Id, salvaged: Salvaged, fault: &str) -> SplitLog {
-    let Salvaged { mut whole, later, has_fault } = salvaged;
+pub(super) fn split_damaged_log(page: &Id, salvaged: SalvagedRecords, fault: &str) -> SplitLog {
+    let SalvagedRecords { mut whole, later, has_fault } = salvaged;
     let mut earlier = None;
     for record in whole.extract_if(.., |record| record.kind == replay::REPAIR_RECORD_KIND) {
         RepairState::apply_record(&mut earlier, &record.bytes);

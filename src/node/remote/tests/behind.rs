@@ -1,7 +1,7 @@
 //! A node that may be behind seals nothing and takes no changes (S5).
 
 use super::*;
-use crate::store::{backup::BEHIND_ON_ALL, files};
+use crate::store::{backup::ALL_PAGES_BEHIND_CONTENT, files};
 
 /// A node that seals a page alone, and has sealed it once.
 fn sole_sealer(has_had_peer: bool) -> (Home, Home, Id) {
@@ -20,7 +20,7 @@ fn in_step(home: &Home, id: &Id, peer: &PublicKey) {
 }
 
 fn restored(home: &Home) -> Home {
-    home.node.store.save(files::BEHIND, BEHIND_ON_ALL).unwrap();
+    home.node.store.save(files::BEHIND, ALL_PAGES_BEHIND_CONTENT).unwrap();
     home.again()
 }
 

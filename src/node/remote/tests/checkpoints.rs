@@ -136,7 +136,7 @@ fn an_unusable_checkpoint_is_replaced() {
     flipped[sound.len() / 2] ^= 1;
     check(&|disk| disk.set_bytes(&path, &flipped));
     // The checksum is right, but the version or a leaf of the state is another.
-    let (mark, content) = home.node.store.checkpoint(&id, u64::MAX).unwrap();
+    let (mark, content) = home.node.store.read_checkpoint(&id, u64::MAX).unwrap();
     let address = [4, 192, 0, 2];
     for at in [8, content.windows(4).position(|bytes| bytes == address).unwrap() + 3] {
         let mut changed = content.to_vec();

@@ -223,7 +223,7 @@ fn a_stored_copy_is_compared_with_the_known_seal() {
 fn the_genesis_has_a_former_quorum() {
     let club = Club::new();
     let page = club.members.page(&club.id);
-    assert!(has_former_quorum(&Roll::of_genesis(page.page().genesis()), &page));
+    assert!(has_former_quorum(&Roll::from_genesis(page.page().genesis()), &page));
 
     let ladder = club.members.node.ladder(&club.id).unwrap();
     let (seal, seats) = ladder.milestone_at(club.known.height).unwrap();

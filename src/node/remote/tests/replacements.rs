@@ -242,7 +242,7 @@ fn witnesses_need_not_be_online_together() {
         club.home(ANN)
             .node
             .store
-            .page_file(&club.id, crate::store::page_files::PageFile::Replacement)
+            .read_page_file(&club.id, crate::store::page_files::PageFile::Replacement)
             .is_none()
     );
 }

@@ -110,7 +110,7 @@ fn a_change_is_final_after_three_tours() {
         let is_final = friends.change(first, 7);
         friends.tour(first, pause, is_final);
         friends.meet(&[0, 1]);
-        assert_eq!(friends.homes[0].node.store.page_file(&friends.id, PageFile::Carried), None);
+        assert_eq!(friends.homes[0].node.store.read_page_file(&friends.id, PageFile::Carried), None);
     }
 }
 

@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// About the bytes of a node in the encoding of P1, without the value of a leaf.
-const HIDDEN_BYTES: usize = 36;
+const HIDDEN_NODE_BYTES: usize = 36;
 const LEAF_BYTES: usize = 40;
 const BRANCH_BYTES: usize = 5;
 
@@ -16,19 +16,19 @@ const BRANCH_BYTES: usize = 5;
 pub(crate) enum ExcerptNode {
     /// The hash of a subtree that is left out.
     Hidden(Id),
-    Leaf(Arc<Leaf>),
-    Branch(Arc<Branch>),
+    Leaf(Arc<ExcerptLeaf>),
+    Branch(Arc<ExcerptBranch>),
 }
 
 #[derive(Debug)]
-pub(crate) struct Leaf {
+pub(crate) struct ExcerptLeaf {
     pub key: Id,
     pub value: Box<[u8]>,
     hash: Id,
 }
 
 #[derive(Debug)]
-pub(crate) struct Branch {
+pub(crate) struct ExcerptBranch {
     /// Bit n is set if there is a child for nibble n.
     pub mask: u16,
     children: Box<[ExcerptNode]>,
@@ -40,7 +40,7 @@ pub(crate) struct Branch {
 }
 
 /// The nibbles of a mask, lowest first.
-pub(crate) fn nibbles(mask: u16) -> impl Iterator<Item = usize> {
+pub(crate) fn nibbles_in_mask(mask: u16) -> impl Iterator<Item = usize> {
     (0..16).filter(move |n| mask & 1 << n != 0)
 }
 
@@ -51,18 +51,18 @@ pub(crate) fn branch_digest(mask: u16, children: impl Iterator<Item = Id>) -> Id
 }
 
 impl ExcerptNode {
-    pub(crate) fn leaf(key: Id, value: Box<[u8]>) -> ExcerptNode {
+    pub(crate) fn new_leaf(key: Id, value: Box<[u8]>) -> ExcerptNode {
         let hash = leaf_hash(&key, &Id::hash(&[&value]));
-        ExcerptNode::Leaf(Arc::new(Leaf { key, value, hash }))
+        ExcerptNode::Leaf(Arc::new(ExcerptLeaf { key, value, hash }))
     }
 
     /// `children` has one node for each bit of `mask`.
-    pub(crate) fn branch(mask: u16, children: Vec<ExcerptNode>) -> ExcerptNode {
-        ExcerptNode::Branch(Arc::new(Branch {
+    pub(crate) fn new_branch(mask: u16, children: Vec<ExcerptNode>) -> ExcerptNode {
+        ExcerptNode::Branch(Arc::new(ExcerptBranch {
             mask,
-            hash: node_hash(mask, children.iter().map(ExcerptNode::hash)),
-            leaves: children.iter().map(ExcerptNode::leaves).sum(),
-            bytes: BRANCH_BYTES + children.iter().map(ExcerptNode::bytes).sum::<usize>(),
+            hash: node_hash(mask, children.iter().map(ExcerptNode::trie_hash)),
+            leaves: children.iter().map(ExcerptNode::leaf_count).sum(),
+            bytes: BRANCH_BYTES + children.iter().map(ExcerptNode::approximate_encoded_size).sum::<usize>(),
             value_bytes: children.iter().map(ExcerptNode::value_bytes).sum(),
             digest: OnceLock::new(),
             children: children.into(),
@@ -70,7 +70,7 @@ impl ExcerptNode {
     }
 
     /// The hash of the subtree in the trie (P9).
-    pub(crate) fn hash(&self) -> Id {
+    pub(crate) fn trie_hash(&self) -> Id {
         match self {
             ExcerptNode::Hidden(hash) => *hash,
             ExcerptNode::Leaf(leaf) => leaf.hash,
@@ -90,7 +90,7 @@ impl ExcerptNode {
     }
 
     /// The number of leaves that are shown.
-    pub(crate) fn leaves(&self) -> usize {
+    pub(crate) fn leaf_count(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => 0,
             ExcerptNode::Leaf(_) => 1,
@@ -99,9 +99,9 @@ impl ExcerptNode {
     }
 
     /// About the bytes of the subtree in the encoding of P1.
-    pub(crate) fn bytes(&self) -> usize {
+    pub(crate) fn approximate_encoded_size(&self) -> usize {
         match self {
-            ExcerptNode::Hidden(_) => HIDDEN_BYTES,
+            ExcerptNode::Hidden(_) => HIDDEN_NODE_BYTES,
             ExcerptNode::Leaf(leaf) => LEAF_BYTES + leaf.value.len(),
             ExcerptNode::Branch(branch) => branch.bytes,
         }
@@ -120,8 +120,8 @@ impl ExcerptNode {
     pub(crate) fn own_memory(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => 0,
-            ExcerptNode::Leaf(leaf) => size_of::<Leaf>() + leaf.value.len(),
-            ExcerptNode::Branch(branch) => size_of::<Branch>() + size_of_val(&*branch.children),
+            ExcerptNode::Leaf(leaf) => size_of::<ExcerptLeaf>() + leaf.value.len(),
+            ExcerptNode::Branch(branch) => size_of::<ExcerptBranch>() + size_of_val(&*branch.children),
         }
     }
 
@@ -131,12 +131,12 @@ impl ExcerptNode {
             ExcerptNode::Branch(branch) => (branch.mask, &*branch.children),
             _ => (0, &[][..]),
         };
-        nibbles(mask).zip(children)
+        nibbles_in_mask(mask).zip(children)
     }
 
     /// The node at nibble `n` below this node, which is at `depth`. A leaf counts as its own child, because a new
     /// neighbour moves it down.
-    pub(crate) fn below(&self, n: usize, depth: usize) -> Option<&ExcerptNode> {
+    pub(crate) fn child_at(&self, n: usize, depth: usize) -> Option<&ExcerptNode> {
         match self {
             ExcerptNode::Hidden(_) => None,
             ExcerptNode::Leaf(leaf) => (nibble(&leaf.key, depth) == n).then_some(self),
@@ -148,13 +148,13 @@ impl ExcerptNode {
     }
 
     /// The node at a path from this root.
-    pub(crate) fn at(&self, path: &Path) -> Option<&ExcerptNode> {
-        path.nibbles().enumerate().try_fold(self, |node, (depth, n)| node.below(n, depth))
+    pub(crate) fn node_at_path(&self, path: &Path) -> Option<&ExcerptNode> {
+        path.nibbles().enumerate().try_fold(self, |node, (depth, n)| node.child_at(n, depth))
     }
 
     /// Visits the nodes of the subtree in preorder.
     pub(crate) fn visit<'n>(&'n self, visitor: &mut dyn FnMut(Visited<'n>)) {
-        self.visit_new(None, 0, &mut |node| {
+        self.visit_nodes_not_in_base(None, 0, &mut |node| {
             visitor(match node {
                 ExcerptNode::Hidden(hash) => Visited::Hidden(*hash),
                 ExcerptNode::Leaf(leaf) => Visited::Leaf(&leaf.key, &leaf.value),
@@ -164,7 +164,7 @@ impl ExcerptNode {
     }
 
     /// Visits the nodes that `base` does not have in the same place, in preorder.
-    pub(crate) fn visit_new<'n>(
+    pub(crate) fn visit_nodes_not_in_base<'n>(
         &'n self,
         base: Option<&ExcerptNode>,
         depth: usize,
@@ -176,26 +176,26 @@ impl ExcerptNode {
 
         visitor(self);
         for (n, child) in self.children() {
-            child.visit_new(base.and_then(|base| base.below(n, depth)), depth + 1, visitor);
+            child.visit_nodes_not_in_base(base.and_then(|base| base.child_at(n, depth)), depth + 1, visitor);
         }
     }
 
     /// The same subtree, made of the nodes of `base` wherever they are equal.
-    pub(crate) fn sharing(&self, base: Option<&ExcerptNode>, depth: usize) -> ExcerptNode {
+    pub(crate) fn share_nodes_with(&self, base: Option<&ExcerptNode>, depth: usize) -> ExcerptNode {
         match (self, base) {
             (_, Some(base)) if base == self => base.clone(),
             (ExcerptNode::Branch(branch), Some(base)) => {
                 let share = |(n, child): (usize, &ExcerptNode)| {
-                    child.sharing(base.below(n, depth), depth + 1)
+                    child.share_nodes_with(base.child_at(n, depth), depth + 1)
                 };
-                ExcerptNode::branch(branch.mask, self.children().map(share).collect())
+                ExcerptNode::new_branch(branch.mask, self.children().map(share).collect())
             }
             _ => self.clone(),
         }
     }
 
     /// Replaces each leaf by the result of `replace`. A branch without any shown leaf becomes hidden.
-    pub(crate) fn map_leaves(&self, replace: &dyn Fn(&Leaf) -> Option<ExcerptNode>) -> ExcerptNode {
+    pub(crate) fn map_leaves(&self, replace: &dyn Fn(&ExcerptLeaf) -> Option<ExcerptNode>) -> ExcerptNode {
         let branch = match self {
             ExcerptNode::Hidden(_) => return self.clone(),
             ExcerptNode::Leaf(leaf) => return replace(leaf).unwrap_or_else(|| self.clone()),
@@ -204,18 +204,18 @@ impl ExcerptNode {
 
         let children: Vec<ExcerptNode> =
             branch.children.iter().map(|child| child.map_leaves(replace)).collect();
-        if children.iter().all(|child| child.leaves() == 0) {
+        if children.iter().all(|child| child.leaf_count() == 0) {
             ExcerptNode::Hidden(branch.hash)
         } else if children == *branch.children {
             self.clone()
         } else {
-            ExcerptNode::branch(branch.mask, children)
+            ExcerptNode::new_branch(branch.mask, children)
         }
     }
 }
 
-impl Leaf {
-    pub(crate) fn hidden(&self) -> ExcerptNode {
+impl ExcerptLeaf {
+    pub(crate) fn to_hidden_node(&self) -> ExcerptNode {
         ExcerptNode::Hidden(self.hash)
     }
 }

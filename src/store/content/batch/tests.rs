@@ -6,14 +6,14 @@ use super::*;
 use crate::{
     content::tree::Digester,
     store::{
-        content::{entries, is_leftover},
+        content::{list_dir, is_temp_file},
         fake::{FakeDisk, Operation, Survival},
     },
 };
 
 fn stage(
     store: &ContentStore,
-    batch: &mut Batch,
+    batch: &mut StagedFileBatch,
     seed: u8,
     bytes: &[u8],
 ) -> Result<Id, ContentError> {
@@ -23,11 +23,11 @@ fn stage(
 }
 
 fn leftovers(store: &ContentStore) -> usize {
-    entries(&store.dir).unwrap().iter().filter(|path| is_leftover(path)).count()
+    list_dir(&store.dir).unwrap().iter().filter(|path| is_temp_file(path)).count()
 }
 
 /// A disk with two files that are written but not synced, and their hashes.
-fn written(disk: FakeDisk) -> (FakeDisk, Vec<Move>, Vec<Id>) {
+fn written(disk: FakeDisk) -> (FakeDisk, Vec<PendingMove>, Vec<Id>) {
     let mut moves = Vec::new();
     let mut hashes = Vec::new();
     disk.create_dir(Path::new("/content")).unwrap();
@@ -39,7 +39,7 @@ fn written(disk: FakeDisk) -> (FakeDisk, Vec<Move>, Vec<Id>) {
         disk.open(&from, Access::Create).unwrap().write_at(0, &[n; 100]).unwrap();
         let name = content.to_string();
         let to = Path::new("/content").join(&name[..2]).join(&name);
-        moves.push(Move { from, to, tree: encode_tree(&tree, Pin::Person) });
+        moves.push(PendingMove { from, to, tree: encode_tree(&tree, Pin::Person) });
         hashes.push(content);
     }
     (disk, moves, hashes)
@@ -74,7 +74,7 @@ fn crash_at_every_step(new_disk: fn() -> FakeDisk) {
     for step in 0.. {
         let (disk, moves, hashes) = written(new_disk());
         disk.crash_at(step, 7);
-        let is_stored = settle(&disk, Path::new("/content"), &moves).is_ok();
+        let is_stored = move_into_place(&disk, Path::new("/content"), &moves).is_ok();
         for survival in Survival::all() {
             let dir = tempfile::tempdir().unwrap();
             copy(&disk.reboot(survival), Path::new("/"), dir.path());
@@ -99,7 +99,7 @@ fn crash_at_every_step(new_disk: fn() -> FakeDisk) {
 fn a_full_disk_leaves_no_trees_behind() {
     let (disk, moves, _) = written(FakeDisk::new());
     disk.set_space(Some(disk.used() + moves[0].tree.len() + 1));
-    let settled = settle(&disk, Path::new("/content"), &moves);
+    let settled = move_into_place(&disk, Path::new("/content"), &moves);
     assert!(matches!(settled, Err(ContentError::DiskFull)), "{settled:?}");
     assert_eq!(disk.list(Path::new("/content")).unwrap(), ["new-1", "new-2"]);
     assert!(!disk.operations().iter().any(|done| matches!(done, Operation::Rename(..))));
@@ -109,12 +109,12 @@ fn a_full_disk_leaves_no_trees_behind() {
 fn files_are_listed_only_after_their_commit() {
     let dir = tempfile::tempdir().unwrap();
     let store = ContentStore::open(dir.path(), 250, 0).unwrap();
-    let mut batch = Batch::default();
+    let mut batch = StagedFileBatch::default();
     stage(&store, &mut batch, 1, &[9; 100]).unwrap();
     drop(batch);
     assert_eq!((store.room().0, leftovers(&store)), (0, 0));
 
-    let mut batch = Batch::default();
+    let mut batch = StagedFileBatch::default();
     let one = stage(&store, &mut batch, 1, &[1; 100]).unwrap();
     assert_eq!(stage(&store, &mut batch, 2, &[1; 100]).unwrap(), one);
     let two = stage(&store, &mut batch, 3, &[2; 100]).unwrap();

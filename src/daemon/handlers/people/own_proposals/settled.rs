@@ -17,7 +17,7 @@ use crate::{
     key::PublicKey,
     limits::{REVIEW_ROSTER_STEPS_MAX, SOFT_CHAIN_MAX},
     node::log::versions::EntryVersionLog,
-    page::delta::Delta,
+    page::delta::EntryDelta,
     util::collect::CollectTree as _,
 };
 
@@ -102,7 +102,7 @@ impl ProposalHistory<'_> {
                 Change::SetLink(_) => !later.is_empty(),
                 Change::SetEntry(set) => {
                     let served = self.page.ratified(&set.owner).0;
-                    let later: Vec<Delta> = later.iter().filter_map(delta).collect();
+                    let later: Vec<EntryDelta> = later.iter().filter_map(delta).collect();
                     delta(&row.id)
                         .is_some_and(|failed| failed.is_settled(served.as_slice(), &later))
                 }
@@ -184,15 +184,15 @@ impl ProposalHistory<'_> {
         successors
     }
 
-    fn open_delta(&self, id: &Id) -> Option<Delta> {
+    fn open_delta(&self, id: &Id) -> Option<EntryDelta> {
         let Change::SetEntry(set) = &self.page.proposal(id)?.operation().change else {
             return None;
         };
-        Some(Delta::new(find_records_at_version(self.page, &set.owner, set.parent).as_slice(), &set.sets))
+        Some(EntryDelta::new(find_records_at_version(self.page, &set.owner, set.parent).as_slice(), &set.sets))
     }
 }
 
-fn ended_delta(versions: &EntryVersionLog, id: &Id) -> Option<Delta> {
+fn ended_delta(versions: &EntryVersionLog, id: &Id) -> Option<EntryDelta> {
     let change = versions.entry_change(id)?;
-    Some(Delta::new(change.known_before().as_slice(), change.after.as_slice()))
+    Some(EntryDelta::new(change.known_before().as_slice(), change.after.as_slice()))
 }

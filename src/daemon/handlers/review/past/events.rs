@@ -58,7 +58,7 @@ pub(in crate::daemon::handlers::review) fn build_proposal_cards(
 
 /// The part of the log that has these events, without other seals.
 fn read_tail_containing(node: &Node, page: &Id, events: &[Id]) -> Result<LogTail, Failure> {
-    let position = |id: &Id| node.store.position_in(page, id);
+    let position = |id: &Id| node.store.find_change_position(page, id);
 
     let mut end = Cursor::at(node.store.bytes(page).unwrap_or(0));
     if let Some(newest) = events.first().and_then(position)

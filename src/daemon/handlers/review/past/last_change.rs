@@ -72,7 +72,7 @@ fn build_operation_row(
     let Some(statement) = node.stored_statement(&page_id, &operation) else { return Ok(None) };
 
     // The votes lie between the operation and its seal, however long ago that was.
-    let start = node.store.position_in(&page_id, &operation).unwrap_or(Cursor::START);
+    let start = node.store.find_change_position(&page_id, &operation).unwrap_or(Cursor::START);
     let Some(end) = find_position_after_seal(node, &page_id, start, &operation)? else { return Ok(None) };
     let mut tail = LogTail::read_ending_at(node, &page_id, end)?;
     for _ in 0..REVIEW_HISTORY_READS_MAX {

@@ -166,7 +166,7 @@ struct VoteEnd {
 impl VoteEnd {
     fn find(node: &Node, page: &Governance, ids: &[Id]) -> Result<VoteEnd, Failure> {
         let page_id = page.page().id();
-        let positions = ids.iter().take(MATCHES_MAX).map(|id| node.store.position_in(&page_id, id));
+        let positions = ids.iter().take(MATCHES_MAX).map(|id| node.store.find_change_position(&page_id, id));
         let start = positions.flatten().min().unwrap_or(Cursor::START);
         let tally = ids.first().and_then(|id| page.ended(id)?.tally);
 
@@ -254,7 +254,7 @@ impl VoteEnd {
         for sealed in node.roster_changes(page) {
             let is_later = match sealed.height {
                 Some(height) => height >= self.height,
-                None => node.store.position_in(&page.page().id(), &sealed.id) >= Some(self.start),
+                None => node.store.find_change_position(&page.page().id(), &sealed.id) >= Some(self.start),
             };
             match sealed.change {
                 _ if !is_later => break,

@@ -33,7 +33,7 @@ use crate::{
     },
     page::{
         icann,
-        outside_use::{RESERVED, is_browser_label},
+        outside_use::{RESERVED_TLDS, is_tld_accepted_by_browsers},
     },
     time::Timestamp,
     util::mutex::lock,
@@ -41,7 +41,7 @@ use crate::{
 
 /// Checks that a root may be made for this label, which is in lower case and has no dot.
 pub(crate) fn check_label(label: &str) -> Result<(), String> {
-    if !is_browser_label(label) {
+    if !is_tld_accepted_by_browsers(label) {
         return Err(format!(
             "browsers accept no certificate for names below `{label}`\n\
              A label needs a letter, and may have only letters, digits and inner hyphens"
@@ -53,7 +53,7 @@ pub(crate) fn check_label(label: &str) -> Result<(), String> {
              Such a root could sign certificates for every public site below `{label}`"
         ));
     }
-    if RESERVED.contains(&label) {
+    if RESERVED_TLDS.contains(&label) {
         return Err(format!(
             "`{label}` is reserved for other uses, so djdns makes no root for it\n\
              Such a root could sign certificates for servers that are not in any page"

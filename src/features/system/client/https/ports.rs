@@ -17,7 +17,7 @@ use super::{
     redirect::{KEEPER_FILE, TABLE},
 };
 use crate::{
-    beacon::scope::is_shared,
+    beacon::scope::is_carrier_grade_nat,
     client::{ClientError, Result},
     clock,
     daemon::systemd::notify,
@@ -112,7 +112,7 @@ fn addresses() -> impl Iterator<Item = (String, Ipv4Addr)> {
 pub(crate) fn check_address(address: Ipv4Addr) -> Result<()> {
     let why = if address.is_loopback() || address.is_link_local() {
         "Browsers let a site at such an address read the services on 127.0.0.1"
-    } else if address.is_private() || is_shared(address) {
+    } else if address.is_private() || is_carrier_grade_nat(address) {
         "Browsers let a site at a private address send requests to the local network"
     } else if !(1..224).contains(&address.octets()[0]) {
         "No interface can have such an address"

@@ -10,7 +10,7 @@ use crate::{
         limits::NRPT_RULE_NAMESPACES_MAX,
     },
     os::platform::Platform,
-    page::{icann, name::Name, outside_use::RESERVED, reverse_name},
+    page::{icann, name::Name, outside_use::RESERVED_TLDS, reverse_name},
     util::sort::Order as _,
 };
 
@@ -122,7 +122,7 @@ pub(crate) fn is_routable(suffix: &str, allowed: &[String]) -> bool {
 /// Whether the public DNS or a local network may have names below a suffix.
 fn is_public(suffix: &str) -> bool {
     let top = suffix.rsplit('.').next().unwrap_or_default();
-    suffix != COMMON_SUFFIX && (icann::is_delegated(top.as_bytes()) || RESERVED.contains(&top))
+    suffix != COMMON_SUFFIX && (icann::is_delegated(top.as_bytes()) || RESERVED_TLDS.contains(&top))
 }
 
 fn rules(platform: Platform, address: SocketAddr, suffixes: Vec<String>) -> Vec<Rule> {
