@@ -48,7 +48,7 @@ use crate::{
         open_files,
         signals::{Hangup, Request, Signals},
     },
-    peers::{self, Peers, handle::PeersHandle},
+    peers::{self, PeersService, handle::PeersHandle},
     random,
     runtime::{SharedRuntime, Spawner, spawn_blocking},
     store::disk::pending::DISK_CALLS,
@@ -218,7 +218,7 @@ pub(crate) fn serve_until_shutdown(
         let forward = config.forward.clone();
         let resolver = Arc::new(forward.clone());
         let runtime = runtime.handle().clone();
-        started_peers.set_upstreams(peers::dht::Upstreams { resolver, runtime });
+        started_peers.set_bootstrap_resolver(peers::dht::BootstrapResolver { resolver, runtime });
         let recent = options.recent.clone();
         let daemon = Arc::new(
             DaemonHandle::new(addresses.clone(), forward.clone(), recent, started_peers.clone())
@@ -248,7 +248,7 @@ pub(crate) fn serve_until_shutdown(
         let _features =
             Features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;
         let http =
-            http.map(|http| http.with_names(config.http_names.clone()).with_endpoint(endpoint));
+            http.map(|http| http.with_proxy_names(config.http_names.clone()).with_endpoint(endpoint));
         let http =
             http.map(|http| http::serve(node, &daemon, http, config.access.clone(), console));
         let _http = http.transpose().context("serving HTTP")?;
@@ -418,7 +418,7 @@ struct PeerSetup {
     sockets: Vec<UdpSocket>,
     /// Peers known from earlier runs.
     known: Book,
-    options: peers::Options,
+    options: peers::PeersOptions,
     public_address: Option<PublicAddress>,
     content: Content,
     relay: Option<RelayLimits>,
@@ -446,7 +446,7 @@ impl PeerSetup {
         let relay = RelaySettings::load(&options.config).ok().and_then(|relay| relay.limits());
         let streams = StreamSettings::load(&options.config).unwrap_or_default();
         let connections = ConnectionSettings::load(&options.config).unwrap_or_default();
-        let options = peers::Options {
+        let options = peers::PeersOptions {
             contacts: live_config::merge_configured_peers(&options.peers, &options.config),
             lan: chosen.lan.unwrap_or_default(),
             port_mapping: chosen
@@ -454,11 +454,11 @@ impl PeerSetup {
                 .unwrap_or(true)
                 .then(crate::network::upnp::Routers::default),
             asked_max: retention::QUERIED_PAGE_LIMITS,
-            dht: peers::dht::DhtSettings::of(chosen).map(|dht| dht.with_moved_port(bound.dht_port)),
+            dht: peers::dht::DhtSettings::from_config(chosen).map(|dht| dht.with_fallback_port(bound.dht_port)),
         };
         Some(PeerSetup {
             sockets,
-            known: peers::remembered(node),
+            known: peers::load_address_book(node),
             options,
             public_address,
             content,
@@ -495,7 +495,7 @@ fn start_peers(
             network_changes,
         } = setup;
         let peers =
-            Peers::start(runtime, node, sockets, known, options, connections, network_changes)?;
+            PeersService::start(runtime, node, sockets, known, options, connections, network_changes)?;
         peers.set_public_address(public_address);
         peers.transfers().set_rates(content.rates());
         peers.set_relay_limits(relay);

@@ -17,7 +17,7 @@ use crate::{beacon::Beacon, os::refused_sends::Refusal, runtime, sync::How};
 
 pub(crate) use crate::os::interfaces::{NetworkChanges, Route, default_routes};
 pub use interfaces::own_addresses;
-pub(crate) use interfaces::{beacon_addresses, is_on_guest_bridge, lasting_addresses, public_ipv6};
+pub(crate) use interfaces::{beacon_addresses, is_on_container_bridge, publishable_addresses, public_ipv6};
 
 /// The parser of broadcast datagrams, for tests and fuzzing.
 pub use broadcast::packet::{Packet, PacketRefusal};
@@ -68,30 +68,30 @@ pub enum DiscoveryError {
 
 /// Running discovery, stopped when dropped.
 pub struct Discovery {
-    lan: Option<lan::Lan>,
-    broadcast: Option<broadcast::Broadcast>,
+    lan: Option<lan::MdnsDiscovery>,
+    broadcast: Option<broadcast::BroadcastHandle>,
 }
 
 impl Discovery {
     /// Starts the chosen methods in the current tokio runtime. Also returns the errors of methods that did not start.
     pub fn start(options: Options, found: SightingCallback) -> (Discovery, Vec<DiscoveryError>) {
         let network = NetworkChanges::subscribe(&runtime::Spawner::current());
-        Discovery::start_with(options, found, &network)
+        Discovery::start_with_subscription(options, found, &network)
     }
 
     /// [`Discovery::start`] with an existing subscription.
-    pub(crate) fn start_with(
+    pub(crate) fn start_with_subscription(
         options: Options,
         found: SightingCallback,
         network: &NetworkChanges,
     ) -> (Discovery, Vec<DiscoveryError>) {
         let mut errors = Vec::new();
         let mut keep = |error: DiscoveryError| errors.push(error);
-        let lan = options.lan.then(|| lan::Lan::start(&options, found.clone(), network.clone()));
+        let lan = options.lan.then(|| lan::MdnsDiscovery::start(&options, found.clone(), network.clone()));
         let lan = lan.and_then(|lan| lan.map_err(&mut keep).ok());
         let broadcast = options
             .broadcast
-            .then(|| broadcast::Broadcast::start(&options, found, network.clone()));
+            .then(|| broadcast::BroadcastHandle::start(&options, found, network.clone()));
         let broadcast = broadcast.and_then(|broadcast| broadcast.map_err(&mut keep).ok());
         (Discovery { lan, broadcast }, errors)
     }
@@ -107,8 +107,8 @@ impl Discovery {
     }
 
     /// The system's refusal of the last broadcast. The library for DNS-SD does not report its errors.
-    pub(crate) fn refusal(&self) -> Option<Refusal> {
-        self.broadcast.as_ref()?.refusal()
+    pub(crate) fn last_broadcast_refusal(&self) -> Option<Refusal> {
+        self.broadcast.as_ref()?.last_send_refusal()
     }
 
     /// Stops discovery.

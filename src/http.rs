@@ -45,10 +45,10 @@ use crate::{
     os::sockets::{allow_absent_address, for_listening},
     runtime::{SharedRuntime, Spawner, spawn_blocking_with_permit},
 };
-use accept::{Client, Connections, Server};
+use accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor};
 use metrics::Family;
-use proxy::Proxied;
-pub(crate) use proxy::{ProxyNames, host_of};
+use proxy::ReverseProxyMarker;
+pub(crate) use proxy::{ProxyNames, request_host};
 
 #[doc(hidden)]
 pub use crate::compat::paths::http::*;
@@ -78,8 +78,8 @@ pub struct Asked<'r> {
 }
 
 /// A web site, which may take its time for an answer.
-pub(crate) trait Site: Send + Sync + 'static {
-    fn answer(&self, request: &Request<Bytes>, here: IpAddr) -> Response<Full<Bytes>>;
+pub(crate) trait SiteHandler: Send + Sync + 'static {
+    fn handle_request(&self, request: &Request<Bytes>, here: IpAddr) -> Response<Full<Bytes>>;
 
     /// The largest body that a request with this head may have.
     fn body_bytes_max(&self, _head: &Request<()>) -> usize {
@@ -90,9 +90,9 @@ pub(crate) trait Site: Send + Sync + 'static {
 /// The site of a [`StatusProvider`].
 struct StatusSite(Arc<dyn StatusProvider>);
 
-impl Site for StatusSite {
-    fn answer(&self, request: &Request<Bytes>, here: IpAddr) -> Response<Full<Bytes>> {
-        answer(request, here, &*self.0)
+impl SiteHandler for StatusSite {
+    fn handle_request(&self, request: &Request<Bytes>, here: IpAddr) -> Response<Full<Bytes>> {
+        answer_status_request(request, here, &*self.0)
     }
 }
 
@@ -120,25 +120,25 @@ pub type Admits = Arc<dyn Fn(IpAddr) -> bool + Send + Sync>;
 /// A bound socket that is not served yet.
 pub struct Http {
     pub(crate) listener: TcpListener,
-    pub(crate) routes: Routes,
+    pub(crate) routes: PreSiteRoutes,
 }
 
 /// The routes that a server handles before its site.
 #[derive(Clone, Default)]
-pub(crate) struct Routes {
+pub(crate) struct PreSiteRoutes {
     pub(crate) names: ProxyNames,
-    endpoint: Option<Arc<dyn Endpoint>>,
+    endpoint: Option<Arc<dyn FeatureEndpoint>>,
 }
 
 /// A protocol that a feature serves on some paths. Its requests do not reach the site.
-pub(crate) trait Endpoint: Send + Sync {
-    fn has_path(&self, path: &str) -> bool;
+pub(crate) trait FeatureEndpoint: Send + Sync {
+    fn serves_path(&self, path: &str) -> bool;
 
-    fn answer<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> Answering<'a>;
+    fn handle_request<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> EndpointFuture<'a>;
 }
 
-/// The response of an [`Endpoint`], once it is known.
-pub(crate) type Answering<'a> = BoxFuture<'a, Response<Full<Bytes>>>;
+/// The response of an [`FeatureEndpoint`], once it is known.
+pub(crate) type EndpointFuture<'a> = BoxFuture<'a, Response<Full<Bytes>>>;
 
 /// A running HTTP server, which stops when this is dropped.
 pub struct Serving {
@@ -159,17 +159,17 @@ impl Http {
         socket.set_nonblocking(true)?;
         socket.bind(&address.into())?;
         socket.listen(HTTP_BACKLOG)?;
-        Ok(Http { listener: socket.into(), routes: Routes::default() })
+        Ok(Http { listener: socket.into(), routes: PreSiteRoutes::default() })
     }
 
     /// Also answers requests for these names of reverse proxies.
-    pub(crate) fn with_names(mut self, names: ProxyNames) -> Http {
+    pub(crate) fn with_proxy_names(mut self, names: ProxyNames) -> Http {
         self.routes.names = names;
         self
     }
 
     /// Also serves the paths of an endpoint.
-    pub(crate) fn with_endpoint(mut self, endpoint: Arc<dyn Endpoint>) -> Http {
+    pub(crate) fn with_endpoint(mut self, endpoint: Arc<dyn FeatureEndpoint>) -> Http {
         self.routes.endpoint = Some(endpoint);
         self
     }
@@ -179,7 +179,7 @@ impl Http {
     /// # Errors
     /// If no runtime can be created.
     pub fn serve(self, shown: Arc<dyn StatusProvider>, admits: Admits) -> io::Result<Serving> {
-        Serving::standalone(|runtime| self.serve_status(runtime, shown, admits))
+        Serving::start_on_own_runtime(|runtime| self.serve_status(runtime, shown, admits))
     }
 
     /// [`Http::serve`] on this runtime.
@@ -199,17 +199,17 @@ impl Http {
     pub(crate) fn serve_site(
         self,
         runtime: &Spawner,
-        site: Arc<dyn Site>,
+        site: Arc<dyn SiteHandler>,
         admits: Admits,
         patience: Duration,
     ) -> io::Result<Serving> {
         let Http { listener, routes } = self;
-        let server = Server {
+        let server = HttpAcceptor {
             name: "the HTTP server",
             admits,
-            connections: Connections::new(HTTP_CONNECTIONS_MAX),
+            connections: ConnectionTracker::new(HTTP_CONNECTIONS_MAX),
             converse: Box::new(move |client| {
-                Box::pin(converse(client, site.clone(), routes.clone(), patience))
+                Box::pin(serve_connection(client, site.clone(), routes.clone(), patience))
             }),
         };
         server.start(runtime, listener)
@@ -218,7 +218,7 @@ impl Http {
 
 impl Serving {
     /// Starts a server on a runtime that ends with it.
-    pub(crate) fn standalone(
+    pub(crate) fn start_on_own_runtime(
         start: impl FnOnce(&Spawner) -> io::Result<Serving>,
     ) -> io::Result<Serving> {
         let runtime = SharedRuntime::start()?;
@@ -240,15 +240,15 @@ impl Drop for Serving {
 }
 
 /// Answers one request.
-async fn converse(client: Client, site: Arc<dyn Site>, routes: Routes, patience: Duration) {
-    let Client { stream, peer: client, local: here, slot } = client;
+async fn serve_connection(client: AcceptedConnection, site: Arc<dyn SiteHandler>, routes: PreSiteRoutes, patience: Duration) {
+    let AcceptedConnection { stream, peer: client, local: here, slot } = client;
     let service = service_fn(|mut request: Request<Incoming>| {
         slot.activity.begin_request();
-        routes.names.mark(&mut request);
+        routes.names.mark_if_proxied(&mut request);
         let site = site.clone();
         let endpoint = routes.endpoint.clone();
         let [here, client] = [here, client].map(|address| address.ip().to_canonical());
-        async move { Ok::<_, Infallible>(ask(site, endpoint, request, here, client).await) }
+        async move { Ok::<_, Infallible>(dispatch_request(site, endpoint, request, here, client).await) }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -265,9 +265,9 @@ async fn converse(client: Client, site: Arc<dyn Site>, routes: Routes, patience:
 }
 
 /// Asks a site on a thread of its own, so that a page of much does not delay a health check.
-async fn ask(
-    site: Arc<dyn Site>,
-    endpoint: Option<Arc<dyn Endpoint>>,
+async fn dispatch_request(
+    site: Arc<dyn SiteHandler>,
+    endpoint: Option<Arc<dyn FeatureEndpoint>>,
     request: Request<Incoming>,
     here: IpAddr,
     client: IpAddr,
@@ -277,62 +277,62 @@ async fn ask(
     let bytes_max = site.body_bytes_max(&head);
     let Ok(body) = Limited::new(body, bytes_max).collect().await else {
         let words = format!("The body has more than {bytes_max} bytes.\n");
-        return plain(StatusCode::PAYLOAD_TOO_LARGE, words);
+        return plain_text_response(StatusCode::PAYLOAD_TOO_LARGE, words);
     };
     let request = head.map(|()| body.to_bytes());
-    if let Some(endpoint) = endpoint.filter(|endpoint| endpoint.has_path(request.uri().path())) {
-        return endpoint.answer(&request, client).await;
+    if let Some(endpoint) = endpoint.filter(|endpoint| endpoint.serves_path(request.uri().path())) {
+        return endpoint.handle_request(&request, client).await;
     }
-    static RUNNING: Semaphore = Semaphore::const_new(HTTP_CONNECTIONS_MAX);
-    let answered = spawn_blocking_with_permit(&RUNNING, move || site.answer(&request, here)).await;
+    static HANDLER_PERMITS: Semaphore = Semaphore::const_new(HTTP_CONNECTIONS_MAX);
+    let answered = spawn_blocking_with_permit(&HANDLER_PERMITS, move || site.handle_request(&request, here)).await;
     answered.unwrap_or_else(|error| {
         tracing::error!(%error, "an HTTP request failed");
-        plain(StatusCode::INTERNAL_SERVER_ERROR, HandlerPanicked.to_string())
+        plain_text_response(StatusCode::INTERNAL_SERVER_ERROR, HandlerPanicError.to_string())
     })
 }
 
-/// The body of the response when a [`Site`] has panicked.
-pub(crate) struct HandlerPanicked;
+/// The body of the response when a [`SiteHandler`] has panicked.
+pub(crate) struct HandlerPanicError;
 
-fn answer<B>(
+fn answer_status_request<B>(
     request: &Request<B>,
     here: IpAddr,
     shown: &dyn StatusProvider,
 ) -> Response<Full<Bytes>> {
-    if let Some(refused) = refusal(request, here) {
+    if let Some(refused) = refuse_bad_host_or_prefetch(request, here) {
         return refused;
     }
     if ![Method::GET, Method::HEAD].contains(request.method()) {
-        let mut response = plain(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned());
+        let mut response = plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned());
         response.headers_mut().insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
         return response;
     }
     match request.uri().path() {
         "/metrics" => {
             let text = metrics::text(&shown.metrics());
-            response(StatusCode::OK, metrics::CONTENT_TYPE, text)
+            build_response(StatusCode::OK, metrics::CONTENT_TYPE, text)
         }
         "/health" => {
             let Health { serves, words } = shown.health();
             let status = if serves { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-            plain(status, words.join("\n") + "\n")
+            plain_text_response(status, words.join("\n") + "\n")
         }
         path => {
-            if is_embedded(request) {
+            if is_cross_site_embed(request) {
                 let words = "Other web sites may link to this page, but not load it.\n";
-                return plain(StatusCode::FORBIDDEN, words.to_owned());
+                return plain_text_response(StatusCode::FORBIDDEN, words.to_owned());
             }
             let asked = Asked {
                 path: path.strip_prefix('/').unwrap_or(path),
                 query: request.uri().query().unwrap_or_default(),
-                host: host_of(request).unwrap_or_default(),
+                host: request_host(request).unwrap_or_default(),
             };
             match shown.console(&asked) {
                 Some(page) => page,
-                None if path == "/" => status_page::page(&shown.health(), &shown.lists()),
+                None if path == "/" => status_page::render_status_page(&shown.health(), &shown.lists()),
                 None => {
                     let words = "Not found. Use /, /metrics or /health.\n";
-                    plain(StatusCode::NOT_FOUND, words.to_owned())
+                    plain_text_response(StatusCode::NOT_FOUND, words.to_owned())
                 }
             }
         }
@@ -341,7 +341,7 @@ fn answer<B>(
 
 /// Whether another web site loads a page as a part of its own, by which it could keep this machine busy (Fetch Metadata).
 /// A link to the page is fine.
-fn is_embedded<B>(request: &Request<B>) -> bool {
+fn is_cross_site_embed<B>(request: &Request<B>) -> bool {
     let is = |name: &str, values: &[&[u8]]| {
         request.headers().get(name).is_none_or(|value| values.contains(&value.as_bytes()))
     };
@@ -355,32 +355,32 @@ pub(crate) fn is_prefetch(headers: &hyper::HeaderMap) -> bool {
 }
 
 /// Refuses requests that do not name this machine or name several, and prefetches.
-pub(crate) fn refusal<B>(request: &Request<B>, here: IpAddr) -> Option<Response<Full<Bytes>>> {
+pub(crate) fn refuse_bad_host_or_prefetch<B>(request: &Request<B>, here: IpAddr) -> Option<Response<Full<Bytes>>> {
     if request.headers().get_all(header::HOST).iter().nth(1).is_some() {
         // Programs would disagree on which of them counts (RFC 9112 section 3.2).
         let words = "The request has more than one Host header.\n";
-        return Some(plain(StatusCode::BAD_REQUEST, words.to_owned()));
+        return Some(plain_text_response(StatusCode::BAD_REQUEST, words.to_owned()));
     }
     if is_prefetch(request.headers()) {
-        return Some(plain(
+        return Some(plain_text_response(
             StatusCode::FORBIDDEN,
             "This page is not loaded in advance.\n".to_owned(),
         ));
     }
-    (!is_meant(request, here))
-        .then(|| plain(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST.to_owned()))
+    (!is_host_allowed(request, here))
+        .then(|| plain_text_response(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST_MESSAGE.to_owned()))
 }
 
-pub(crate) const WRONG_HOST: &str = "Wrong host name. Use localhost or the address of this machine.\n\
+pub(crate) const WRONG_HOST_MESSAGE: &str = "Wrong host name. Use localhost or the address of this machine.\n\
     The name of a reverse proxy has to be listed in `http-names` in the daemon's configuration.\n";
 
 /// Whether the request names this machine: `localhost`, the address of the connection, or a configured reverse
 /// proxy. The port may differ, for example in a tunnel.
-pub(crate) fn is_meant<B>(request: &Request<B>, here: IpAddr) -> bool {
-    if request.extensions().get::<Proxied>().is_some() {
+pub(crate) fn is_host_allowed<B>(request: &Request<B>, here: IpAddr) -> bool {
+    if request.extensions().get::<ReverseProxyMarker>().is_some() {
         return true;
     }
-    let Some(host) = host_of(request) else { return false };
+    let Some(host) = request_host(request) else { return false };
     let inside = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
     match inside.unwrap_or(host).parse::<IpAddr>() {
         Ok(address) => {
@@ -391,17 +391,17 @@ pub(crate) fn is_meant<B>(request: &Request<B>, here: IpAddr) -> bool {
     }
 }
 
-pub(crate) fn plain(status: StatusCode, text: String) -> Response<Full<Bytes>> {
-    response(status, "text/plain; charset=utf-8", text)
+pub(crate) fn plain_text_response(status: StatusCode, text: String) -> Response<Full<Bytes>> {
+    build_response(status, "text/plain; charset=utf-8", text)
 }
 
-fn response(status: StatusCode, content_type: &'static str, body: String) -> Response<Full<Bytes>> {
+fn build_response(status: StatusCode, content_type: &'static str, body: String) -> Response<Full<Bytes>> {
     let policy = "default-src 'none'; style-src 'unsafe-inline'";
-    uncached(status, content_type, policy, Full::new(body.into()))
+    build_uncached_response(status, content_type, policy, Full::new(body.into()))
 }
 
 /// A response that a browser neither stores nor takes for another type. `policy` is its Content-Security-Policy.
-pub(crate) fn uncached<B>(
+pub(crate) fn build_uncached_response<B>(
     status: StatusCode,
     content_type: &'static str,
     policy: &'static str,
@@ -448,7 +448,7 @@ mod tests {
             request = request.header("host", host);
         }
         let here = "127.0.0.1".parse().unwrap();
-        answer(&request.body(()).unwrap(), here, &Sample(serves)).status().as_u16()
+        answer_status_request(&request.body(()).unwrap(), here, &Sample(serves)).status().as_u16()
     }
 
     #[test]
@@ -484,7 +484,7 @@ mod tests {
         let absolute = Request::builder().uri("http://evil.example/health");
         let request = absolute.header("host", "localhost").body(()).unwrap();
         let here = "127.0.0.1".parse().unwrap();
-        assert_eq!(answer(&request, here, &Sample(true)).status().as_u16(), 421);
+        assert_eq!(answer_status_request(&request, here, &Sample(true)).status().as_u16(), 421);
     }
 
     #[test]
@@ -493,7 +493,7 @@ mod tests {
             let request = Request::builder().uri("/").header("host", "localhost");
             let request = request.header("sec-fetch-site", site).header("sec-fetch-dest", dest);
             let here = "127.0.0.1".parse().unwrap();
-            let found = answer(&request.body(()).unwrap(), here, &Sample(true)).status().as_u16();
+            let found = answer_status_request(&request.body(()).unwrap(), here, &Sample(true)).status().as_u16();
             assert_eq!(found, expect, "{site} {dest}");
         };
         check("none", "document", 200);
@@ -510,7 +510,7 @@ mod tests {
             let request = Request::builder().uri("/health");
             let request = hosts.iter().fold(request, |request, host| request.header("host", *host));
             let here = "127.0.0.1".parse().unwrap();
-            answer(&request.body(()).unwrap(), here, &Sample(true)).status().as_u16()
+            answer_status_request(&request.body(()).unwrap(), here, &Sample(true)).status().as_u16()
         };
         assert_eq!(request(&["localhost"]), 200);
         assert_eq!(request(&["localhost", "localhost"]), 400);
@@ -521,7 +521,7 @@ mod tests {
     fn proxies_and_long_cookies_are_accepted() {
         use std::io::{Read, Write};
         let names = ProxyNames::default();
-        let http = Http::bind("127.0.0.1:0".parse().unwrap()).unwrap().with_names(names.clone());
+        let http = Http::bind("127.0.0.1:0".parse().unwrap()).unwrap().with_proxy_names(names.clone());
         let serving = http.serve(Arc::new(Sample(true)), Arc::new(|_| true)).unwrap();
         let status = |host: &str, cookie_bytes: usize| {
             let mut stream = std::net::TcpStream::connect(serving.address()).unwrap();

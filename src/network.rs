@@ -30,8 +30,8 @@ pub use self::{
     sockets::ListenError,
 };
 use self::{
-    connection_limits::ConnectionLimits, fault::Code, hooks::NetworkHooks,
-    shared_socket::SharedSocket, table::Table,
+    connection_limits::ConnectionLimits, fault::CloseCode, hooks::NetworkHooks,
+    shared_socket::SharedSocket, table::ConnectionTable,
 };
 use crate::{
     hooks::{Extensions, Features},
@@ -79,7 +79,7 @@ pub mod wire;
 pub use self::{ConnectionHandler as Door, upnp as mapping};
 
 /// Takes how much of an answer has arrived.
-pub(crate) type OnProgress<'a> = &'a (dyn Fn(ResponseProgress) + Sync);
+pub(crate) type ProgressCallback<'a> = &'a (dyn Fn(ResponseProgress) + Sync);
 
 /// A connected node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -183,31 +183,31 @@ impl PeerLook {
 
 /// The connections of a node. A clone shares them.
 #[derive(Clone)]
-pub struct Network(pub(crate) Arc<Shared>);
+pub struct Network(pub(crate) Arc<NetworkState>);
 
 /// A feature's protocol, whose connections share the sockets of peers.
 pub(crate) struct FeatureProtocol {
     pub config: Arc<quinn::ServerConfig>,
-    pub serve: ServeConnection,
+    pub serve: ServeConnectionFn,
 }
 
 /// Serves a connection after its handshake has proved the other node's key.
-type ServeConnection =
-    fn(Arc<Shared>, quinn::Connection, PublicKey, SocketAddr) -> BoxFuture<'static, ()>;
+type ServeConnectionFn =
+    fn(Arc<NetworkState>, quinn::Connection, PublicKey, SocketAddr) -> BoxFuture<'static, ()>;
 
 /// The state that all connections share.
-pub(crate) struct Shared {
+pub(crate) struct NetworkState {
     me: PublicKey,
     handler: Arc<dyn ConnectionHandler>,
     pub(crate) bounds: Bounds,
     clock: Clock,
     client: quinn::ClientConfig,
-    sockets: Vec<Listening>,
-    found: search::FoundSockets,
+    sockets: Vec<ListenSocket>,
+    found: search::PortSearchSockets,
     places: ConnectionLimits,
-    pub(crate) table: Table,
-    relaying: relay::Relaying,
-    streams: stream::Streams,
+    pub(crate) table: ConnectionTable,
+    relaying: relay::RelayTransport,
+    streams: stream::WebSocketTransport,
     pub(crate) features: Extensions,
     /// Requests being handled.
     worked_on: Arc<Semaphore>,
@@ -220,7 +220,7 @@ pub(crate) struct Shared {
 }
 
 /// A socket that accepts and opens connections.
-struct Listening {
+struct ListenSocket {
     address: SocketAddr,
     /// Whether it handles both IPv4 and IPv6.
     both: bool,
@@ -244,35 +244,35 @@ impl Network {
             return Err(NetworkError::NoAddress);
         }
         let (client, server) = quic(&key, &bounds)?;
-        let sockets: Result<Vec<Listening>, std::io::Error> = sockets
+        let sockets: Result<Vec<ListenSocket>, std::io::Error> = sockets
             .into_iter()
-            .map(|socket| Listening::on(socket, &key, server.clone(), clock))
+            .map(|socket| ListenSocket::from_udp_socket(socket, &key, server.clone(), clock))
             .collect();
-        let (table, news) = Table::new(key.public());
-        let shared = Arc::new(Shared {
+        let (table, news) = ConnectionTable::new(key.public());
+        let shared = Arc::new(NetworkState {
             me: key.public(),
             handler: handler.clone(),
             places: ConnectionLimits::new(&bounds, clock.now()),
             answers: Arc::new(Semaphore::new(bounds.answers_bytes)),
-            relaying: relay::Relaying::new(&key, &bounds, clock)?,
-            streams: stream::Streams::new(&key, &bounds)?,
-            features: Features::network_state(&key)?,
+            relaying: relay::RelayTransport::new(&key, &bounds, clock)?,
+            streams: stream::WebSocketTransport::new(&key, &bounds)?,
+            features: Features::create_network_state(&key)?,
             bounds,
             clock,
             client,
             sockets: sockets?,
-            found: search::FoundSockets::default(),
+            found: search::PortSearchSockets::default(),
             table,
             worked_on: Arc::new(Semaphore::new(NETWORK_WORKED_ON_MAX)),
             long_answers: Arc::new(Semaphore::new(NETWORK_LONG_ANSWERS_MAX)),
             let_go_at: AtomicU64::new(0),
         });
-        runtime::spawn(table::dispatch(handler, news));
+        runtime::spawn(table::dispatch_events(handler, news));
         for listening in &shared.sockets {
-            runtime::spawn(handshake::receive(shared.clone(), listening.endpoint.clone(), None));
+            runtime::spawn(handshake::accept_connections(shared.clone(), listening.endpoint.clone(), None));
         }
         runtime::spawn(shared.clone().accept_relayed());
-        runtime::spawn(stream::accept(shared.clone()));
+        runtime::spawn(stream::accept_connections(shared.clone()));
         Ok(Network(shared))
     }
 
@@ -297,7 +297,7 @@ impl Network {
     /// Queues a notice. Notices arrive in order. False: the node is not connected, its queue is full, or the notice is
     /// empty or too long.
     pub fn tell(&self, to: &PublicKey, notice: Vec<u8>) -> bool {
-        self.0.table.get(to).is_some_and(|live| live.notify(notice))
+        self.0.table.get(to).is_some_and(|live| live.queue_notice(notice))
     }
 
     /// Sends a request and waits for its answer. Dropping the future cancels the request at the peer as well.
@@ -314,45 +314,45 @@ impl Network {
         answer_bytes_max: usize,
         patience: Duration,
     ) -> Result<Vec<u8>, AskError> {
-        self.ask_with_progress(to, request, answer_bytes_max, patience, &|_| {}).await
+        self.request_with_progress(to, request, answer_bytes_max, patience, &|_| {}).await
     }
 
     /// [`Network::ask`] that reports each part of the answer.
-    pub(crate) async fn ask_with_progress(
+    pub(crate) async fn request_with_progress(
         &self,
         to: &PublicKey,
         request: Vec<u8>,
         answer_bytes_max: usize,
         patience: Duration,
-        on_progress: OnProgress<'_>,
+        on_progress: ProgressCallback<'_>,
     ) -> Result<Vec<u8>, AskError> {
         let live = self.0.table.get(to).ok_or(AskError::NotConnected)?;
         let answer_bytes_max = answer_bytes_max.min(NETWORK_ANSWER_BYTES_MAX);
 
-        let asking = pin!(live.ask(&self.0, &request, answer_bytes_max, on_progress));
+        let asking = pin!(live.send_request(&self.0, &request, answer_bytes_max, on_progress));
         let bytes_max = request.len() + answer_bytes_max;
-        let answer = transfer::run(&live.connection, patience, bytes_max, asking).await;
+        let answer = transfer::run_with_min_rate(&live.connection, patience, bytes_max, asking).await;
         answer.unwrap_or(Err(AskError::TimedOut(patience)))
     }
 
     /// Closes the connection with a node, and sends it the reason.
     pub fn close(&self, key: &PublicKey, why: &str) {
         if let Some(live) = self.0.table.get(key) {
-            live.close(Code::Enough, why);
+            live.close(CloseCode::Enough, why);
         }
     }
 
     /// Sets the peers that get keep-alives only as often as routers need them.
-    pub(crate) fn set_relaxed(&self, peers: &BTreeSet<PublicKey>) {
-        for live in self.0.table.all() {
-            live.set_relaxed(peers.contains(&live.peer.key));
+    pub(crate) fn set_relaxed_keep_alive_peers(&self, peers: &BTreeSet<PublicKey>) {
+        for live in self.0.table.all_connections() {
+            live.set_relaxed_keep_alive(peers.contains(&live.peer.key));
         }
     }
 
     /// The bytes that all sockets have received and sent.
-    pub(crate) fn traffic(&self) -> (u64, u64) {
-        let each = self.0.sockets.iter().map(|socket| socket.shared.traffic());
-        each.fold(self.0.found.traffic(), |sum, traffic| (sum.0 + traffic.0, sum.1 + traffic.1))
+    pub(crate) fn traffic_bytes(&self) -> (u64, u64) {
+        let each = self.0.sockets.iter().map(|socket| socket.shared.traffic_bytes());
+        each.fold(self.0.found.traffic_bytes(), |sum, traffic| (sum.0 + traffic.0, sum.1 + traffic.1))
     }
 
     /// All peers, ordered by key.
@@ -361,9 +361,9 @@ impl Network {
         let mut peers: Vec<PeerLook> = self
             .0
             .table
-            .all()
+            .all_connections()
             .iter()
-            .map(|live| live.look(self.0.address_of(live), ticks))
+            .map(|live| live.snapshot_stats(self.0.peer_address(live), ticks))
             .collect();
         peers.order_by_key(|peer| peer.key);
         peers
@@ -372,15 +372,15 @@ impl Network {
     /// Closes all connections and accepts no more. Waits up to [`NETWORK_FAREWELL`] until the peers are notified.
     pub async fn shutdown(&self) {
         self.0.table.close();
-        self.0.close_relayed("the node shuts down").await;
-        for live in self.0.table.all() {
-            live.close(Code::Farewell, "the node shuts down");
+        self.0.close_relayed_connections("the node shuts down").await;
+        for live in self.0.table.all_connections() {
+            live.close(CloseCode::Farewell, "the node shuts down");
         }
         let mut endpoints = self.0.found.endpoints();
         endpoints.push(self.0.streams.endpoint.clone());
         endpoints.extend(self.0.sockets.iter().map(|listening| listening.endpoint.clone()));
         for endpoint in &endpoints {
-            endpoint.close(VarInt::from_u32(Code::Farewell as u32), b"the node shuts down");
+            endpoint.close(VarInt::from_u32(CloseCode::Farewell as u32), b"the node shuts down");
         }
         let idle = async {
             for endpoint in &endpoints {
@@ -392,15 +392,15 @@ impl Network {
     }
 }
 
-impl Shared {
+impl NetworkState {
     /// The socket from which to connect to an address.
     pub(crate) fn endpoint_for(&self, address: SocketAddr) -> Option<Endpoint> {
         let listening = || self.socket_for(address).map(|socket| socket.endpoint.clone());
         self.found.endpoint_for(&address).or_else(listening)
     }
 
-    fn socket_for(&self, address: SocketAddr) -> Option<&Listening> {
-        let fit = |socket: &&Listening| sockets::fitness(socket.address, socket.both, address);
+    fn socket_for(&self, address: SocketAddr) -> Option<&ListenSocket> {
+        let fit = |socket: &&ListenSocket| sockets::score_socket_for_address(socket.address, socket.both, address);
         let fitting = self.sockets.iter().filter(|socket| fit(socket).is_some());
 
         // The first socket is the socket whose port other nodes learn. They call back no port of another service, such as 443.
@@ -410,13 +410,13 @@ impl Shared {
     }
 }
 
-impl Listening {
-    fn on(
+impl ListenSocket {
+    fn from_udp_socket(
         socket: UdpSocket,
         key: &SecretKey,
         server: quinn::ServerConfig,
         clock: Clock,
-    ) -> Result<Listening, std::io::Error> {
+    ) -> Result<ListenSocket, std::io::Error> {
         let address = socket.local_addr()?;
         let both = address.is_ipv6() && !socket2::SockRef::from(&socket).only_v6()?;
         let config = reset::endpoint_config(key, address);
@@ -424,7 +424,7 @@ impl Listening {
         let shared = Arc::new(SharedSocket::new(socket, clock)?);
         let endpoint =
             Endpoint::new_with_abstract_socket(config, Some(server), shared.clone(), runtime)?;
-        Ok(Listening { address, both, endpoint, shared })
+        Ok(ListenSocket { address, both, endpoint, shared })
     }
 }
 
@@ -436,8 +436,8 @@ pub fn quic(
     key: &SecretKey,
     bounds: &Bounds,
 ) -> Result<(quinn::ClientConfig, quinn::ServerConfig), tls::CryptoError> {
-    let crypto = tls::Crypto::of(key)?;
-    let transport = Arc::new(transport(bounds));
+    let crypto = tls::PeerTlsConfigs::new(key)?;
+    let transport = Arc::new(build_transport_config(bounds));
     let mut client = quinn::ClientConfig::new(crypto.client);
     client.transport_config(transport.clone());
     let mut server = quinn::ServerConfig::with_crypto(crypto.server);
@@ -450,7 +450,7 @@ pub fn quic(
 }
 
 /// The QUIC limits for a peer. Connections survive a change of address (RFC 9000 section 9).
-fn transport(bounds: &Bounds) -> TransportConfig {
+fn build_transport_config(bounds: &Bounds) -> TransportConfig {
     // Both timers are only a fallback for `keep_alive`. A released peer has a shorter timeout, and sends keep-alives itself.
     let longest = NETWORK_KEEP_ALIVE + NETWORK_RELAXED_EXTRA + NETWORK_HEARD_EVERY;
     let idle = VarInt::from_u32(
@@ -473,7 +473,7 @@ fn transport(bounds: &Bounds) -> TransportConfig {
 }
 
 /// Converts an IPv4-mapped IPv6 address, as sockets for both families report it, to IPv4.
-fn canonical(address: SocketAddr) -> SocketAddr {
+fn unmap_ipv4_address(address: SocketAddr) -> SocketAddr {
     match address.ip().to_canonical() {
         ip if ip == address.ip() => address,
         ip => SocketAddr::new(ip, address.port()),

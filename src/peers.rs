@@ -91,16 +91,16 @@ mod symmetric_router;
 mod wanted;
 mod web;
 
-use duplicate_key::DuplicateKeys;
-pub(crate) use known_peers::remembered;
+use duplicate_key::DuplicateKeyDetector;
+pub(crate) use known_peers::load_address_book;
 use log_limiter::LogLimiter;
-use partings::Partings;
-use queue::Queue;
-use sightings::Sightings;
-use wanted::{Reason, WantedPages};
+use partings::DisconnectTimes;
+use queue::EngineQueue;
+use sightings::DiscoveredNodes;
+use wanted::{FetchReason, WantedPages};
 
 /// Settings for peers.
-pub(crate) struct Options {
+pub(crate) struct PeersOptions {
     pub contacts: Vec<Contact>,
     /// Discovery on the local network.
     pub lan: Lan,
@@ -112,20 +112,20 @@ pub(crate) struct Options {
     pub dht: Option<dht::DhtSettings>,
 }
 
-/// The running sync engine, network and discovery. Their tasks end with the runtime, after [`Peers::stop`].
-pub struct Peers {
-    pub(crate) shared: Arc<Shared>,
+/// The running sync engine, network and discovery. Their tasks end with the runtime, after [`PeersService::stop`].
+pub struct PeersService {
+    pub(crate) shared: Arc<PeersContext>,
     engine: Mutex<Option<(JoinHandle<()>, mpsc::Receiver<()>)>>,
 }
 
 /// State that all parts of the driver share.
-pub(crate) struct Shared {
+pub(crate) struct PeersContext {
     /// A reference to itself, for background tasks.
-    pub(crate) me: Opaque<Weak<Shared>>,
+    pub(crate) me: Opaque<Weak<PeersContext>>,
     pub(crate) node: Arc<Node>,
     /// The DNS view of the pages, which is read without locking the node.
     view: Opaque<Arc<ArcSwap<View>>>,
-    pub(crate) queue: Opaque<Queue>,
+    pub(crate) queue: Opaque<EngineQueue>,
     pub(crate) runtime: Spawner,
     network: Opaque<OnceLock<Network>>,
     discovery: Opaque<Mutex<Option<crate::discovery::Discovery>>>,
@@ -139,29 +139,29 @@ pub(crate) struct Shared {
     /// Lock nothing else while this is locked.
     wanted: Mutex<WantedPages>,
     buckets: light::WantedBuckets,
-    endorsement_rounds: endorsements::EndorsementRounds,
+    endorsement_rounds: endorsements::EndorsementRequestRounds,
     genesis_lookups: Mutex<genesis_lookup::GenesisLookups>,
-    sightings: Mutex<Sightings>,
-    partings: Mutex<Partings>,
-    /// When [`Shared::reach`] last failed for each node.
-    failed_calls: Mutex<Partings>,
+    sightings: Mutex<DiscoveredNodes>,
+    partings: Mutex<DisconnectTimes>,
+    /// When [`PeersContext::connect_by_key`] last failed for each node.
+    failed_calls: Mutex<DisconnectTimes>,
     contacts: Mutex<Vec<Contact>>,
     /// Data of the sync engine that answers to peers need.
     handed: ArcSwap<Handed>,
     /// Peers that lied provably. Their connections are refused.
     liars: Mutex<BTreeSet<PublicKey>>,
-    pub(crate) transfers: Opaque<content::Transfers>,
+    pub(crate) transfers: Opaque<content::ContentTransfers>,
     pub(crate) features: Extensions,
-    abilities: ability::Abilities,
-    pub(crate) introductions: Opaque<introductions::Introductions>,
-    memberships: memberships::Memberships,
+    abilities: ability::PeerCapabilities,
+    pub(crate) introductions: Opaque<introductions::IntroductionState>,
+    memberships: memberships::MembershipQueryLimiter,
     dht: Opaque<dht::DhtService>,
-    doorbell: Opaque<doorbell::Doorbell>,
-    searches: Opaque<Mutex<crate::discovery::port_search::Searches>>,
-    outside: Opaque<reachability::Outside>,
+    doorbell: Opaque<doorbell::DoorbellState>,
+    searches: Opaque<Mutex<crate::discovery::port_search::PortSearches>>,
+    outside: Opaque<reachability::ReachabilityTracker>,
     pub(crate) log_limiter: LogLimiter,
-    duplicates: Mutex<DuplicateKeys>,
-    reported: Opaque<Reported>,
+    duplicates: Mutex<DuplicateKeyDetector>,
+    reported: Opaque<SharedEngineStatus>,
     /// Wakes the check whether all pages fit.
     page_added: Notify,
     /// Wakes the upkeep of relaying.
@@ -171,22 +171,22 @@ pub(crate) struct Shared {
     proof_tasks: proofs::ProofTasks,
     /// Wakes the selection of wanted pages.
     selection_due: Notify,
-    web: Opaque<web::Web>,
+    web: Opaque<web::WebStreamState>,
     settings: ConnectionSettings,
-    call_pauses: Mutex<call_pauses::CallPauses>,
+    call_pauses: Mutex<call_pauses::DialBackoffs>,
     /// Wakes the queries that wait for a page.
     arrived: Notify,
 }
 
 /// Facts reported by the sync engine, with a condition variable for changes.
 #[derive(Default)]
-struct Reported {
-    facts: Mutex<Facts>,
+struct SharedEngineStatus {
+    facts: Mutex<EngineStatus>,
     changed: Condvar,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Facts {
+struct EngineStatus {
     /// Why a wanted page cannot be fetched.
     given_up: BTreeMap<Id, String>,
     /// Why a page is not in sync.
@@ -197,7 +197,7 @@ struct Facts {
     problems: Vec<PeerProblem>,
 }
 
-impl Peers {
+impl PeersService {
     /// Starts the network, discovery and the sync engine. `known`: peers from earlier runs.
     ///
     /// # Errors
@@ -207,15 +207,15 @@ impl Peers {
         node: &Arc<Node>,
         sockets: Vec<UdpSocket>,
         known: Book,
-        mut options: Options,
+        mut options: PeersOptions,
         settings: ConnectionSettings,
         network_changes: NetworkChanges,
-    ) -> Result<Arc<Peers>, NetworkError> {
+    ) -> Result<Arc<PeersService>, NetworkError> {
         if !settings.has_udp() {
-            options = Options { lan: Lan::Off, port_mapping: None, dht: None, ..options };
+            options = PeersOptions { lan: Lan::Off, port_mapping: None, dht: None, ..options };
         }
 
-        let shared = Arc::new_cyclic(|me| Shared {
+        let shared = Arc::new_cyclic(|me| PeersContext {
             me: Opaque::new(me.clone()),
             node: node.clone(),
             view: Opaque::new(node.view().clone()),
@@ -229,7 +229,7 @@ impl Peers {
             beacon: ArcSwapOption::empty(),
             wanted: Mutex::default(),
             buckets: light::WantedBuckets::default(),
-            endorsement_rounds: endorsements::EndorsementRounds::default(),
+            endorsement_rounds: endorsements::EndorsementRequestRounds::default(),
             genesis_lookups: Mutex::default(),
             sightings: Mutex::default(),
             partings: Mutex::default(),
@@ -239,9 +239,9 @@ impl Peers {
             liars: Mutex::default(),
             transfers: Opaque::default(),
             features: Extensions::default(),
-            abilities: ability::Abilities::default(),
+            abilities: ability::PeerCapabilities::default(),
             introductions: Opaque::default(),
-            memberships: memberships::Memberships::default(),
+            memberships: memberships::MembershipQueryLimiter::default(),
             dht: Opaque::new(dht::DhtService::new(options.dht.take())),
             doorbell: Opaque::default(),
             searches: Opaque::default(),
@@ -269,25 +269,25 @@ impl Peers {
                 ticks: clock::ticks,
                 bounds: Bounds { per_address: CONNECTIONS_PER_ADDRESS, ..Bounds::default() },
             };
-            Network::open(options, Arc::new(connections::PeerConnections(shared.clone())))?
+            Network::open(options, Arc::new(connections::PeerConnectionHandler(shared.clone())))?
         };
         Features::accept_streams(node, &network);
         let _ = shared.network.set(network);
         let changed = shared.clone();
-        node.on_change(Box::new(move |page| changed.queue.changed(*page)));
+        node.on_change(Box::new(move |page| changed.queue.push_page_change(*page)));
         let followed = shared.clone();
         node.wishes.listen(move |page, _| {
-            followed.queue.add(queue::Job::PolicyChanged(*page));
+            followed.queue.push_unlimited(queue::EngineJob::PolicyChanged(*page));
             followed.dht.wake();
         });
         lock(&shared.contacts).clone_from(&options.contacts);
         // Before the first call, whose packets depend on whether the DHT is in use (D8).
         shared.start_dht();
         shared.init_beacon();
-        let engine = driver::start(&shared, known)?;
-        shared.fetch_anchors();
-        shared.clone().begin(options, network_changes);
-        Ok(Arc::new(Peers { shared, engine: Mutex::new(Some(engine)) }))
+        let engine = driver::spawn_engine_thread(&shared, known)?;
+        shared.fetch_missing_trusted_pages();
+        shared.clone().start_background_tasks(options, network_changes);
+        Ok(Arc::new(PeersService { shared, engine: Mutex::new(Some(engine)) }))
     }
 
     /// Closes all connections and saves the known peers. Takes a few seconds at most.
@@ -321,13 +321,13 @@ impl Peers {
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Starts all background tasks besides the sync engine.
-    fn begin(self: Arc<Self>, options: Options, network_changes: NetworkChanges) {
+    fn start_background_tasks(self: Arc<Self>, options: PeersOptions, network_changes: NetworkChanges) {
         self.set_contacts(options.contacts);
         let network = self.watch_network(network_changes);
-        self.clone().discover(options.lan, &network);
-        self.ask_router(options.port_mapping);
+        self.clone().start_lan_discovery(options.lan, &network);
+        self.start_port_mapping(options.port_mapping);
         let renewing = self.clone();
         let calling = self.clone();
         let evicting = self.clone();
@@ -335,21 +335,21 @@ impl Shared {
         self.runtime.spawn(async move { renewing.maintain_beacon(network, options.lan).await });
         self.runtime.spawn(self.clone().resolve_public_address());
         self.runtime.spawn(async move { calling.refresh_contacts().await });
-        self.runtime.spawn(async move { evicting.limit_pages(options.asked_max).await });
+        self.runtime.spawn(async move { evicting.enforce_page_cache_limits(options.asked_max).await });
         let runtime = self.runtime.clone();
         Features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
-        runtime.spawn(proofs::run(self.clone()));
-        runtime.spawn(wanted::selection::run(self.clone()));
-        runtime.spawn(last_heard::keep_asking(self.me.clone()));
+        runtime.spawn(proofs::run_proof_scheduler(self.clone()));
+        runtime.spawn(wanted::selection::run_selection_loop(self.clone()));
+        runtime.spawn(last_heard::poll_last_seen_periodically(self.me.clone()));
         runtime.spawn(self.clone().poll_petitions());
         runtime.spawn(async move { self.deliver_petitions().await });
     }
 
     /// Requests every trusted page that is not stored here, and every page that damage has destroyed.
-    fn fetch_anchors(&self) {
+    fn fetch_missing_trusted_pages(&self) {
         for lacking in self.node.pages_to_refetch() {
-            self.urge(Reason::Chosen, lacking);
+            self.request_page_urgently(FetchReason::Chosen, lacking);
         }
         for copy in self
             .node
@@ -357,11 +357,11 @@ impl Shared {
             .into_iter()
             .filter(|copy| self.node.light_choice(&copy.id()) == Some(false))
         {
-            self.urge(Reason::Chosen, Lacking { page: copy.id(), name: copy.name });
+            self.request_page_urgently(FetchReason::Chosen, Lacking { page: copy.id(), name: copy.name });
         }
         for (name, page) in self.node.anchors() {
             if self.node.page(&page).is_none() && !self.node.is_damaged(&page) {
-                self.urge(Reason::Chosen, Lacking { page, name });
+                self.request_page_urgently(FetchReason::Chosen, Lacking { page, name });
             }
         }
     }
@@ -381,48 +381,48 @@ impl Shared {
     }
 
     /// Whether no peer is connected.
-    fn is_alone(&self) -> bool {
+    fn has_no_peers(&self) -> bool {
         self.network().is_none_or(|network| network.peers().is_empty())
     }
 
-    fn wanted(&self) -> MutexGuard<'_, WantedPages> {
+    fn lock_wanted_pages(&self) -> MutexGuard<'_, WantedPages> {
         lock(&self.wanted)
     }
 
     /// Changes the wanted pages from outside the sync engine's thread.
-    fn change_wanted<T>(&self, change: impl FnOnce(&mut WantedPages) -> T) -> T {
-        let mut wanted = self.wanted();
-        let before = wanted.step_at();
+    fn update_wanted_pages<T>(&self, change: impl FnOnce(&mut WantedPages) -> T) -> T {
+        let mut wanted = self.lock_wanted_pages();
+        let before = wanted.next_step_at();
         let result = change(&mut wanted);
-        let is_due = wanted.step_at() != before;
+        let is_due = wanted.next_step_at() != before;
         drop(wanted);
 
         if is_due {
-            self.queue.push(Input::Wake);
+            self.queue.push_input(Input::Wake);
         }
         result
     }
 
     /// Wants a page for a person.
-    fn urge(&self, reason: Reason, page: Lacking) {
-        self.change_wanted(|wanted| wanted.urge(reason, reason.demand(page), clock::tick()));
+    fn request_page_urgently(&self, reason: FetchReason, page: Lacking) {
+        self.update_wanted_pages(|wanted| wanted.request_urgently(reason, reason.demand_for_page(page), clock::tick()));
     }
 
     /// Forgets why a page could not be fetched.
-    fn forget_failure(&self, page: &Id) {
-        self.update_facts(|facts| {
+    fn clear_fetch_failure(&self, page: &Id) {
+        self.update_engine_status(|facts| {
             facts.given_up.remove(page);
             facts.stuck.remove(page);
         });
     }
 
     /// Changes the reported facts and wakes their waiters.
-    fn update_facts(&self, change: impl FnOnce(&mut Facts)) {
+    fn update_engine_status(&self, change: impl FnOnce(&mut EngineStatus)) {
         change(&mut lock(&self.reported.facts));
         self.reported.changed.notify_all();
     }
 
-    fn facts(&self) -> Facts {
+    fn engine_status(&self) -> EngineStatus {
         lock(&self.reported.facts).clone()
     }
 
@@ -433,37 +433,37 @@ impl Shared {
         run: impl FnOnce(&mut SyncEngine) -> T + Send + 'static,
     ) -> Option<T> {
         let (sender, result) = mpsc::sync_channel(1);
-        let queued = self.queue.run(move |engine| {
+        let queued = self.queue.try_push_closure(move |engine| {
             let _ = sender.send(run(engine));
         });
         queued.then(|| result.recv_timeout(patience).ok())?
     }
 
     /// Logs and records an event of the sync engine.
-    fn record(&self, event: Event) {
+    fn record_engine_event(&self, event: Event) {
         match event {
             Event::Ready { page } => {
                 tracing::info!(page = %page.short(), "page fetched");
-                self.wanted().on_stored(&page);
+                self.lock_wanted_pages().on_stored(&page);
                 self.selection_due.notify_one();
                 self.page_added.notify_one();
-                self.forget_failure(&page);
+                self.clear_fetch_failure(&page);
             }
             Event::GaveUp { page, why } => {
                 tracing::info!(page = %page.short(), "page cannot be fetched: {why}");
-                self.wanted().on_failed(&page, clock::tick());
+                self.lock_wanted_pages().on_failed(&page, clock::tick());
                 self.selection_due.notify_one();
-                self.update_facts(|facts| remember(&mut facts.given_up, page, why));
+                self.update_engine_status(|facts| record_page_message(&mut facts.given_up, page, why));
             }
             Event::Stuck { page, why } => {
                 tracing::warn!(page = %page.short(), "page is not in sync: {why}");
-                self.update_facts(|facts| remember(&mut facts.stuck, page, why));
+                self.update_engine_status(|facts| record_page_message(&mut facts.stuck, page, why));
             }
-            Event::InStep { page } => self.update_facts(|facts| {
+            Event::InStep { page } => self.update_engine_status(|facts| {
                 facts.stuck.remove(&page);
             }),
             Event::Lied { peer, what } => {
-                if let Some(count) = self.log_limiter.count(&what) {
+                if let Some(count) = self.log_limiter.count_and_check(&what) {
                     tracing::warn!(%peer, count, "peer sent provably false data: {what}");
                 }
                 let mut liars = lock(&self.liars);
@@ -472,7 +472,7 @@ impl Shared {
                 }
             }
             Event::LetGo { peer, why } => {
-                if let Some(count) = self.log_limiter.count(&why) {
+                if let Some(count) = self.log_limiter.count_and_check(&why) {
                     tracing::warn!(%peer, count, "peer is refused for a while: {why}");
                 }
             }
@@ -482,20 +482,20 @@ impl Shared {
             Event::ClockOff { seconds, known } => {
                 self.node.record_peer_clock_offset(known);
                 let off = (seconds != 0).then_some(seconds);
-                self.update_facts(|facts| facts.clock_off = off);
+                self.update_engine_status(|facts| facts.clock_off = off);
             }
         }
     }
 }
 
 /// Records a sentence about a page, for at most [`PEERS_FACTS_MAX`] pages.
-fn remember(of: &mut BTreeMap<Id, String>, page: Id, why: String) {
+fn record_page_message(of: &mut BTreeMap<Id, String>, page: Id, why: String) {
     if of.len() < PEERS_FACTS_MAX || of.contains_key(&page) {
         of.insert(page, why);
     }
 }
 
 /// The current time, as the sync engine takes it.
-fn moment() -> Moment {
+fn current_moment() -> Moment {
     Moment { unix: clock::now(), ticks: clock::ticks() }
 }

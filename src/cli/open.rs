@@ -71,7 +71,7 @@ impl OpenCommand {
         context.disconnect();
         let http = self.bind_console_socket()?;
         let site = Arc::new(ConsoleSite::new(context.options()));
-        let serving = Serving::standalone(|runtime| {
+        let serving = Serving::start_on_own_runtime(|runtime| {
             let admits: Admits = Arc::new(|client| client.is_loopback());
             http.serve_site(runtime, site.clone(), admits, CONSOLE_REQUEST_TIME)
         });

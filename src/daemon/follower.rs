@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use crate::{
     discovery::{self, NetworkChanges},
     node::{Node, addresses::AddressEvidence, follower},
-    peers::{Peers, handle::PeersHandle},
+    peers::{PeersService, handle::PeersHandle},
     runtime::spawn_blocking,
 };
 
@@ -30,7 +30,7 @@ pub(super) async fn keep_names_current(node: Arc<Node>, peers: Arc<PeersHandle>,
 }
 
 /// This machine's addresses according to the interfaces and the peers.
-pub(super) fn collect_address_evidence(peers: Option<&Peers>) -> AddressEvidence {
-    let outside = peers.map(Peers::address_evidence).unwrap_or_default();
-    AddressEvidence { interfaces: discovery::lasting_addresses(), ..outside }
+pub(super) fn collect_address_evidence(peers: Option<&PeersService>) -> AddressEvidence {
+    let outside = peers.map(PeersService::public_address_evidence).unwrap_or_default();
+    AddressEvidence { interfaces: discovery::publishable_addresses(), ..outside }
 }

@@ -46,7 +46,7 @@ use crate::{
         interfaces,
     },
     page::name::Name,
-    peers::{Peers, handle::PeersHandle},
+    peers::{PeersService, handle::PeersHandle},
     runtime::Spawner,
     time::{Tick, Timestamp},
     util::{mutex::lock, opaque::Opaque, plural::texts},
@@ -161,7 +161,7 @@ impl DaemonHandle {
     }
 
     /// The peers, once they have started.
-    pub(crate) fn peers(&self) -> Option<&Peers> {
+    pub(crate) fn peers(&self) -> Option<&PeersService> {
         self.peers.get()
     }
 
@@ -172,7 +172,7 @@ impl DaemonHandle {
 
     /// The earlier name of `peers`.
     #[doc(hidden)]
-    pub fn neighbours(&self) -> Option<&Peers> {
+    pub fn neighbours(&self) -> Option<&PeersService> {
         self.peers()
     }
 
@@ -332,7 +332,7 @@ impl DaemonHandle {
 
     /// This node's beacon, if it has one.
     pub fn beacon(&self) -> Option<Beacon> {
-        self.peers().and_then(Peers::beacon)
+        self.peers().and_then(PeersService::beacon)
     }
 
     pub fn forward(&self) -> &Forward {

@@ -3,7 +3,7 @@
 //! A report that needs only pages takes a [`Node`]. A report that also needs sockets or peers takes an `Api`.
 
 use super::handle::DaemonHandle;
-use crate::{node::Node, peers::Peers};
+use crate::{node::Node, peers::PeersService};
 
 mod absences;
 mod admissions;
@@ -106,7 +106,7 @@ impl<'a> Api<'a> {
     }
 
     /// The daemon's peers, once they have started.
-    pub(crate) fn peers(self) -> Option<&'a Peers> {
+    pub(crate) fn peers(self) -> Option<&'a PeersService> {
         self.daemon?.peers()
     }
 }

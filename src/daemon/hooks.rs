@@ -7,7 +7,7 @@ use crate::{
     api::problem::Problem,
     config::door::HttpListen,
     dns::{Access, service::SignedMessageHandler},
-    http::Endpoint,
+    http::FeatureEndpoint,
     node::Node,
     peers::handle::PeersHandle,
     runtime::Spawner,
@@ -34,7 +34,7 @@ pub(crate) trait DaemonHooks {
     fn extend_listeners(
         runtime: &Spawner,
         node: &Arc<Node>,
-    ) -> anyhow::Result<(Arc<dyn SignedMessageHandler>, Arc<dyn Endpoint>)>;
+    ) -> anyhow::Result<(Arc<dyn SignedMessageHandler>, Arc<dyn FeatureEndpoint>)>;
 
     /// Starts the features in the daemon. Their listeners serve until the result is dropped. `dns` has the addresses of DNS.
     fn serve(

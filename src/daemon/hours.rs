@@ -6,7 +6,7 @@ use super::{handle::DaemonHandle, hourly_counts::HOUR_SECONDS};
 use crate::{
     api::report::day::{HourReport, LatencyTotal},
     node::Node,
-    peers::Peers,
+    peers::PeersService,
     util::collect::CollectTree as _,
 };
 
@@ -19,7 +19,7 @@ pub(crate) fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport
     });
     let sources =
         counted.sources.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree();
-    let (received_bytes, sent_bytes) = daemon.peers().map(Peers::traffic).unwrap_or_default();
+    let (received_bytes, sent_bytes) = daemon.peers().map(PeersService::traffic_bytes).unwrap_or_default();
     daemon.hours.record_totals(now, &HourReport { start: 0, sources, latencies, received_bytes, sent_bytes })
 }
 

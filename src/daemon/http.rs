@@ -308,7 +308,7 @@ fn peer_metrics(peers: &PeerStats) -> Vec<Family> {
     ]
 }
 
-fn relay_metrics(peers: &crate::peers::Peers) -> Vec<Family> {
+fn relay_metrics(peers: &crate::peers::PeersService) -> Vec<Family> {
     let (relay, relayed) = peers.relay_stats();
     let forwarded = [("own", relay.own_bytes), ("strangers", relay.stranger_bytes)];
     vec![

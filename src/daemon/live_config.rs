@@ -562,7 +562,7 @@ impl LiveConfig {
         running.witness.set_logging(on);
     }
 
-    fn running_peers(&self) -> Option<&crate::peers::Peers> {
+    fn running_peers(&self) -> Option<&crate::peers::PeersService> {
         self.daemon.get()?.peers()
     }
 

@@ -260,7 +260,7 @@ fn is_address_in_use(transport: ListenerTransport, address: SocketAddr) -> bool 
         ListenerTransport::Tcp => {
             Http::bind(address).err().map(|error| BindFailure::for_tcp(address, &error).reason)
         }
-        ListenerTransport::Udp => peers::sockets::bind(address)
+        ListenerTransport::Udp => peers::sockets::bind_with_ipv4_fallback(address)
             .err()
             .map(|error| BindFailure::for_udp(address, &error).reason),
         ListenerTransport::Dns => match Listeners::bind(&[address]) {

@@ -14,7 +14,7 @@ use std::{
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::{net::UdpSocket, sync::watch, task::AbortHandle, time};
 
-use self::talk::Talk;
+use self::talk::BroadcastSchedule;
 use super::{DiscoveryError, NetworkChanges, Options, Sighting, SightingCallback, interfaces};
 use crate::{
     beacon::Beacon,
@@ -27,17 +27,17 @@ use crate::{
 
 /// The link-local multicast group for IPv6 (RFC 4291 section 2.7, not a well-known one). It ends with the letters
 /// "djdns".
-const GROUP: Ipv6Addr = Ipv6Addr::new(0xff12, 0, 0, 0, 0, 0x64, 0x6a64, 0x6e73);
+const MULTICAST_GROUP: Ipv6Addr = Ipv6Addr::new(0xff12, 0, 0, 0, 0, 0x64, 0x6a64, 0x6e73);
 
 /// The running task, stopped when dropped.
-pub(crate) struct Broadcast {
+pub(crate) struct BroadcastHandle {
     beacon: watch::Sender<Beacon>,
     refusal: watch::Receiver<Option<Refusal>>,
     task: AbortHandle,
 }
 
-struct Driver {
-    talk: Talk,
+struct BroadcastDriver {
+    talk: BroadcastSchedule,
     v4: Option<UdpSocket>,
     v6: Option<UdpSocket>,
     port: u16,
@@ -51,7 +51,7 @@ struct Driver {
     refusal: watch::Sender<Option<Refusal>>,
 }
 
-impl Broadcast {
+impl BroadcastHandle {
     /// Opens the sockets and starts the task in the current tokio runtime. IPv6 is optional.
     ///
     /// # Errors
@@ -60,18 +60,18 @@ impl Broadcast {
         options: &Options,
         found: SightingCallback,
         network: NetworkChanges,
-    ) -> Result<Broadcast, DiscoveryError> {
+    ) -> Result<BroadcastHandle, DiscoveryError> {
         let port = options.broadcast_port;
-        let v4 = open(SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)));
+        let v4 = open_shared_socket(SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)));
         let v4 = v4.map_err(|source| DiscoveryError::Broadcast { port, source })?;
-        let v6 = open(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))).inspect_err(|error| {
+        let v6 = open_shared_socket(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))).inspect_err(|error| {
             tracing::debug!("discovery by broadcast works without IPv6: {error}");
         });
         let clock = Clock(options.ticks);
         let now = options.now;
         let (refused, refusal) = watch::channel(None);
-        let driver = Driver {
-            talk: Talk::new(options.beacon.clone(), options.seed, clock.now()),
+        let driver = BroadcastDriver {
+            talk: BroadcastSchedule::new(options.beacon.clone(), options.seed, clock.now()),
             v4: Some(v4),
             v6: v6.ok(),
             port,
@@ -85,11 +85,11 @@ impl Broadcast {
         };
         let (beacon, changed) = watch::channel(options.beacon.clone());
         let task = runtime::spawn(driver.run(changed, network)).abort_handle();
-        Ok(Broadcast { beacon, refusal, task })
+        Ok(BroadcastHandle { beacon, refusal, task })
     }
 
     /// Why the last broadcast has reached no network, if the system refused it.
-    pub(crate) fn refusal(&self) -> Option<Refusal> {
+    pub(crate) fn last_send_refusal(&self) -> Option<Refusal> {
         self.refusal.borrow().clone()
     }
 
@@ -99,31 +99,31 @@ impl Broadcast {
     }
 }
 
-impl Drop for Broadcast {
+impl Drop for BroadcastHandle {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl Driver {
+impl BroadcastDriver {
     async fn run(mut self, mut changed: watch::Receiver<Beacon>, mut network: NetworkChanges) {
-        let mut four = buffer();
-        let mut six = buffer();
+        let mut four = new_receive_buffer();
+        let mut six = new_receive_buffer();
         loop {
             let ticks = self.clock.now();
-            self.look(ticks);
-            if let Some(packet) = self.talk.speak(ticks) {
-                let refusal = self.send(&packet).await;
+            self.refresh_interfaces(ticks);
+            if let Some(packet) = self.talk.take_due_datagram(ticks) {
+                let refusal = self.send_to_all_networks(&packet).await;
                 if refusal.is_some() {
-                    self.talk.speak_soon(LAN_REFUSED_RETRY, ticks);
+                    self.talk.schedule_send_within(LAN_REFUSED_RETRY, ticks);
                 }
                 self.refusal.send_replace(refusal);
             }
-            let wake = self.talk.speaks_at().min(self.looks_at).since(ticks);
+            let wake = self.talk.next_send_at().min(self.looks_at).since(ticks);
             tokio::select! {
-                heard = receive(self.v4.as_ref(), &mut four) => self.hear(&four, heard),
-                heard = receive(self.v6.as_ref(), &mut six) => self.hear(&six, heard),
-                changed = changed_to(&mut changed) => match changed {
+                heard = receive(self.v4.as_ref(), &mut four) => self.on_datagram(&four, heard),
+                heard = receive(self.v6.as_ref(), &mut six) => self.on_datagram(&six, heard),
+                changed = wait_for_new_beacon(&mut changed) => match changed {
                     Some(beacon) => self.talk.restart(Some(beacon), ticks),
                     None => return,
                 },
@@ -134,17 +134,17 @@ impl Driver {
     }
 
     /// Lists the interfaces if that is due, and starts over in a new network.
-    fn look(&mut self, ticks: Tick) {
+    fn refresh_interfaces(&mut self, ticks: Tick) {
         if ticks < self.looks_at {
             return;
         }
         // Other periodic tasks wake at the same time.
         self.looks_at = Tick(ticks.next().0.next_multiple_of(millis(LAN_INTERFACES_INTERVAL)));
-        let broadcasts = interfaces::broadcasts();
+        let broadcasts = interfaces::broadcast_addresses();
         let indices = interfaces::multicast_indices();
         let new = |index: &&u32| !self.indices.contains(index);
         for index in indices.iter().filter(new) {
-            self.v6.as_ref().map(|socket| socket.join_multicast_v6(&GROUP, *index));
+            self.v6.as_ref().map(|socket| socket.join_multicast_v6(&MULTICAST_GROUP, *index));
         }
         let is_new = broadcasts.iter().any(|address| !self.broadcasts.contains(address))
             || indices.iter().any(|index| !self.indices.contains(index));
@@ -155,7 +155,7 @@ impl Driver {
     }
 
     /// Sends to all networks. Errors other than refusals mean that a network is gone.
-    async fn send(&self, packet: &[u8]) -> Option<Refusal> {
+    async fn send_to_all_networks(&self, packet: &[u8]) -> Option<Refusal> {
         let mut subnets = Vec::new();
         let mut groups = Vec::new();
         if let Some(socket) = &self.v4 {
@@ -166,19 +166,19 @@ impl Driver {
         }
         if let Some(socket) = &self.v6 {
             for index in &self.indices {
-                let group = SocketAddrV6::new(GROUP, self.port, 0, *index);
-                groups.push((GROUP.into(), socket.send_to(packet, group).await));
+                let group = SocketAddrV6::new(MULTICAST_GROUP, self.port, 0, *index);
+                groups.push((MULTICAST_GROUP.into(), socket.send_to(packet, group).await));
             }
         }
-        refusal(&subnets, &groups)
+        find_send_refusal(&subnets, &groups)
     }
 
-    fn hear(&mut self, buffer: &[u8], heard: io::Result<(usize, SocketAddr)>) {
+    fn on_datagram(&mut self, buffer: &[u8], heard: io::Result<(usize, SocketAddr)>) {
         let Ok((length, from)) = heard else { return };
         let now = Timestamp((self.now)());
         let ticks = self.clock.now();
         let bytes = buffer.get(..length).unwrap_or_default();
-        if let Some(beacon) = self.talk.hear(bytes, from.ip(), now, ticks) {
+        if let Some(beacon) = self.talk.on_datagram(bytes, from.ip(), now, ticks) {
             let mut hint = from;
             hint.set_port(interfaces::lan_port(&beacon));
             (self.found)(Sighting { beacon, how: How::Broadcast, hints: vec![hint] });
@@ -187,11 +187,11 @@ impl Driver {
 }
 
 /// The destination of a send, and its result.
-type Sent = (IpAddr, io::Result<usize>);
+type BroadcastSendResult = (IpAddr, io::Result<usize>);
 
 /// A refusal, if no send has worked. IPv6 counts only on a machine without an IPv4 subnet: many firewalls block all of IPv6,
 /// and a tunnel takes multicast even if the local network is forbidden.
-fn refusal(subnets: &[Sent], groups: &[Sent]) -> Option<Refusal> {
+fn find_send_refusal(subnets: &[BroadcastSendResult], groups: &[BroadcastSendResult]) -> Option<Refusal> {
     let sends = if subnets.is_empty() { groups } else { subnets };
     if sends.iter().any(|(_, result)| result.is_ok()) {
         return None;
@@ -200,7 +200,7 @@ fn refusal(subnets: &[Sent], groups: &[Sent]) -> Option<Refusal> {
 }
 
 /// Larger than any valid datagram, so that longer ones are detected.
-fn buffer() -> Vec<u8> {
+fn new_receive_buffer() -> Vec<u8> {
     vec![0; BEACON_BYTES_MAX + 64]
 }
 
@@ -215,13 +215,13 @@ async fn receive(socket: Option<&UdpSocket>, buffer: &mut [u8]) -> io::Result<(u
 }
 
 /// Waits for a new beacon; `None` once the sender is gone.
-async fn changed_to(beacon: &mut watch::Receiver<Beacon>) -> Option<Beacon> {
+async fn wait_for_new_beacon(beacon: &mut watch::Receiver<Beacon>) -> Option<Beacon> {
     beacon.changed().await.ok()?;
     Some(beacon.borrow_and_update().clone())
 }
 
 /// A socket that several programs on this machine can share. Each of them receives every broadcast.
-fn open(address: SocketAddr) -> io::Result<UdpSocket> {
+fn open_shared_socket(address: SocketAddr) -> io::Result<UdpSocket> {
     let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
     sockets::share_broadcasts(&socket)?;
     if address.is_ipv6() {
@@ -243,12 +243,12 @@ mod tests {
     #[test]
     fn a_refusal_counts_if_no_network_is_reached() {
         let is_refused = |subnets: &[Option<ErrorKind>], groups: &[Option<ErrorKind>]| {
-            let sent = |error: &Option<ErrorKind>| -> Sent {
-                (GROUP.into(), error.map_or(Ok(1), |kind| Err(kind.into())))
+            let sent = |error: &Option<ErrorKind>| -> BroadcastSendResult {
+                (MULTICAST_GROUP.into(), error.map_or(Ok(1), |kind| Err(kind.into())))
             };
             let [subnets, groups] =
                 [subnets, groups].map(|errors| errors.iter().map(sent).collect::<Vec<_>>());
-            refusal(&subnets, &groups).is_some()
+            find_send_refusal(&subnets, &groups).is_some()
         };
         let works = None;
         let denied = Some(PermissionDenied);

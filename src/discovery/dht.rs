@@ -33,19 +33,19 @@ mod routing;
 mod server;
 pub mod topic;
 
-use driver::{Driver, Job};
-use engine::Engine;
-pub(crate) use engine::{Priority, Role};
-use krpc::{Body, Item, Query};
-use lookup::Responder;
-pub(crate) use routing::Key;
+use driver::{EngineDriver, JobHandle};
+use engine::DhtEngine;
+pub(crate) use engine::{JobPriority, DhtRole};
+use krpc::{KrpcBody, MutableItem, KrpcQuery};
+use lookup::RespondingNode;
+pub(crate) use routing::DhtKey;
 use topic::Topic;
 
 pub(crate) use crate::beacon::scope::is_global;
 pub use crate::beacon::scope::is_public;
 
 /// The salt of the item with a node's beacon (BEP 44).
-const SALT: &[u8] = b"djdns/1";
+const BEACON_SALT: &[u8] = b"djdns/1";
 
 /// The settings of a [`Dht`].
 pub struct DhtOptions {
@@ -60,7 +60,7 @@ pub struct DhtOptions {
 
 /// A running node of the DHT, stopped when dropped.
 #[derive(Clone)]
-pub struct Dht(Arc<Driver>);
+pub struct Dht(Arc<EngineDriver>);
 
 impl Dht {
     /// Binds the socket, and begins to join.
@@ -71,25 +71,25 @@ impl Dht {
         // These options cannot carry a seed, as the daemon passes to `bind`. The keys of a hash map are random and secret.
         let keys = RandomState::new();
         let seed = Id::hash(&[&keys.hash_one(0).to_le_bytes(), &keys.hash_one(1).to_le_bytes()]);
-        let role = if options.serves { Role::Server } else { Role::Client };
+        let role = if options.serves { DhtRole::Server } else { DhtRole::Client };
         let dht = Dht::bind(options.address.into(), role, seed, Clock(options.ticks))?;
-        dht.set_entries(options.nodes.iter().copied().map(SocketAddr::V4).collect());
-        dht.0.start_unobserved(|engine, now| {
-            let own = engine.table().own_id();
-            engine.look_up(own, Query::FindNode(own), Priority::Urgent, now);
+        dht.set_bootstrap_nodes(options.nodes.iter().copied().map(SocketAddr::V4).collect());
+        dht.0.start_detached_job(|engine, now| {
+            let own = engine.routing_table().own_id();
+            engine.start_lookup(own, KrpcQuery::FindNode(own), JobPriority::Urgent, now);
         });
         Ok(dht)
     }
 
     /// Binds the socket. Nothing is sent before the first lookup. IPv6 has a DHT of its own (BEP 32).
-    pub(crate) fn bind(address: SocketAddr, role: Role, seed: Id, clock: Clock) -> io::Result<Dht> {
-        let engine = Engine::new(role, seed, clock.now());
-        Ok(Dht(Arc::new(Driver::start(UdpSocket::bind(address)?, engine, clock)?)))
+    pub(crate) fn bind(address: SocketAddr, role: DhtRole, seed: Id, clock: Clock) -> io::Result<Dht> {
+        let engine = DhtEngine::new(role, seed, clock.now());
+        Ok(Dht(Arc::new(EngineDriver::start(UdpSocket::bind(address)?, engine, clock)?)))
     }
 
     /// Replaces the nodes through which [`Dht::has_joined`] joins.
-    pub(crate) fn set_entries(&self, entries: Vec<SocketAddr>) {
-        self.0.with_engine(|engine| engine.set_entries(entries));
+    pub(crate) fn set_bootstrap_nodes(&self, entries: Vec<SocketAddr>) {
+        self.0.with_engine(|engine| engine.set_bootstrap_nodes(entries));
     }
 
     /// Restricts lookups to nodes at djdns' default port, or lifts that restriction.
@@ -99,18 +99,18 @@ impl Dht {
 
     /// Looks for the nodes closest to this node, and returns whether any node has responded.
     pub async fn has_joined(&self) -> bool {
-        !self.join().run(|_| {}).await.is_empty()
+        !self.start_bootstrap().wait_for_responses(|_| {}).await.is_empty()
     }
 
     /// The port of the socket, and whether this node answers queries.
     pub async fn serving(&self) -> (u16, bool) {
-        (self.0.port, self.0.with_engine(|engine| engine.serves()))
+        (self.0.port, self.0.with_engine(|engine| engine.is_server()))
     }
 
     /// Nodes of the DHT that have responded, most recent first.
     pub async fn nodes(&self) -> Vec<SocketAddrV4> {
         self.0.with_engine(|engine| {
-            engine.table().working().rev().filter_map(|n| v4(n.address)).collect()
+            engine.routing_table().responsive_nodes().rev().filter_map(|n| as_ipv4(n.address)).collect()
         })
     }
 
@@ -119,54 +119,54 @@ impl Dht {
     /// # Errors
     /// If no node of the DHT stores it. The reason is a sentence.
     pub async fn announce(&self, topic: Topic, port: u16) -> Result<(), String> {
-        self.announce_at(topic.key(), port, Priority::Routine).await
+        self.announce_under_key(topic.key(), port, JobPriority::Routine).await
     }
 
     /// [`Dht::announce`] under any key.
-    pub(crate) async fn announce_at(
+    pub(crate) async fn announce_under_key(
         &self,
-        key: Key,
+        key: DhtKey,
         port: u16,
-        priority: Priority,
+        priority: JobPriority,
     ) -> Result<(), String> {
-        let closest = self.look_up(key, Query::GetPeers(key), priority).run(|_| {}).await;
-        self.store(closest, priority, |token| Query::Announce { key, port, token }).await
+        let closest = self.start_lookup(key, KrpcQuery::GetPeers(key), priority).wait_for_responses(|_| {}).await;
+        self.store_at_nodes(closest, priority, |token| KrpcQuery::Announce { key, port, token }).await
     }
 
     /// Passes on the addresses that are announced for a topic, each once, as they arrive. They prove nothing.
     pub async fn find(&self, topic: Topic, mut found: impl FnMut(SocketAddrV4)) {
         let priority =
-            if matches!(topic, Topic::Slot(_)) { Priority::Routine } else { Priority::Urgent };
-        self.find_at(topic.key(), priority, |at| v4(at).into_iter().for_each(&mut found)).await;
+            if matches!(topic, Topic::Slot(_)) { JobPriority::Routine } else { JobPriority::Urgent };
+        self.find_peers_under_key(topic.key(), priority, |at| as_ipv4(at).into_iter().for_each(&mut found)).await;
     }
 
     /// [`Dht::find`] under any key.
-    pub(crate) async fn find_at(
+    pub(crate) async fn find_peers_under_key(
         &self,
-        key: Key,
-        priority: Priority,
+        key: DhtKey,
+        priority: JobPriority,
         found: impl FnMut(SocketAddr),
     ) {
-        self.look_up(key, Query::GetPeers(key), priority)
-            .run(each_peer_once(self.random(), found))
+        self.start_lookup(key, KrpcQuery::GetPeers(key), priority)
+            .wait_for_responses(dedup_and_shuffle_peers(self.random_id(), found))
             .await;
     }
 
-    /// [`Dht::find_at`] without a lookup: queries a few of the nodes that the last lookup found, a different choice for
+    /// [`Dht::find_peers_under_key`] without a lookup: queries a few of the nodes that the last lookup found, a different choice for
     /// each `turn`. False: no node responded.
-    pub(crate) async fn poll(&self, key: Key, turn: usize, found: impl FnMut(SocketAddr)) -> bool {
-        let job = self.0.job(|engine, _| {
-            let mut nodes = engine.recent(&key);
+    pub(crate) async fn poll_recent_nodes(&self, key: DhtKey, turn: usize, found: impl FnMut(SocketAddr)) -> bool {
+        let job = self.0.start_job(|engine, _| {
+            let mut nodes = engine.recent_closest_nodes(&key);
             // Callers find the closest nodes most reliably.
             nodes.truncate(2 * DOORBELL_NODES);
             let first = turn.wrapping_mul(DOORBELL_NODES) % nodes.len().max(1);
             let nodes = nodes.iter().cycle().skip(first).take(DOORBELL_NODES.min(nodes.len()));
-            let queries = nodes.map(|node| (node.address, Query::GetPeers(key)));
-            engine.send_all(queries.collect(), Priority::Urgent)
+            let queries = nodes.map(|node| (node.address, KrpcQuery::GetPeers(key)));
+            engine.start_query_batch(queries.collect(), JobPriority::Urgent)
         });
-        let mut pass_on = each_peer_once(self.random(), found);
+        let mut pass_on = dedup_and_shuffle_peers(self.random_id(), found);
         let mut has_responded = false;
-        job.run(|body| {
+        job.wait_for_responses(|body| {
             has_responded = true;
             pass_on(body);
         })
@@ -179,100 +179,100 @@ impl Dht {
     /// # Errors
     /// If no node of the DHT stores it. The reason is a sentence.
     pub async fn publish(&self, key: &SecretKey, beacon: &Beacon, now: u64) -> Result<(), String> {
-        self.put(key, SALT, beacon.bytes(), now, Priority::Routine).await
+        self.put_item(key, BEACON_SALT, beacon.bytes(), now, JobPriority::Routine).await
     }
 
     /// The newest beacon that a node has published, if it is one of this node and not expired.
     pub async fn beacon_of(&self, key: &PublicKey, now: u64) -> Option<Beacon> {
-        read_item(key, &self.get(key, SALT).await?, now)
+        parse_beacon_item(key, &self.get_item(key, BEACON_SALT).await?, now)
     }
 
     /// Stores a mutable item (BEP 44).
-    pub(crate) async fn put(
+    pub(crate) async fn put_item(
         &self,
         signer: &SecretKey,
         salt: &[u8],
         value: &[u8],
         now: u64,
-        priority: Priority,
+        priority: JobPriority,
     ) -> Result<(), String> {
-        let (stored, closest) = self.newest(&signer.public(), salt, priority).await;
+        let (stored, closest) = self.find_newest_item(&signer.public(), salt, priority).await;
         // A clock that was ahead once may have left a higher number.
         let next = stored.map_or(0, |item| item.sequence.saturating_add(1));
-        let item = Item::sign(signer, salt, i64::try_from(now).unwrap_or(0).max(next), value);
-        let put = |token| Query::Put { item: item.clone(), token };
-        self.store(closest, priority, put).await
+        let item = MutableItem::sign(signer, salt, i64::try_from(now).unwrap_or(0).max(next), value);
+        let put = |token| KrpcQuery::Put { item: item.clone(), token };
+        self.store_at_nodes(closest, priority, put).await
     }
 
     /// The value of the newest mutable item of a signer.
-    pub(crate) async fn get(&self, signer: &PublicKey, salt: &[u8]) -> Option<Vec<u8>> {
-        self.newest(signer, salt, Priority::Urgent).await.0.map(|item| item.value)
+    pub(crate) async fn get_item(&self, signer: &PublicKey, salt: &[u8]) -> Option<Vec<u8>> {
+        self.find_newest_item(signer, salt, JobPriority::Urgent).await.0.map(|item| item.value)
     }
 
-    async fn newest(
+    async fn find_newest_item(
         &self,
         signer: &PublicKey,
         salt: &[u8],
-        priority: Priority,
-    ) -> (Option<Item>, Vec<Responder>) {
-        let key = Item::key(signer.as_bytes(), salt);
-        let mut newest: Option<Item> = None;
-        let lookup = self.look_up(key, Query::Get(key), priority).run(|body| {
+        priority: JobPriority,
+    ) -> (Option<MutableItem>, Vec<RespondingNode>) {
+        let key = MutableItem::storage_key(signer.as_bytes(), salt);
+        let mut newest: Option<MutableItem> = None;
+        let lookup = self.start_lookup(key, KrpcQuery::Get(key), priority).wait_for_responses(|body| {
             let is_newer = body.seq > newest.as_ref().map(|item| item.sequence);
             if is_newer && body.k.is_some_and(|found| *found == *signer.as_bytes()) {
-                newest = Item::read(body, salt).or(newest.take());
+                newest = MutableItem::from_body(body, salt).or(newest.take());
             }
         });
         let closest = lookup.await;
         (newest, closest)
     }
 
-    fn random(&self) -> Id {
-        self.0.with_engine(Engine::random)
+    fn random_id(&self) -> Id {
+        self.0.with_engine(DhtEngine::next_random_id)
     }
 
-    fn join(&self) -> Job<'_> {
-        let own = self.0.with_engine(|engine| engine.table().own_id());
-        self.look_up(own, Query::FindNode(own), Priority::Urgent)
+    fn start_bootstrap(&self) -> JobHandle<'_> {
+        let own = self.0.with_engine(|engine| engine.routing_table().own_id());
+        self.start_lookup(own, KrpcQuery::FindNode(own), JobPriority::Urgent)
     }
 
-    fn look_up(&self, key: Key, query: Query, priority: Priority) -> Job<'_> {
-        self.0.job(|engine, now| engine.look_up(key, query, priority, now))
+    fn start_lookup(&self, key: DhtKey, query: KrpcQuery, priority: JobPriority) -> JobHandle<'_> {
+        self.0.start_job(|engine, now| engine.start_lookup(key, query, priority, now))
     }
 
-    async fn store(
+    async fn store_at_nodes(
         &self,
-        closest: Vec<Responder>,
-        priority: Priority,
-        query: impl Fn(Vec<u8>) -> Query,
+        closest: Vec<RespondingNode>,
+        priority: JobPriority,
+        query: impl Fn(Vec<u8>) -> KrpcQuery,
     ) -> Result<(), String> {
-        let to_node = |(node, token): Responder| Some((node.address, query(token?)));
+        let to_node = |(node, token): RespondingNode| Some((node.address, query(token?)));
         let queries = closest.into_iter().filter_map(to_node).collect();
         let mut is_stored = false;
-        self.0.job(|engine, _| engine.send_all(queries, priority)).run(|_| is_stored = true).await;
+        self.0.start_job(|engine, _| engine.start_query_batch(queries, priority)).wait_for_responses(|_| is_stored = true).await;
         is_stored.then_some(()).ok_or_else(|| "no DHT node stored the item".to_owned())
     }
 }
 
 /// Passes on the announced addresses of responses, each once. libtorrent sorts them, so they are shuffled: otherwise all
 /// nodes would call the same first addresses.
-fn each_peer_once(order: Id, mut found: impl FnMut(SocketAddr)) -> impl FnMut(&Body) {
+fn dedup_and_shuffle_peers(order: Id, mut found: impl FnMut(SocketAddr)) -> impl FnMut(&KrpcBody) {
     let mut seen = BTreeSet::new();
     move |body| {
-        let mut new: Vec<SocketAddr> = body.peers().filter(|peer| seen.insert(*peer)).collect();
+        let mut new: Vec<SocketAddr> = body.peer_addresses().filter(|peer| seen.insert(*peer)).collect();
         new.order_by_key(|peer| Id::hash(&[order.as_bytes(), &octets::of_socket(*peer)]));
         new.into_iter().for_each(&mut found);
     }
 }
 
 /// Reads a published beacon. Anyone may store anything in the DHT, so it counts only if the node signed it.
-fn read_item(key: &PublicKey, value: &[u8], now: u64) -> Option<Beacon> {
+fn parse_beacon_item(key: &PublicKey, value: &[u8], now: u64) -> Option<Beacon> {
     let beacon = Beacon::admit(value).ok()?;
     (beacon.key() == *key && beacon.check_time(now).is_ok()).then_some(beacon)
 }
 
 /// The address, if it is an IPv4 address.
-pub(crate) fn v4(address: SocketAddr) -> Option<SocketAddrV4> {
+pub(crate) fn as_ipv4(address: SocketAddr) -> Option<SocketAddrV4> {
     match address {
         SocketAddr::V4(address) => Some(address),
         SocketAddr::V6(_) => None,
@@ -295,9 +295,9 @@ mod tests {
     #[test]
     fn sorted_results_are_shuffled() {
         let peer = |n| octets::of_socket(SocketAddr::new([192, 0, 2, n].into(), 1)).into();
-        let body = Body { values: Some((1..=100).map(peer).collect()), ..Body::default() };
+        let body = KrpcBody { values: Some((1..=100).map(peer).collect()), ..KrpcBody::default() };
         let mut found = Vec::new();
-        let mut pass_on = each_peer_once(Id::ZERO, |address| found.push(address));
+        let mut pass_on = dedup_and_shuffle_peers(Id::ZERO, |address| found.push(address));
         [&body, &body].into_iter().for_each(&mut pass_on);
         drop(pass_on);
         assert!(found.len() == 100 && !found.is_sorted());
@@ -309,7 +309,7 @@ mod tests {
         let one = key(1).public();
         let now = 1000;
         let good = beacon(1, 2000);
-        assert_eq!(read_item(&one, good.bytes(), now), Some(good.clone()));
+        assert_eq!(parse_beacon_item(&one, good.bytes(), now), Some(good.clone()));
         let mut forged = good.bytes().to_vec();
         *forged.last_mut().unwrap() ^= 1;
         let far = now + 2 * BEACON_LIFE_MAX.as_secs();
@@ -321,7 +321,7 @@ mod tests {
             vec![0; 1000],
             Vec::new(),
         ] {
-            assert_eq!(read_item(&one, &value, now), None, "{value:?}");
+            assert_eq!(parse_beacon_item(&one, &value, now), None, "{value:?}");
         }
     }
 }

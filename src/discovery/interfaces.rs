@@ -35,7 +35,7 @@ pub(crate) fn beacon_addresses(
     observed: &[SocketAddr],
     listening: &[SocketAddr],
 ) -> Vec<SocketAddr> {
-    arrange(stated, observed, listening, &local_addresses())
+    order_beacon_addresses(stated, observed, listening, &local_addresses())
 }
 
 /// The best public IPv6 address of an interface on which this node listens.
@@ -43,46 +43,46 @@ pub(crate) fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<So
     let mut locals = local_addresses();
     locals.retain(|local| local.interface == interface && local.ip.is_ipv6());
     let is_there = |address: &SocketAddr| locals.iter().any(|local| local.ip == address.ip());
-    let mut addresses = choose(listening, &locals).into_iter();
+    let mut addresses = select_listen_addresses(listening, &locals).into_iter();
     addresses.find(|address| is_there(address) && is_global(address.ip()))
 }
 
 /// The interface addresses that a name can have, the best first: by the default route, then by lifetime.
 ///
 /// Leaves out link-local and deprecated addresses, bridges for containers, and the private addresses of VPNs.
-pub(crate) fn lasting_addresses() -> Vec<IpAddr> {
+pub(crate) fn publishable_addresses() -> Vec<IpAddr> {
     let mut locals = local_addresses();
     locals.retain(|local| {
-        rank(&local.ip) < ELSEWHERE && local.link != Link::Guests && local.age != Age::Deprecated
+        rank_address(&local.ip) < OFF_LINK_RANK_MAX && local.link != InterfaceKind::Guests && local.age != AddressLifetime::Deprecated
     });
-    locals.retain(|local| local.link != Link::Vpn || is_global(local.ip));
+    locals.retain(|local| local.link != InterfaceKind::Vpn || is_global(local.ip));
     locals.order_by_key(|local| (local.link, local.age, local.ip));
     locals.iter().map(|local| local.ip).collect()
 }
 
 /// Whether an IPv4 address is in the subnet of a bridge to this machine's containers or virtual machines.
-pub(crate) fn is_on_guest_bridge(ip: IpAddr) -> bool {
+pub(crate) fn is_on_container_bridge(ip: IpAddr) -> bool {
     let IpAddr::V4(ip) = ip else { return false };
 
-    up().iter().any(|interface| {
+    active_interfaces().iter().any(|interface| {
         let IfAddr::V4(own) = &interface.addr else { return false };
         let is_in_subnet = own.ip & own.netmask == ip & own.netmask;
-        is_in_subnet && link(&interface.name, interface.is_p2p(), false) == Link::Guests
+        is_in_subnet && classify_interface(&interface.name, interface.is_p2p(), false) == InterfaceKind::Guests
     })
 }
 
 /// An address of an interface.
 #[derive(Clone, Copy)]
-struct Local {
+struct InterfaceAddress {
     ip: IpAddr,
     interface: u32,
-    link: Link,
-    age: Age,
+    link: InterfaceKind,
+    age: AddressLifetime,
 }
 
 /// The kind of an interface, the most useful first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Link {
+enum InterfaceKind {
     DefaultRoute,
     Other,
     Vpn,
@@ -92,7 +92,7 @@ enum Link {
 
 /// How long an IPv6 address will last, the longest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Age {
+enum AddressLifetime {
     Stable,
     /// Replaced within a day (RFC 8981).
     Temporary,
@@ -100,9 +100,9 @@ enum Age {
 }
 
 /// The beginnings of the names that programs give their interfaces.
-const VPNS: [&str; 9] =
+const VPN_INTERFACE_PREFIXES: [&str; 9] =
     ["tun", "tap", "wg", "tailscale", "zt", "nebula", "Tailscale", "ZeroTier", "OpenVPN"];
-const GUESTS: [&str; 16] = [
+const CONTAINER_INTERFACE_PREFIXES: [&str; 16] = [
     "docker",
     "podman",
     "veth",
@@ -121,23 +121,23 @@ const GUESTS: [&str; 16] = [
     "VirtualBox",
 ];
 
-fn link(name: &str, is_point_to_point: bool, has_default_route: bool) -> Link {
+fn classify_interface(name: &str, is_point_to_point: bool, has_default_route: bool) -> InterfaceKind {
     let is_among = |names: &[&str]| names.iter().any(|start| name.starts_with(start));
     let is_docker_network = name
         .strip_prefix("br-")
         .is_some_and(|id| id.len() == 12 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));
-    if is_among(&VPNS) || (is_point_to_point && !name.starts_with("ppp")) {
-        Link::Vpn
+    if is_among(&VPN_INTERFACE_PREFIXES) || (is_point_to_point && !name.starts_with("ppp")) {
+        InterfaceKind::Vpn
     } else if has_default_route {
-        Link::DefaultRoute
-    } else if is_among(&GUESTS) || is_docker_network {
-        Link::Guests
+        InterfaceKind::DefaultRoute
+    } else if is_among(&CONTAINER_INTERFACE_PREFIXES) || is_docker_network {
+        InterfaceKind::Guests
     } else {
-        Link::Other
+        InterfaceKind::Other
     }
 }
 
-fn local_addresses() -> Vec<Local> {
+fn local_addresses() -> Vec<InterfaceAddress> {
     let routes = default_routes();
     let states = ipv6_states();
     let local = |interface: &Interface| {
@@ -145,25 +145,25 @@ fn local_addresses() -> Vec<Local> {
         let index = interface.index.unwrap_or_default();
         let state = states.iter().find(|(other, _)| *other == ip).map(|(_, state)| *state);
         let age = match state.unwrap_or_default() {
-            state if state.is_tentative && rank(&ip) <= ELSEWHERE => return None,
-            state if state.is_deprecated => Age::Deprecated,
-            state if state.is_temporary => Age::Temporary,
-            _ => Age::Stable,
+            state if state.is_tentative && rank_address(&ip) <= OFF_LINK_RANK_MAX => return None,
+            state if state.is_deprecated => AddressLifetime::Deprecated,
+            state if state.is_temporary => AddressLifetime::Temporary,
+            _ => AddressLifetime::Stable,
         };
         let has_default_route = routes.iter().flatten().any(|route| route.interface == index);
-        let link = link(&interface.name, interface.is_p2p(), has_default_route);
-        Some(Local { ip, interface: index, link, age })
+        let link = classify_interface(&interface.name, interface.is_p2p(), has_default_route);
+        Some(InterfaceAddress { ip, interface: index, link, age })
     };
-    up().iter().filter_map(local).collect()
+    active_interfaces().iter().filter_map(local).collect()
 }
 
-fn arrange(
+fn order_beacon_addresses(
     stated: &[SocketAddr],
     observed: &[SocketAddr],
     listening: &[SocketAddr],
-    locals: &[Local],
+    locals: &[InterfaceAddress],
 ) -> Vec<SocketAddr> {
-    let own = choose(listening, locals);
+    let own = select_listen_addresses(listening, locals);
     // Peers also observe addresses that were left out on purpose, such as temporary ones.
     let is_own = |address: &SocketAddr| {
         locals.iter().any(|local| local.ip == address.ip())
@@ -193,8 +193,8 @@ fn arrange(
 }
 
 /// The addresses on which this node listens, the most useful first.
-fn choose(listening: &[SocketAddr], locals: &[Local]) -> Vec<SocketAddr> {
-    let mut found: Vec<(Local, u16)> = Vec::new();
+fn select_listen_addresses(listening: &[SocketAddr], locals: &[InterfaceAddress]) -> Vec<SocketAddr> {
+    let mut found: Vec<(InterfaceAddress, u16)> = Vec::new();
     for socket in listening {
         if socket.ip().is_unspecified() {
             // An IPv6 socket accepts IPv4 as well. If another socket has the port in IPv4, the duplicates are removed
@@ -204,27 +204,27 @@ fn choose(listening: &[SocketAddr], locals: &[Local]) -> Vec<SocketAddr> {
         } else {
             // The operator chose this address, whatever its interface is.
             let local =
-                Local { ip: socket.ip(), interface: 0, link: Link::Other, age: Age::Stable };
+                InterfaceAddress { ip: socket.ip(), interface: 0, link: InterfaceKind::Other, age: AddressLifetime::Stable };
             found.push((local, socket.port()));
         }
     }
     found.retain(|(local, _)| !local.ip.is_unspecified() && !local.ip.is_multicast());
     // An IPv6 address gives way to a longer lasting one of the same interface and scope.
-    let is_outlasted = |local: &Local| {
-        let scope = |local: &Local| (local.interface, local.ip.is_ipv6(), rank(&local.ip));
+    let is_outlasted = |local: &InterfaceAddress| {
+        let scope = |local: &InterfaceAddress| (local.interface, local.ip.is_ipv6(), rank_address(&local.ip));
         locals.iter().any(|other| scope(other) == scope(local) && other.age < local.age)
     };
     found.retain(|(local, _)| !is_outlasted(local));
     // Only the best tier is kept.
-    let tier = |local: &Local| match rank(&local.ip) {
-        ..=ELSEWHERE => u8::from(local.link == Link::Guests || local.age == Age::Deprecated),
+    let tier = |local: &InterfaceAddress| match rank_address(&local.ip) {
+        ..=OFF_LINK_RANK_MAX => u8::from(local.link == InterfaceKind::Guests || local.age == AddressLifetime::Deprecated),
         rank => rank,
     };
     let best = found.iter().map(|(local, _)| tier(local)).min();
     found.retain(|(local, _)| Some(tier(local)) == best);
     found.order_by_key(|(local, port)| {
-        let rank = rank(&local.ip);
-        (rank == ELSEWHERE, local.link >= Link::Vpn, rank, local.link, local.ip, *port)
+        let rank = rank_address(&local.ip);
+        (rank == OFF_LINK_RANK_MAX, local.link >= InterfaceKind::Vpn, rank, local.link, local.ip, *port)
     });
     let mut addresses: Vec<_> =
         found.iter().map(|(local, port)| (local.ip, *port).into()).collect();
@@ -233,10 +233,10 @@ fn choose(listening: &[SocketAddr], locals: &[Local]) -> Vec<SocketAddr> {
 }
 
 /// Up to this rank an address is of use to nodes on other links, or without knowledge of the interface.
-const ELSEWHERE: u8 = 2;
+const OFF_LINK_RANK_MAX: u8 = 2;
 
 /// The rank of an address, best first.
-fn rank(ip: &IpAddr) -> u8 {
+fn rank_address(ip: &IpAddr) -> u8 {
     match ip {
         ip if ip.is_loopback() => 4,
         IpAddr::V6(ip) if ip.is_unicast_link_local() => 3,
@@ -254,12 +254,12 @@ pub(super) fn lan_port(beacon: &Beacon) -> u16 {
 
 /// The IPv4 broadcast addresses of the active interfaces. They are computed, because not every interface has one
 /// configured.
-pub(crate) fn broadcasts() -> Vec<Ipv4Addr> {
+pub(crate) fn broadcast_addresses() -> Vec<Ipv4Addr> {
     let broadcast = |interface: &Interface| match &interface.addr {
         IfAddr::V4(v4) if !v4.is_loopback() && v4.prefixlen <= 30 => Some(v4.ip | !v4.netmask),
         _ => None,
     };
-    let mut addresses: Vec<Ipv4Addr> = up().iter().filter_map(broadcast).collect();
+    let mut addresses: Vec<Ipv4Addr> = active_interfaces().iter().filter_map(broadcast).collect();
     addresses.order();
     addresses.dedup();
     addresses
@@ -271,26 +271,26 @@ pub(crate) fn multicast_indices() -> Vec<u32> {
         IfAddr::V6(v6) if !v6.is_loopback() => interface.index,
         _ => None,
     };
-    let mut indices: Vec<u32> = up().iter().filter_map(index).collect();
+    let mut indices: Vec<u32> = active_interfaces().iter().filter_map(index).collect();
     indices.order();
     indices.dedup();
     indices
 }
 
-fn up() -> Vec<Interface> {
+fn active_interfaces() -> Vec<Interface> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_else(|error| {
         tracing::debug!("cannot list the network interfaces: {error}");
         Vec::new()
     });
     let is_usable = |interface: &Interface| {
-        interface.is_oper_up() && !is_of_gateway(Platform::CURRENT, &interface.name, interface.index, interface.ip())
+        interface.is_oper_up() && !is_gateway_address(Platform::CURRENT, &interface.name, interface.index, interface.ip())
     };
     interfaces.into_iter().filter(is_usable).collect()
 }
 
 /// Whether an address is the gateway's, which no other machine can reach. Only Linux has a label for it. On the other systems it is
 /// the added IPv4 address of the loopback interface, whose index is 1.
-fn is_of_gateway(platform: Platform, name: &str, index: Option<u32>, ip: IpAddr) -> bool {
+fn is_gateway_address(platform: Platform, name: &str, index: Option<u32>, ip: IpAddr) -> bool {
     match platform {
         Platform::Linux => name == ADDRESS_LABEL,
         Platform::MacOs | Platform::Windows => {
@@ -306,7 +306,7 @@ mod tests {
     #[test]
     fn the_gateways_address_is_not_announced() {
         let check = |platform, name, index, ip: &str| {
-            is_of_gateway(platform, name, Some(index), ip.parse().unwrap())
+            is_gateway_address(platform, name, Some(index), ip.parse().unwrap())
         };
         assert!(check(Platform::Linux, ADDRESS_LABEL, 1, "198.18.0.53"));
         assert!(!check(Platform::Linux, "lo", 1, "192.0.2.1"));
@@ -321,25 +321,25 @@ mod tests {
     }
 
     /// Addresses, each optionally followed by its interface and age. `eth0` has the default route.
-    fn locals(lines: &[impl AsRef<str>]) -> Vec<Local> {
+    fn locals(lines: &[impl AsRef<str>]) -> Vec<InterfaceAddress> {
         let local = |line: &str| {
             let mut words = line.split(' ');
             let ip = words.next().unwrap().parse().unwrap();
             let name = words.next().unwrap_or("eth0");
             let age = match words.next() {
-                Some("temporary") => Age::Temporary,
-                Some(_) => Age::Deprecated,
-                None => Age::Stable,
+                Some("temporary") => AddressLifetime::Temporary,
+                Some(_) => AddressLifetime::Deprecated,
+                None => AddressLifetime::Stable,
             };
             let interface = name.bytes().map(u32::from).sum();
-            Local { ip, interface, link: link(name, false, name == "eth0"), age }
+            InterfaceAddress { ip, interface, link: classify_interface(name, false, name == "eth0"), age }
         };
         lines.iter().map(|line| local(line.as_ref())).collect()
     }
 
     #[track_caller]
     fn check(listening: &[&str], interfaces: &[&str], expect: &[&str]) {
-        assert_eq!(arrange(&[], &[], &parse(listening), &locals(interfaces)), parse(expect));
+        assert_eq!(order_beacon_addresses(&[], &[], &parse(listening), &locals(interfaces)), parse(expect));
     }
 
     /// D7 refuses: addresses of bridges for containers, and short-lived IPv6 addresses.
@@ -368,7 +368,7 @@ mod tests {
     fn stated_and_observed_addresses_come_first() {
         let locals = locals(&["192.168.0.9", "2001:db8::3", "2001:db8::2 eth0 temporary"]);
         let observed = parse(&["10.1.1.1:7", "[2001:db8::2]:9", "192.168.0.9:9", "192.0.2.2:8"]);
-        let found = arrange(&parse(&["192.0.2.1:9"]), &observed, &parse(&["[::]:9"]), &locals);
+        let found = order_beacon_addresses(&parse(&["192.0.2.1:9"]), &observed, &parse(&["[::]:9"]), &locals);
         let expect =
             ["192.0.2.1:9", "192.0.2.2:8", "[2001:db8::3]:9", "192.168.0.9:9", "10.1.1.1:7"];
         assert_eq!(found, parse(&expect));
@@ -379,7 +379,7 @@ mod tests {
         let mut lines: Vec<String> = (1..20).map(|n| format!("2001:db8::{n}")).collect();
         lines.extend(["10.0.0.1 wg0", "10.0.1.1 eth1", "192.168.0.9"].map(String::from));
         let stated = parse(&["[2001:db8:1::1]:9", "[2001:db8:1::2]:9"]);
-        let mut found = arrange(&stated, &[], &parse(&["[::]:9"]), &locals(&lines));
+        let mut found = order_beacon_addresses(&stated, &[], &parse(&["[::]:9"]), &locals(&lines));
         let signed = |addresses: &[SocketAddr]| {
             let key = crate::key::SecretKey::from_seed(&[1; 32]);
             let letters = crate::limits::PRESENCE_BEACON_BYTES_MAX;
@@ -410,7 +410,7 @@ mod tests {
     fn addresses_of_a_beacon_are_limited() {
         let count = |n: u8| {
             let interfaces: Vec<String> = (0..n).map(|n| format!("10.0.0.{n}")).collect();
-            arrange(&[], &[], &parse(&["[::]:9"]), &locals(&interfaces)).len()
+            order_beacon_addresses(&[], &[], &parse(&["[::]:9"]), &locals(&interfaces)).len()
         };
         let most = BEACON_ADDRESSES_MAX;
         assert_eq!(count(most as u8 - 1), most - 1);

@@ -20,7 +20,7 @@ use tokio::{
 
 use super::{
     DiscoveryError, NetworkChanges, Options, Sighting, SightingCallback,
-    intake::{Intake, Taken},
+    intake::{BeaconIntake, IntakeOutcome},
     interfaces::lan_port,
 };
 use crate::{
@@ -33,32 +33,32 @@ use crate::{
     util::mutex::lock,
 };
 
-const SERVICE: &str = "_djdns._udp.local.";
+const SERVICE_TYPE: &str = "_djdns._udp.local.";
 
 /// The running announcement and browser, stopped when dropped.
-pub(crate) struct Lan {
-    state: Arc<Mutex<State>>,
+pub(crate) struct MdnsDiscovery {
+    state: Arc<Mutex<MdnsState>>,
     /// The browser, and the task that reports changes of the network.
     tasks: [AbortHandle; 2],
 }
 
-struct State {
+struct MdnsState {
     beacon: Beacon,
     /// The running responder; `None` during a pause.
     daemon: Option<ServiceDaemon>,
     stopped: bool,
 }
 
-struct Browser {
-    state: Arc<Mutex<State>>,
-    intake: Intake,
+struct MdnsBrowser {
+    state: Arc<Mutex<MdnsState>>,
+    intake: BeaconIntake,
     now: fn() -> u64,
     clock: Clock,
     found: SightingCallback,
 }
 
 /// Decides when the responder's cache is measured.
-struct CacheSchedule {
+struct CacheCheckSchedule {
     looks_at: Tick,
     /// When it is measured at the latest.
     measures_at: Tick,
@@ -68,10 +68,10 @@ struct CacheSchedule {
     memory: u64,
 }
 
-impl CacheSchedule {
-    fn new(now: Tick) -> CacheSchedule {
+impl CacheCheckSchedule {
+    fn new(now: Tick) -> CacheCheckSchedule {
         let first = now + LAN_LOOK_INTERVAL;
-        CacheSchedule { looks_at: first, measures_at: first, count: 0, memory: 0 }
+        CacheCheckSchedule { looks_at: first, measures_at: first, count: 0, memory: 0 }
     }
 
     /// Whether to measure at this look. `memory`: the resident bytes of the process, if they are known.
@@ -84,7 +84,7 @@ impl CacheSchedule {
         is_due
     }
 
-    fn measured(&mut self, now: Tick, count: i64) {
+    fn record_measurement(&mut self, now: Tick, count: i64) {
         let is_growing = count > std::mem::replace(&mut self.count, count);
         let pause = if is_growing { LAN_LOOK_INTERVAL } else { LAN_MEASURED_EVERY };
         self.measures_at = now + pause;
@@ -92,7 +92,7 @@ impl CacheSchedule {
     }
 }
 
-impl Lan {
+impl MdnsDiscovery {
     /// Announces this node, and browses for other nodes, in the current runtime.
     ///
     /// # Errors
@@ -101,17 +101,17 @@ impl Lan {
         options: &Options,
         found: SightingCallback,
         network: NetworkChanges,
-    ) -> Result<Lan, DiscoveryError> {
+    ) -> Result<MdnsDiscovery, DiscoveryError> {
         let beacon = options.beacon.clone();
-        let intake = Intake::new(beacon.key());
-        let (daemon, events) = open(&beacon)?;
-        let state = Arc::new(Mutex::new(State { beacon, daemon: Some(daemon), stopped: false }));
+        let intake = BeaconIntake::new(beacon.key());
+        let (daemon, events) = start_mdns(&beacon)?;
+        let state = Arc::new(Mutex::new(MdnsState { beacon, daemon: Some(daemon), stopped: false }));
         let now = options.now;
         let clock = Clock(options.ticks);
-        let browser = Browser { state: state.clone(), intake, now, clock, found };
-        let following = follow_network(state.clone(), network);
+        let browser = MdnsBrowser { state: state.clone(), intake, now, clock, found };
+        let following = follow_network_changes(state.clone(), network);
         let tasks = [runtime::spawn(browser.run(events)), runtime::spawn(following)];
-        Ok(Lan { state, tasks: tasks.map(|task| task.abort_handle()) })
+        Ok(MdnsDiscovery { state, tasks: tasks.map(|task| task.abort_handle()) })
     }
 
     /// Announces a new beacon.
@@ -120,33 +120,33 @@ impl Lan {
         let before = std::mem::replace(&mut state.beacon, beacon);
         let Some(daemon) = &state.daemon else { return };
         if before.short() != state.beacon.short() {
-            let _ = daemon.unregister(&fullname(&before));
+            let _ = daemon.unregister(&instance_fullname(&before));
         }
-        let announced = info(&state.beacon).and_then(|info| daemon.register(info));
+        let announced = build_service_info(&state.beacon).and_then(|info| daemon.register(info));
         if let Err(error) = announced {
             tracing::warn!("cannot announce this node's new beacon by DNS-SD: {error}");
         }
     }
 }
 
-impl Drop for Lan {
+impl Drop for MdnsDiscovery {
     fn drop(&mut self) {
         self.tasks.iter().for_each(AbortHandle::abort);
         let mut state = lock(&self.state);
         state.stopped = true;
         if let Some(daemon) = state.daemon.take() {
             // Unregistering sends a goodbye packet (RFC 6762 section 10.1).
-            let _ = daemon.unregister(&fullname(&state.beacon));
+            let _ = daemon.unregister(&instance_fullname(&state.beacon));
             let _ = daemon.shutdown();
         }
     }
 }
 
-impl Browser {
+impl MdnsBrowser {
     async fn run(mut self, mut events: Receiver<ServiceEvent>) {
         loop {
-            self.browse(&events).await;
-            // Only `Lan::drop` has taken the responder before.
+            self.handle_events(&events).await;
+            // Only `MdnsDiscovery::drop` has taken the responder before.
             let Some(daemon) = lock(&self.state).daemon.take() else { return };
             tracing::warn!(
                 "a machine is flooding the local network with DNS-SD records. DNS-SD discovery pauses for {} s",
@@ -158,7 +158,7 @@ impl Browser {
             if state.stopped {
                 return;
             }
-            match open(&state.beacon) {
+            match start_mdns(&state.beacon) {
                 Ok((daemon, restarted)) => {
                     state.daemon = Some(daemon);
                     events = restarted;
@@ -169,12 +169,12 @@ impl Browser {
     }
 
     /// Handles events until discovery is stopped, or the network is flooded.
-    async fn browse(&mut self, events: &Receiver<ServiceEvent>) {
-        let mut schedule = CacheSchedule::new(self.clock.now());
+    async fn handle_events(&mut self, events: &Receiver<ServiceEvent>) {
+        let mut schedule = CacheCheckSchedule::new(self.clock.now());
         loop {
             let rest = schedule.looks_at.since(self.clock.now());
             match timeout(rest, events.recv_async()).await {
-                Ok(Ok(ServiceEvent::ServiceResolved(service))) => self.hear(&service),
+                Ok(Ok(ServiceEvent::ServiceResolved(service))) => self.on_service_resolved(&service),
                 // The responder was stopped, or gave up because events were not handled in time.
                 Ok(Err(_)) => return,
                 Ok(Ok(_)) | Err(_) => {}
@@ -186,30 +186,30 @@ impl Browser {
             let ticks = self.clock.now();
             if ticks >= schedule.looks_at && schedule.is_due(ticks, process::resident_bytes()) {
                 let Some(daemon) = lock(&self.state).daemon.clone() else { return };
-                let count = cached(&daemon).await.filter(|count| *count <= LAN_CACHED_RECORDS_MAX);
+                let count = count_cached_records(&daemon).await.filter(|count| *count <= LAN_CACHED_RECORDS_MAX);
                 let Some(count) = count else { return };
-                schedule.measured(self.clock.now(), count);
+                schedule.record_measurement(self.clock.now(), count);
             }
         }
     }
 
-    fn hear(&mut self, service: &ResolvedService) {
-        let Some(bytes) = beacon_bytes(service) else { return };
-        let beacon = match self.intake.take(&bytes, None, Timestamp((self.now)()), self.clock.now())
+    fn on_service_resolved(&mut self, service: &ResolvedService) {
+        let Some(bytes) = join_beacon_from_txt(service) else { return };
+        let beacon = match self.intake.receive_beacon(&bytes, None, Timestamp((self.now)()), self.clock.now())
         {
-            Taken::New(beacon) | Taken::Known(Some(beacon)) => beacon,
-            Taken::Own(beacon) if beacon != lock(&self.state).beacon => beacon,
-            Taken::Known(None) | Taken::Own(_) | Taken::Refused => return,
+            IntakeOutcome::New(beacon) | IntakeOutcome::Known(Some(beacon)) => beacon,
+            IntakeOutcome::Own(beacon) if beacon != lock(&self.state).beacon => beacon,
+            IntakeOutcome::Known(None) | IntakeOutcome::Own(_) | IntakeOutcome::Refused => return,
         };
         let addresses = service.get_addresses().iter();
-        let hints = addresses.filter_map(|ip| hint(ip, lan_port(&beacon)));
+        let hints = addresses.filter_map(|ip| announced_address(ip, lan_port(&beacon)));
         let hints = hints.take(BEACON_ADDRESSES_MAX).collect();
         (self.found)(Sighting { beacon, how: How::Lan, hints });
     }
 }
 
 /// Makes the responder list the interfaces after each change. It has no call for that, only an interval in seconds.
-async fn follow_network(state: Arc<Mutex<State>>, mut changes: NetworkChanges) {
+async fn follow_network_changes(state: Arc<Mutex<MdnsState>>, mut changes: NetworkChanges) {
     let list_every = |seconds: u32| {
         if let Some(daemon) = &lock(&state).daemon {
             let _ = daemon.set_ip_check_interval(seconds);
@@ -225,14 +225,14 @@ async fn follow_network(state: Arc<Mutex<State>>, mut changes: NetworkChanges) {
 }
 
 /// Starts multicast DNS, announces this node, and browses for other nodes.
-fn open(beacon: &Beacon) -> Result<(ServiceDaemon, Receiver<ServiceEvent>), mdns_sd::Error> {
-    let info = info(beacon)?;
+fn start_mdns(beacon: &Beacon) -> Result<(ServiceDaemon, Receiver<ServiceEvent>), mdns_sd::Error> {
+    let info = build_service_info(beacon)?;
     let daemon = ServiceDaemon::new()?;
     let every = LAN_INTERFACES_INTERVAL.as_secs() as u32;
     let events = daemon
         .set_ip_check_interval(every)
         .and_then(|()| daemon.register(info))
-        .and_then(|()| daemon.browse(SERVICE));
+        .and_then(|()| daemon.browse(SERVICE_TYPE));
     if events.is_err() {
         let _ = daemon.shutdown();
     }
@@ -244,30 +244,30 @@ fn open(beacon: &Beacon) -> Result<(ServiceDaemon, Receiver<ServiceEvent>), mdns
 ///
 /// The name contains a part of the node key, so it is unique. Probing (RFC 6762 section 8.1) is off: another machine
 /// could claim the name on purpose, and so silence this node.
-fn info(beacon: &Beacon) -> Result<ServiceInfo, mdns_sd::Error> {
+fn build_service_info(beacon: &Beacon) -> Result<ServiceInfo, mdns_sd::Error> {
     let short = beacon.short();
     let name = short.to_string().replace('.', "-");
     let id = name.rsplit(':').next().unwrap_or_default();
     // Each name has its own host name: the goodbye of an old name would remove the addresses of the new one as well.
     let host = format!("djdns-{id}-{}.local.", short.port());
-    let text: Vec<TxtProperty> = strings(beacon.bytes()).map(TxtProperty::from).collect();
-    let info = ServiceInfo::new(SERVICE, &name, &host, (), lan_port(beacon), text)?;
+    let text: Vec<TxtProperty> = split_into_txt_strings(beacon.bytes()).map(TxtProperty::from).collect();
+    let info = ServiceInfo::new(SERVICE_TYPE, &name, &host, (), lan_port(beacon), text)?;
     let mut info = info.enable_addr_auto();
     info.set_requires_probe(false);
     Ok(info)
 }
 
-fn fullname(beacon: &Beacon) -> String {
-    info(beacon).map(|info| info.get_fullname().to_owned()).unwrap_or_default()
+fn instance_fullname(beacon: &Beacon) -> String {
+    build_service_info(beacon).map(|info| info.get_fullname().to_owned()).unwrap_or_default()
 }
 
 /// Splits a beacon into strings of the TXT record.
-fn strings(bytes: &[u8]) -> impl Iterator<Item = (String, &[u8])> {
+fn split_into_txt_strings(bytes: &[u8]) -> impl Iterator<Item = (String, &[u8])> {
     bytes.chunks(LAN_TXT_PART_BYTES).enumerate().map(|(n, part)| (format!("b{n}"), part))
 }
 
 /// Joins the beacon from the strings of a TXT record.
-fn beacon_bytes(service: &ResolvedService) -> Option<Vec<u8>> {
+fn join_beacon_from_txt(service: &ResolvedService) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     for n in 0..BEACON_BYTES_MAX.div_ceil(LAN_TXT_PART_BYTES) {
         match service.get_property_val(&format!("b{n}")) {
@@ -279,7 +279,7 @@ fn beacon_bytes(service: &ResolvedService) -> Option<Vec<u8>> {
 }
 
 /// The announced address of a service, unless it is a loopback or special address.
-fn hint(ip: &ScopedIp, port: u16) -> Option<SocketAddr> {
+fn announced_address(ip: &ScopedIp, port: u16) -> Option<SocketAddr> {
     let address = match (ip.to_ip_addr(), ip) {
         (IpAddr::V6(v6), ScopedIp::V6(scoped)) if v6.is_unicast_link_local() => {
             SocketAddrV6::new(v6, port, 0, scoped.scope_id().index).into()
@@ -291,7 +291,7 @@ fn hint(ip: &ScopedIp, port: u16) -> Option<SocketAddr> {
 }
 
 /// The number of cached records; `None` if the responder is too busy to answer.
-async fn cached(daemon: &ServiceDaemon) -> Option<i64> {
+async fn count_cached_records(daemon: &ServiceDaemon) -> Option<i64> {
     let metrics = daemon.get_metrics().ok()?.into_recv_async();
     let metrics = timeout(LAN_ANSWER_PATIENCE, metrics).await.ok()?.ok()?;
     Some(metrics.iter().filter(|(name, _)| name.starts_with("cached-")).map(|(_, n)| n).sum())
@@ -304,13 +304,13 @@ mod tests {
 
     #[test]
     fn the_cache_is_measured_when_memory_grows() {
-        let mut schedule = CacheSchedule::new(Tick(0));
+        let mut schedule = CacheCheckSchedule::new(Tick(0));
         let mut measure_until = |seconds: u64, memory: Option<u64>, count: i64| {
             let mut times = Vec::new();
             while schedule.looks_at <= Tick(seconds * 1000) {
                 let now = schedule.looks_at;
                 if schedule.is_due(now, memory) {
-                    schedule.measured(now, count);
+                    schedule.record_measurement(now, count);
                     times.push(now.0 / 1000);
                 }
             }
@@ -329,7 +329,7 @@ mod tests {
         let host = |port: u16| {
             let at = [SocketAddr::from(([192, 0, 2, 1], port))];
             let beacon = Beacon::sign(&SecretKey::from_seed(&[1; 32]), &at, 1000).unwrap();
-            let info = info(&beacon).unwrap();
+            let info = build_service_info(&beacon).unwrap();
             (info.get_fullname().to_owned(), info.get_hostname().to_owned())
         };
         let one = host(31415);

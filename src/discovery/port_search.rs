@@ -14,7 +14,7 @@ use std::{
     net::SocketAddrV4,
 };
 
-use self::note::{Nonce, Note, Place, Signed};
+use self::note::{Nonce, SearchNote, NatEndpoint, VerifiedNote};
 use crate::{
     beacon::{
         scope::is_public,
@@ -32,7 +32,7 @@ mod tests;
 
 /// What this node knows about the other node of a search.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Ties {
+pub(crate) struct PeerRelation {
     /// The pages that the user chose.
     pub pages: Vec<Id>,
     /// Whether the other node is a participant's machine in one of these pages.
@@ -43,9 +43,9 @@ pub(crate) struct Ties {
 
 /// This node at one moment.
 #[derive(Clone, Copy)]
-pub(crate) struct Own<'a> {
+pub(crate) struct OwnSearchContext<'a> {
     pub key: &'a SecretKey,
-    pub place: Place,
+    pub place: NatEndpoint,
     /// A new random nonce.
     pub nonce: Nonce,
     pub date: Timestamp,
@@ -53,15 +53,15 @@ pub(crate) struct Own<'a> {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum PortSearchStep {
     /// Leave a note for the other node. `ring`: an address whose doorbell is rung, so that the note is read.
     Publish {
-        note: Note,
+        note: SearchNote,
         ring: Option<SocketAddrV4>,
     },
     /// Fetch the note of the node at this address.
     Read(SocketAddrV4),
-    /// Measure the TTL for [`Step::Open`], and respond to probes from this IP address.
+    /// Measure the TTL for [`PortSearchStep::Open`], and respond to probes from this IP address.
     Prepare(SocketAddrV4),
     /// Open the router for these addresses, with packets that do not reach them.
     Open(Vec<SocketAddrV4>),
@@ -76,10 +76,10 @@ pub(crate) enum Step {
 
 /// The searches of a node, and their common limits.
 #[derive(Default)]
-pub(crate) struct Searches {
-    running: BTreeMap<PublicKey, Search>,
+pub(crate) struct PortSearches {
+    running: BTreeMap<PublicKey, ActivePortSearch>,
     /// The last searches, newest first.
-    spent: VecDeque<Spent>,
+    spent: VecDeque<BudgetCharge>,
     /// The nonces of accepted notes.
     seen: VecDeque<Nonce>,
     /// The search that is sending. Searches take turns, because a slow opening would expire before it is complete.
@@ -87,18 +87,18 @@ pub(crate) struct Searches {
     next_batch: Tick,
 }
 
-struct Spent {
+struct BudgetCharge {
     with: PublicKey,
     is_guest: bool,
     at: Tick,
 }
 
-struct Search {
-    place: Place,
+struct ActivePortSearch {
+    place: NatEndpoint,
     nonce: Nonce,
     proof: Option<TicketProof>,
     /// `None` while this node has only offered the search.
-    other: Option<Other>,
+    other: Option<RemoteSide>,
     must_publish: bool,
     must_ring: bool,
     must_prepare: bool,
@@ -109,40 +109,40 @@ struct Search {
     ends_at: Tick,
 }
 
-struct Other {
-    place: Place,
+struct RemoteSide {
+    place: NatEndpoint,
     nonce: Nonce,
     /// Whether it has opened its router, and said so with this node's nonce.
     is_open: bool,
 }
 
-impl Ties {
+impl PeerRelation {
     fn valid_ticket(&self, date: Timestamp) -> Option<InvitationTicket> {
         self.ticket.filter(|ticket| ticket.is_valid(date))
     }
 
     /// Whether the user chose the other node, by its seat or by its invitation.
-    fn is_chosen(&self, date: Timestamp) -> bool {
+    fn is_chosen_by_user(&self, date: Timestamp) -> bool {
         self.has_seat || self.valid_ticket(date).is_some()
     }
 }
 
-impl Searches {
-    /// Offers a search to a node that does not respond. True: a search has begun, and [`Searches::step`] has to drive it.
-    pub(crate) fn offer(&mut self, to: PublicKey, ties: &Ties, own: Own<'_>) -> bool {
-        let is_new = ties.is_chosen(own.date)
+impl PortSearches {
+    /// Offers a search to a node that does not respond. True: a search has begun, and [`PortSearches::next_step`] has to drive it.
+    pub(crate) fn offer_search(&mut self, to: PublicKey, ties: &PeerRelation, own: OwnSearchContext<'_>) -> bool {
+        let is_new = ties.is_chosen_by_user(own.date)
             && !self.running.contains_key(&to)
             && self.running.len() < MEETINGS_MAX
             && self.has_budget(&to, false, own.now);
         if is_new {
-            self.running.insert(to, Search::new(ties, own));
+            self.running.insert(to, ActivePortSearch::new(ties, own));
         }
         is_new
     }
 
-    /// Takes in a note. True: a search has begun, and [`Searches::step`] has to drive it.
-    pub(crate) fn hear(&mut self, Signed { sender, note }: Signed, ties: &Ties, own: Own<'_>) -> bool {
-        let is_guest = !ties.is_chosen(own.date);
+    /// Takes in a note. True: a search has begun, and [`PortSearches::next_step`] has to drive it.
+    pub(crate) fn on_note(&mut self, VerifiedNote { sender, note }: VerifiedNote, ties: &PeerRelation, own: OwnSearchContext<'_>) -> bool {
+        let is_guest = !ties.is_chosen_by_user(own.date);
         let is_invited = |proof: TicketProof| {
             ties.pages.iter().any(|page| proof.is_valid_for(&sender, own.key, page, own.date))
         };
@@ -152,7 +152,7 @@ impl Searches {
         let is_fresh = is_answer || age <= SEARCH_NOTE_AGE && !self.seen.contains(&note.nonce);
         let is_proved = !is_guest || note.proof.is_some_and(is_invited);
         let place = search.map_or(own.place, |search| search.place);
-        if !is_fresh || !is_proved || !can_meet(place, note.place) {
+        if !is_fresh || !is_proved || !can_connect(place, note.place) {
             return false;
         }
         let is_new = search.is_none();
@@ -163,54 +163,54 @@ impl Searches {
             None if !self.has_budget(&sender, is_guest, own.now) => return false,
             None => {
                 self.spent.truncate(SEARCHES_MAX - 1);
-                self.spent.push_front(Spent { with: sender, is_guest, at: own.now });
+                self.spent.push_front(BudgetCharge { with: sender, is_guest, at: own.now });
             }
         }
         if !self.seen.contains(&note.nonce) {
             self.seen.truncate(SEARCH_NONCES_MAX - 1);
             self.seen.push_front(note.nonce);
         }
-        let search = self.running.entry(sender).or_insert_with(|| Search::new(ties, own));
+        let search = self.running.entry(sender).or_insert_with(|| ActivePortSearch::new(ties, own));
         search.must_ring |= is_new;
-        search.take_note(&note, is_answer, own.now);
+        search.apply_note(&note, is_answer, own.now);
         is_new
     }
 
-    /// The next step of the search with a node. After [`Step::End`] the caller calls [`Searches::end`].
-    pub(crate) fn step(&mut self, with: &PublicKey, date: Timestamp, now: Tick) -> Step {
+    /// The next step of the search with a node. After [`PortSearchStep::End`] the caller calls [`PortSearches::end_search`].
+    pub(crate) fn next_step(&mut self, with: &PublicKey, date: Timestamp, now: Tick) -> PortSearchStep {
         let Some(search) = self.running.get_mut(with).filter(|search| now < search.ends_at) else {
-            return Step::End;
+            return PortSearchStep::End;
         };
         if std::mem::take(&mut search.must_publish) {
-            return search.publish(date);
+            return search.publish_step(date);
         }
-        let Some(Other { place: Place { address, .. }, is_open, .. }) = search.other else {
-            return Step::Wait(search.ends_at);
+        let Some(RemoteSide { place: NatEndpoint { address, .. }, is_open, .. }) = search.other else {
+            return PortSearchStep::Wait(search.ends_at);
         };
         if std::mem::take(&mut search.must_prepare) {
-            return Step::Prepare(address);
+            return PortSearchStep::Prepare(address);
         }
         let is_probing = search.place.is_symmetric;
         let (round, rounds) = if is_probing { (SEARCH_PROBES, 1) } else { (SEARCH_PORTS, 2) };
         if search.sent >= round * rounds {
-            return Step::Wait(search.ends_at);
+            return PortSearchStep::Wait(search.ends_at);
         }
         let is_pausing = if is_probing { !is_open } else { search.sent == round };
         if is_pausing && now < search.due {
-            return Step::Wait(search.due);
+            return PortSearchStep::Wait(search.due);
         }
         if is_pausing && is_probing {
             search.due = now + SEARCH_READ_EVERY;
-            return Step::Read(address);
+            return PortSearchStep::Read(address);
         }
         if *self.turn.get_or_insert(*with) != *with {
-            return Step::Wait(now + SEARCH_BATCH_EVERY);
+            return PortSearchStep::Wait(now + SEARCH_BATCH_EVERY);
         }
         if now < self.next_batch {
-            return Step::Wait(self.next_batch);
+            return PortSearchStep::Wait(self.next_batch);
         }
         self.next_batch = now + SEARCH_BATCH_EVERY;
-        let step = if is_probing { search.probe(address, now) } else { search.open(address, now) };
+        let step = if is_probing { search.probe_ports_step(address, now) } else { search.open_ports_step(address, now) };
         if search.sent.is_multiple_of(round) {
             self.turn = None;
         }
@@ -218,7 +218,7 @@ impl Searches {
     }
 
     /// Forgets a search that is over, or whose node is connected. Returns the node's address, if it has sent a note.
-    pub(crate) fn end(&mut self, with: &PublicKey) -> Option<SocketAddrV4> {
+    pub(crate) fn end_search(&mut self, with: &PublicKey) -> Option<SocketAddrV4> {
         self.turn.take_if(|turn| turn == with);
         Some(self.running.remove(with)?.other?.place.address)
     }
@@ -232,9 +232,9 @@ impl Searches {
     }
 }
 
-impl Search {
-    fn new(ties: &Ties, own: Own<'_>) -> Search {
-        Search {
+impl ActivePortSearch {
+    fn new(ties: &PeerRelation, own: OwnSearchContext<'_>) -> ActivePortSearch {
+        ActivePortSearch {
             place: own.place,
             nonce: own.nonce,
             proof: ties.valid_ticket(own.date).map(|ticket| ticket.proof_for(&own.key.public())),
@@ -248,7 +248,7 @@ impl Search {
         }
     }
 
-    fn take_note(&mut self, note: &Note, is_answer: bool, now: Tick) {
+    fn apply_note(&mut self, note: &SearchNote, is_answer: bool, now: Tick) {
         let before = self.other.take();
         if before.is_none() {
             self.ends_at = now + SEARCH_TIME;
@@ -257,12 +257,12 @@ impl Search {
         self.must_publish |= !self.place.is_symmetric
             && before.as_ref().is_none_or(|before| before.nonce != note.nonce);
         let is_open = is_answer && note.is_open || before.is_some_and(|before| before.is_open);
-        self.other = Some(Other { place: note.place, nonce: note.nonce, is_open });
+        self.other = Some(RemoteSide { place: note.place, nonce: note.nonce, is_open });
     }
 
-    fn publish(&mut self, date: Timestamp) -> Step {
+    fn publish_step(&mut self, date: Timestamp) -> PortSearchStep {
         let other = self.other.as_ref();
-        let note = Note {
+        let note = SearchNote {
             place: self.place,
             is_open: self.sent >= SEARCH_PORTS,
             date,
@@ -271,33 +271,33 @@ impl Search {
             proof: self.proof,
         };
         let must_ring = std::mem::take(&mut self.must_ring);
-        Step::Publish { note, ring: other.map(|other| other.place.address).filter(|_| must_ring) }
+        PortSearchStep::Publish { note, ring: other.map(|other| other.place.address).filter(|_| must_ring) }
     }
 
     /// The probes follow the opening. A router without an input filter would remember an early probe, and change the port.
-    fn open(&mut self, other: SocketAddrV4, now: Tick) -> Step {
+    fn open_ports_step(&mut self, other: SocketAddrV4, now: Tick) -> PortSearchStep {
         if self.sent == 0 {
             self.due = now + SEARCH_REOPEN_AFTER;
         }
         let numbers = (self.sent..).take(SEARCH_PORTS_BATCH).map(|n| n % SEARCH_PORTS);
-        let addresses = numbers.map(|n| SocketAddrV4::new(*other.ip(), port(&self.nonce, n)));
+        let addresses = numbers.map(|n| SocketAddrV4::new(*other.ip(), nth_random_port(&self.nonce, n)));
         let addresses = addresses.collect();
         self.sent += SEARCH_PORTS_BATCH;
         self.must_publish |= self.sent == SEARCH_PORTS;
-        Step::Open(addresses)
+        PortSearchStep::Open(addresses)
     }
 
-    fn probe(&mut self, to: SocketAddrV4, now: Tick) -> Step {
+    fn probe_ports_step(&mut self, to: SocketAddrV4, now: Tick) -> PortSearchStep {
         self.sent += SEARCH_PROBES_BATCH;
         if self.sent >= SEARCH_PROBES {
             self.ends_at = now + SEARCH_PROBE_TIMEOUT;
         }
-        Step::Probe { to, count: SEARCH_PROBES_BATCH }
+        PortSearchStep::Probe { to, count: SEARCH_PROBES_BATCH }
     }
 }
 
 /// Whether a search can connect two nodes, and may send to the other node.
-fn can_meet(own: Place, other: Place) -> bool {
+fn can_connect(own: NatEndpoint, other: NatEndpoint) -> bool {
     // Some proxies and clouds use these ranges inside their own networks (RFC 2544, RFC 1112).
     let is_reserved = matches!(other.address.ip().octets(), [198, 18 | 19, ..] | [240..=255, ..]);
     own.is_symmetric != other.is_symmetric
@@ -308,7 +308,7 @@ fn can_meet(own: Place, other: Place) -> bool {
 }
 
 /// The random port with this number.
-fn port(nonce: &Nonce, number: usize) -> u16 {
+fn nth_random_port(nonce: &Nonce, number: usize) -> u16 {
     let hash = Id::hash(&[nonce, &(number as u64).to_be_bytes()]);
     let random = u32::from_be_bytes(std::array::from_fn(|n| hash.as_bytes()[n]));
     INTRODUCTION_PORT_MIN + (random % (u32::from(u16::MAX - INTRODUCTION_PORT_MIN) + 1)) as u16

@@ -27,24 +27,24 @@ use crate::{
 };
 
 /// An accepted connection.
-pub(crate) struct Client {
+pub(crate) struct AcceptedConnection {
     pub stream: TcpStream,
     pub peer: SocketAddr,
     pub local: SocketAddr,
-    pub slot: Slot,
+    pub slot: HttpConnectionSlot,
 }
 
 /// A server that accepts clients.
-pub(crate) struct Server {
+pub(crate) struct HttpAcceptor {
     /// Its name in the log.
     pub name: &'static str,
     pub admits: Admits,
-    pub connections: Arc<Connections>,
+    pub connections: Arc<ConnectionTracker>,
     /// Answers the requests of one connection.
-    pub converse: Box<dyn Fn(Client) -> BoxFuture<'static, ()> + Send + Sync>,
+    pub converse: Box<dyn Fn(AcceptedConnection) -> BoxFuture<'static, ()> + Send + Sync>,
 }
 
-impl Server {
+impl HttpAcceptor {
     /// Accepts clients until the result is dropped.
     ///
     /// # Errors
@@ -52,20 +52,20 @@ impl Server {
     pub(crate) fn start(self, runtime: &Spawner, listener: std::net::TcpListener) -> io::Result<Serving> {
         let address = listener.local_addr()?;
         let _within = runtime.enter();
-        let accepting = runtime.spawn(self.accept(TcpListener::from_std(listener)?));
+        let accepting = runtime.spawn(self.run_accept_loop(TcpListener::from_std(listener)?));
         Ok(Serving { address, accepting: accepting.abort_handle(), runtime: None })
     }
 
-    async fn accept(self, listener: TcpListener) {
-        let Server { name, admits, connections, converse } = self;
+    async fn run_accept_loop(self, listener: TcpListener) {
+        let HttpAcceptor { name, admits, connections, converse } = self;
         loop {
             match listener.accept().await {
                 Ok((stream, peer)) if admits(peer.ip().to_canonical()) => {
                     let Ok(local) = stream.local_addr() else { continue };
-                    let slot = connections.admit().await;
+                    let slot = connections.acquire_slot().await;
                     let activity = slot.activity.clone();
-                    let conversation = converse(Client { stream, peer, local, slot });
-                    runtime::spawn(activity.until_evicted(conversation));
+                    let conversation = converse(AcceptedConnection { stream, peer, local, slot });
+                    runtime::spawn(activity.run_until_evicted(conversation));
                 }
                 Ok((_, peer)) => tracing::debug!(%peer, "a client of {name} was rejected"),
                 Err(error) => {
@@ -79,21 +79,21 @@ impl Server {
 }
 
 /// The open connections of a server.
-pub(crate) struct Connections {
+pub(crate) struct ConnectionTracker {
     permits: Arc<Semaphore>,
     /// Counts new connections and their uses, which puts them in order.
     clock: AtomicU64,
-    open: Mutex<BTreeMap<u64, Arc<Activity>>>,
+    open: Mutex<BTreeMap<u64, Arc<ConnectionActivity>>>,
 }
 
-impl Connections {
-    pub(crate) fn new(max: usize) -> Arc<Connections> {
+impl ConnectionTracker {
+    pub(crate) fn new(max: usize) -> Arc<ConnectionTracker> {
         let permits = Arc::new(Semaphore::new(max));
-        Arc::new(Connections { permits, clock: AtomicU64::new(0), open: Mutex::default() })
+        Arc::new(ConnectionTracker { permits, clock: AtomicU64::new(0), open: Mutex::default() })
     }
 
     /// Waits until there is capacity for another connection.
-    pub(crate) async fn admit(self: &Arc<Self>) -> Slot {
+    pub(crate) async fn acquire_slot(self: &Arc<Self>) -> HttpConnectionSlot {
         let permit = loop {
             if self.permits.available_permits() == 0 {
                 self.evict_one();
@@ -105,9 +105,9 @@ impl Connections {
             }
         };
         let number = self.clock.fetch_add(1, Relaxed);
-        let activity = Arc::new(Activity { last_used: number.into(), ..Activity::default() });
+        let activity = Arc::new(ConnectionActivity { last_used: number.into(), ..ConnectionActivity::default() });
         lock(&self.open).insert(number, activity.clone());
-        Slot { activity, number, all: self.clone(), _permit: permit }
+        HttpConnectionSlot { activity, number, all: self.clone(), _permit: permit }
     }
 
     fn evict_one(&self) {
@@ -120,63 +120,63 @@ impl Connections {
 }
 
 /// Counts a connection towards the limit, until this is dropped.
-pub(crate) struct Slot {
-    pub activity: Arc<Activity>,
+pub(crate) struct HttpConnectionSlot {
+    pub activity: Arc<ConnectionActivity>,
     number: u64,
-    all: Arc<Connections>,
+    all: Arc<ConnectionTracker>,
     _permit: OwnedSemaphorePermit,
 }
 
-impl Slot {
+impl HttpConnectionSlot {
     /// Makes this connection the last to be closed at the limit.
     pub(crate) fn mark_used(&self) {
         self.activity.last_used.store(self.all.clock.fetch_add(1, Relaxed), Relaxed);
     }
 }
 
-impl Drop for Slot {
+impl Drop for HttpConnectionSlot {
     fn drop(&mut self) {
         lock(&self.all.open).remove(&self.number);
     }
 }
 
 /// The connection may be closed at the limit.
-const IDLE: u8 = 0;
+const STATE_IDLE: u8 = 0;
 /// A request is being answered, or the connection was upgraded.
-const BUSY: u8 = 1;
+const STATE_BUSY: u8 = 1;
 /// The end of the response is in the write buffer.
-const FLUSHING: u8 = 2;
+const STATE_FLUSHING: u8 = 2;
 
 /// The activity of one connection.
 #[derive(Default)]
-pub(crate) struct Activity {
+pub(crate) struct ConnectionActivity {
     state: AtomicU8,
     last_used: AtomicU64,
     evict: Notify,
 }
 
-impl Activity {
+impl ConnectionActivity {
     /// Protects the connection from being closed at the limit.
     pub(crate) fn begin_request(&self) {
-        self.state.store(BUSY, Relaxed);
+        self.state.store(STATE_BUSY, Relaxed);
     }
 
     /// Notes that the whole response is in the write buffer.
     pub(crate) fn end_response(&self) {
-        self.state.store(FLUSHING, Relaxed);
+        self.state.store(STATE_FLUSHING, Relaxed);
     }
 
     /// Notes that the write buffer is empty. After the end of a response the connection is then idle.
-    pub(crate) fn flushed(&self) {
-        let _ = self.state.compare_exchange(FLUSHING, IDLE, Relaxed, Relaxed);
+    pub(crate) fn on_flushed(&self) {
+        let _ = self.state.compare_exchange(STATE_FLUSHING, STATE_IDLE, Relaxed, Relaxed);
     }
 
     pub(crate) fn is_idle(&self) -> bool {
-        self.state.load(Relaxed) == IDLE
+        self.state.load(Relaxed) == STATE_IDLE
     }
 
     /// Runs the connection until it ends, or has to make way for a new client.
-    pub(crate) async fn until_evicted(self: Arc<Self>, mut conversation: BoxFuture<'static, ()>) {
+    pub(crate) async fn run_until_evicted(self: Arc<Self>, mut conversation: BoxFuture<'static, ()>) {
         loop {
             tokio::select! {
                 biased;
@@ -195,31 +195,31 @@ mod tests {
     use super::*;
 
     /// Admits another connection, for which `expected` has to make way.
-    async fn admit_in_place_of(all: &Arc<Connections>, expected: Slot) -> Slot {
+    async fn admit_in_place_of(all: &Arc<ConnectionTracker>, expected: HttpConnectionSlot) -> HttpConnectionSlot {
         let evicted = async move {
-            expected.activity.clone().until_evicted(Box::pin(pending())).await;
+            expected.activity.clone().run_until_evicted(Box::pin(pending())).await;
             drop(expected);
         };
-        let both = async { tokio::join!(all.admit(), evicted).0 };
+        let both = async { tokio::join!(all.acquire_slot(), evicted).0 };
         timeout(10 * HTTP_RETRY, both).await.unwrap()
     }
 
     #[tokio::test(start_paused = true)]
     async fn only_an_idle_connection_makes_way() {
-        let all = Connections::new(2);
-        let busy = all.admit().await;
-        let idle = all.admit().await;
+        let all = ConnectionTracker::new(2);
+        let busy = all.acquire_slot().await;
+        let idle = all.acquire_slot().await;
         busy.activity.begin_request();
         let third = admit_in_place_of(&all, idle).await;
         third.activity.begin_request();
-        assert!(timeout(10 * HTTP_RETRY, all.admit()).await.is_err());
+        assert!(timeout(10 * HTTP_RETRY, all.acquire_slot()).await.is_err());
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_least_recently_used_makes_way() {
-        let all = Connections::new(2);
-        let first = all.admit().await;
-        let second = all.admit().await;
+        let all = ConnectionTracker::new(2);
+        let first = all.acquire_slot().await;
+        let second = all.acquire_slot().await;
         first.mark_used();
         let _third = admit_in_place_of(&all, second).await;
         admit_in_place_of(&all, first).await;

@@ -13,7 +13,7 @@ use crate::{
 /// returns if the peer is another machine, or if the system does not show its socket.
 ///
 /// The connection does not tell: its end waits behind the data that has not been read.
-pub(crate) async fn until_closed(peer: SocketAddr, local: SocketAddr, interval: Duration) {
+pub(crate) async fn wait_for_client_close(peer: SocketAddr, local: SocketAddr, interval: Duration) {
     let is_open = move || connected_user(peer, local).is_some();
     let is_shown = spawn_blocking(move || is_open() || is_orphan(peer, local)).await;
     if !is_shown.unwrap_or(false) {
@@ -40,7 +40,7 @@ mod tests {
         let interval = Duration::from_secs(1);
         let client = TcpStream::connect(local).unwrap();
         let (_accepted, peer) = server.accept().unwrap();
-        let mut closed = Box::pin(until_closed(peer, local, interval));
+        let mut closed = Box::pin(wait_for_client_close(peer, local, interval));
         assert!(tokio::time::timeout(5 * interval, &mut closed).await.is_err());
         drop(client);
         assert!(tokio::time::timeout(5 * interval, closed).await.is_ok());

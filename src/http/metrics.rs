@@ -15,14 +15,14 @@ pub struct Family {
     name: &'static str,
     help: &'static str,
     kind: &'static str,
-    series: Vec<(Labels, Value)>,
+    series: Vec<(Labels, MetricValue)>,
 }
 
 /// The labels that distinguish the series of one metric.
 pub type Labels = Vec<(&'static str, String)>;
 
 #[derive(Clone, Debug, PartialEq)]
-enum Value {
+enum MetricValue {
     Number(f64),
     Histogram(Histogram),
 }
@@ -63,7 +63,7 @@ impl Family {
     /// Adds a series.
     #[must_use]
     pub fn with(mut self, labels: Labels, value: f64) -> Family {
-        self.series.push((labels, Value::Number(value)));
+        self.series.push((labels, MetricValue::Number(value)));
         self
     }
 
@@ -74,7 +74,7 @@ impl Family {
         label: &'static str,
         values: impl IntoIterator<Item = (String, f64)>,
     ) -> Family {
-        let one = |(value, number)| (vec![(label, value)], Value::Number(number));
+        let one = |(value, number)| (vec![(label, value)], MetricValue::Number(number));
         self.series.extend(values.into_iter().map(one));
         self
     }
@@ -82,7 +82,7 @@ impl Family {
     /// Adds a histogram.
     #[must_use]
     pub fn spread(mut self, labels: Labels, histogram: Histogram) -> Family {
-        self.series.push((labels, Value::Histogram(histogram)));
+        self.series.push((labels, MetricValue::Histogram(histogram)));
         self
     }
 }
@@ -97,27 +97,27 @@ pub fn text(families: &[Family]) -> String {
         let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
         for (labels, value) in series {
             match value {
-                Value::Number(number) => line(&mut out, name, "", labels, None, *number),
-                Value::Histogram(histogram) => spread(&mut out, name, labels, histogram),
+                MetricValue::Number(number) => write_sample_line(&mut out, name, "", labels, None, *number),
+                MetricValue::Histogram(histogram) => write_histogram(&mut out, name, labels, histogram),
             }
         }
     }
     out
 }
 
-fn spread(out: &mut String, name: &str, labels: &Labels, histogram: &Histogram) {
+fn write_histogram(out: &mut String, name: &str, labels: &Labels, histogram: &Histogram) {
     let mut count = 0;
     for (bound, within) in &histogram.buckets {
         count += within;
-        line(out, name, "_bucket", labels, Some(&bound.to_string()), count as f64);
+        write_sample_line(out, name, "_bucket", labels, Some(&bound.to_string()), count as f64);
     }
     count += histogram.more;
-    line(out, name, "_bucket", labels, Some("+Inf"), count as f64);
-    line(out, name, "_sum", labels, None, histogram.sum);
-    line(out, name, "_count", labels, None, count as f64);
+    write_sample_line(out, name, "_bucket", labels, Some("+Inf"), count as f64);
+    write_sample_line(out, name, "_sum", labels, None, histogram.sum);
+    write_sample_line(out, name, "_count", labels, None, count as f64);
 }
 
-fn line(
+fn write_sample_line(
     out: &mut String,
     name: &str,
     ending: &str,

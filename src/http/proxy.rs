@@ -11,7 +11,7 @@ pub(crate) struct ProxyNames(Arc<ArcSwap<Vec<String>>>);
 
 /// The extension of a request that names a reverse proxy.
 #[derive(Clone, Copy)]
-pub(crate) struct Proxied {
+pub(crate) struct ReverseProxyMarker {
     /// Whether the client reached the proxy by HTTPS.
     pub is_https: bool,
 }
@@ -23,21 +23,21 @@ impl ProxyNames {
         self.0.swap(names.clone()) != names
     }
 
-    /// Adds [`Proxied`] to a request for one of these names.
-    pub(crate) fn mark<B>(&self, request: &mut Request<B>) {
-        let Some(host) = host_of(request) else { return };
+    /// Adds [`ReverseProxyMarker`] to a request for one of these names.
+    pub(crate) fn mark_if_proxied<B>(&self, request: &mut Request<B>) {
+        let Some(host) = request_host(request) else { return };
         let host = host.strip_suffix('.').unwrap_or(host);
         if self.0.load().iter().any(|name| name.eq_ignore_ascii_case(host)) {
             // Each proxy of a chain appends its own scheme.
             let scheme = request.headers().get("x-forwarded-proto");
             let is_https = scheme.is_some_and(|scheme| scheme.as_bytes().starts_with(b"https"));
-            request.extensions_mut().insert(Proxied { is_https });
+            request.extensions_mut().insert(ReverseProxyMarker { is_https });
         }
     }
 }
 
 /// The host that a request names, without its port.
-pub(crate) fn host_of<B>(request: &Request<B>) -> Option<&str> {
+pub(crate) fn request_host<B>(request: &Request<B>) -> Option<&str> {
     let named = match request.uri().host() {
         Some(host) => Some(host),
         None => request.headers().get(hyper::header::HOST).and_then(|host| host.to_str().ok()),

@@ -10,7 +10,7 @@ use crate::id::Id;
 
 /// The response that the conditions and the range of a request select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Selection {
+pub(crate) enum RangeOutcome {
     /// 200.
     Whole,
     /// 206, from the first byte to before the second.
@@ -23,12 +23,12 @@ pub(crate) enum Selection {
     Outside,
 }
 
-impl Selection {
+impl RangeOutcome {
     /// The `Content-Range` header of the response, if it has one.
     pub(crate) fn content_range(self, size: u64) -> Option<(HeaderName, HeaderValue)> {
         let text = match self {
-            Selection::Part(from, end) => format!("bytes {from}-{}/{size}", end - 1),
-            Selection::Outside => format!("bytes */{size}"),
+            RangeOutcome::Part(from, end) => format!("bytes {from}-{}/{size}", end - 1),
+            RangeOutcome::Outside => format!("bytes */{size}"),
             _ => return None,
         };
         Some((header::CONTENT_RANGE, HeaderValue::try_from(text).ok()?))
@@ -39,19 +39,19 @@ impl Selection {
 pub(crate) struct EntityTag([u8; 66]);
 
 impl EntityTag {
-    pub(crate) fn of(hash: &Id) -> EntityTag {
+    pub(crate) fn from_hash(hash: &Id) -> EntityTag {
         let mut tag = [b'"'; 66];
         HEXLOWER.encode_mut(hash.as_bytes(), &mut tag[1..65]);
         EntityTag(tag)
     }
 
     /// The `ETag` header.
-    pub(crate) fn header(&self) -> Option<(HeaderName, HeaderValue)> {
+    pub(crate) fn to_header(&self) -> Option<(HeaderName, HeaderValue)> {
         Some((header::ETAG, HeaderValue::from_bytes(&self.0).ok()?))
     }
 
     /// Whether a header lists this tag. `None` if the request does not have the header.
-    fn is_in(&self, headers: &HeaderMap, name: HeaderName, accepts_weak: bool) -> Option<bool> {
+    fn is_listed_in_header(&self, headers: &HeaderMap, name: HeaderName, accepts_weak: bool) -> Option<bool> {
         let is_same = |listed: &[u8]| {
             listed == self.0 || accepts_weak && listed.strip_prefix(b"W/") == Some(&self.0[..])
         };
@@ -64,38 +64,38 @@ impl EntityTag {
 }
 
 /// Evaluates a GET or HEAD request in the order of section 13.2.2. Files have no dates, so conditions on dates are ignored.
-pub(crate) fn select(headers: &HeaderMap, is_head: bool, tag: &EntityTag, size: u64) -> Selection {
-    if tag.is_in(headers, header::IF_MATCH, false) == Some(false) {
-        return Selection::Changed;
+pub(crate) fn evaluate_conditions_and_range(headers: &HeaderMap, is_head: bool, tag: &EntityTag, size: u64) -> RangeOutcome {
+    if tag.is_listed_in_header(headers, header::IF_MATCH, false) == Some(false) {
+        return RangeOutcome::Changed;
     }
-    if tag.is_in(headers, header::IF_NONE_MATCH, true) == Some(true) {
-        return Selection::NotModified;
+    if tag.is_listed_in_header(headers, header::IF_NONE_MATCH, true) == Some(true) {
+        return RangeOutcome::NotModified;
     }
     let is_current = headers.get(header::IF_RANGE).is_none_or(|known| known.as_bytes() == tag.0);
     // Ranges are defined only for GET (section 14.2).
     let requested = headers.get(header::RANGE).filter(|_| is_current && !is_head && size > 0);
-    requested.and_then(|value| ranges(value.to_str().ok()?, size)).unwrap_or(Selection::Whole)
+    requested.and_then(|value| parse_range_header(value.to_str().ok()?, size)).unwrap_or(RangeOutcome::Whole)
 }
 
 /// Reads a `Range` header. `None` if it is ignored, as section 14.2 allows: it is malformed, has another unit, or has more
 /// than one satisfiable range.
-fn ranges(header: &str, size: u64) -> Option<Selection> {
+fn parse_range_header(header: &str, size: u64) -> Option<RangeOutcome> {
     let (unit, list) = header.split_once('=')?;
     if !unit.trim().eq_ignore_ascii_case("bytes") {
         return None;
     }
     let mut selection = None;
     for text in list.split(',').map(str::trim).filter(|text| !text.is_empty()) {
-        selection = match (selection, range(text, size)?) {
-            (Some(Selection::Part(..)), Selection::Part(..)) => return None,
-            (Some(part @ Selection::Part(..)), _) | (_, part) => Some(part),
+        selection = match (selection, parse_range_spec(text, size)?) {
+            (Some(RangeOutcome::Part(..)), RangeOutcome::Part(..)) => return None,
+            (Some(part @ RangeOutcome::Part(..)), _) | (_, part) => Some(part),
         };
     }
     selection
 }
 
 /// Reads one range (section 14.1.1). `None` if it is malformed.
-fn range(text: &str, size: u64) -> Option<Selection> {
+fn parse_range_spec(text: &str, size: u64) -> Option<RangeOutcome> {
     let number = |text: &str| {
         let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
         // A number that is too long lies behind the end.
@@ -107,23 +107,23 @@ fn range(text: &str, size: u64) -> Option<Selection> {
         (from, last) => (number(from)?, number(last)?),
     };
     (from <= last).then(|| match from < size {
-        true => Selection::Part(from, last.saturating_add(1).min(size)),
-        false => Selection::Outside,
+        true => RangeOutcome::Part(from, last.saturating_add(1).min(size)),
+        false => RangeOutcome::Outside,
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Selection::*, *};
+    use super::{RangeOutcome::*, *};
 
     /// Selects from 100 bytes. `TAG` in a header is their entity tag.
-    fn selected(is_head: bool, headers: &[(&'static str, &str)]) -> Selection {
+    fn selected(is_head: bool, headers: &[(&'static str, &str)]) -> RangeOutcome {
         let mut map = HeaderMap::new();
         for (name, value) in headers {
             let value = value.replace("TAG", &format!("\"{}\"", Id::ZERO));
             map.append(*name, value.parse().unwrap());
         }
-        select(&map, is_head, &EntityTag::of(&Id::ZERO), 100)
+        evaluate_conditions_and_range(&map, is_head, &EntityTag::from_hash(&Id::ZERO), 100)
     }
 
     #[test]

@@ -14,18 +14,18 @@ use tokio::{
     net::TcpStream,
 };
 
-pub(crate) struct UploadSocket {
+pub(crate) struct ResetOnDropSocket {
     stream: TcpStream,
     is_blocked: bool,
 }
 
-impl From<TcpStream> for UploadSocket {
-    fn from(stream: TcpStream) -> UploadSocket {
-        UploadSocket { stream, is_blocked: false }
+impl From<TcpStream> for ResetOnDropSocket {
+    fn from(stream: TcpStream) -> ResetOnDropSocket {
+        ResetOnDropSocket { stream, is_blocked: false }
     }
 }
 
-impl Drop for UploadSocket {
+impl Drop for ResetOnDropSocket {
     fn drop(&mut self) {
         if self.is_blocked {
             let _ = socket2::SockRef::from(&self.stream).set_linger(Some(Duration::ZERO));
@@ -33,7 +33,7 @@ impl Drop for UploadSocket {
     }
 }
 
-impl AsyncRead for UploadSocket {
+impl AsyncRead for ResetOnDropSocket {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -43,7 +43,7 @@ impl AsyncRead for UploadSocket {
     }
 }
 
-impl AsyncWrite for UploadSocket {
+impl AsyncWrite for ResetOnDropSocket {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

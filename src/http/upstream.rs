@@ -27,7 +27,7 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use self::{chunks::Chunks, early_response::EarlyResponseStream};
+use self::{chunks::ChunkedBodyRepairer, early_response::EarlyResponseStream};
 use crate::runtime::{self, AbortOnDropTask};
 
 /// Header lines of a response (choice: an application that deletes a browser's 180 cookies for several paths).
@@ -35,25 +35,25 @@ const HEADERS_MAX: usize = 2048;
 /// Bytes of a head that is mended (choice: Chromium refuses a longer head).
 const HEAD_BYTES_MAX: usize = 256 * 1024;
 
-type Body = UnsyncBoxBody<Bytes, Box<dyn Error + Send + Sync>>;
+type UpstreamRequestBody = UnsyncBoxBody<Bytes, Box<dyn Error + Send + Sync>>;
 
 /// The connection. Dropping it ends the connection, also while a write is blocked, so it has to outlive a response's body.
-pub(crate) struct Upstream {
-    sender: SendRequest<Body>,
+pub(crate) struct BackendConnection {
+    sender: SendRequest<UpstreamRequestBody>,
     expects_head: Arc<AtomicBool>,
     _task: AbortOnDropTask<hyper::Result<()>>,
 }
 
-impl Upstream {
+impl BackendConnection {
     pub(crate) async fn new(
         stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
-    ) -> hyper::Result<Upstream> {
+    ) -> hyper::Result<BackendConnection> {
         let expects_head = Arc::new(AtomicBool::new(true));
         let unread = Vec::new();
         let mended = Bytes::new();
         let stream = EarlyResponseStream::new(stream);
         let stream =
-            Mending { stream, expects_head: expects_head.clone(), unread, mended, chunks: None };
+            LenientStream { stream, expects_head: expects_head.clone(), unread, mended, chunks: None };
         let handshake = Builder::new()
             // Small devices often expect the typical spelling of header names.
             .title_case_headers(true)
@@ -64,11 +64,11 @@ impl Upstream {
             .handshake(TokioIo::new(stream));
         let (sender, connection) = handshake.await?;
         let _task = AbortOnDropTask(runtime::spawn(connection.with_upgrades()));
-        Ok(Upstream { sender, expects_head, _task })
+        Ok(BackendConnection { sender, expects_head, _task })
     }
 
     /// Sends a request, and waits for the head of its response.
-    pub(crate) async fn send(&mut self, request: Request<Body>) -> hyper::Result<Response<Incoming>> {
+    pub(crate) async fn send(&mut self, request: Request<UpstreamRequestBody>) -> hyper::Result<Response<Incoming>> {
         self.sender.ready().await?;
         self.expects_head.store(true, Relaxed);
         self.sender.send_request(request).await
@@ -76,40 +76,40 @@ impl Upstream {
 }
 
 /// A stream whose responses are mended.
-struct Mending<S> {
+struct LenientStream<S> {
     stream: S,
     expects_head: Arc<AtomicBool>,
     /// The beginning of a head.
     unread: Vec<u8>,
     mended: Bytes,
     /// Set if the last head announced chunks.
-    chunks: Option<Chunks>,
+    chunks: Option<ChunkedBodyRepairer>,
 }
 
 /// The data that follows a head.
 #[derive(PartialEq, Eq)]
-enum Following {
+enum BodyFraming {
     Head,
     Chunks,
     Bytes,
 }
 
-impl<S> Mending<S> {
+impl<S> LenientStream<S> {
     /// Moves a complete head from `unread` to `mended`. Bytes that cannot become a head are left to hyper's refusal.
-    fn take_head(&mut self, has_ended: bool) {
+    fn repair_next_head(&mut self, has_ended: bool) {
         let may_be_head = b"HTTP/".iter().zip(&self.unread).all(|(a, b)| a == b);
         let mut bytes = Vec::new();
         match head_length(&self.unread).filter(|_| may_be_head) {
             Some(length) => {
-                let next = mend(&self.unread[..length], &mut bytes);
+                let next = repair_response_head(&self.unread[..length], &mut bytes);
                 self.unread.drain(..length);
-                if next == Following::Head {
+                if next == BodyFraming::Head {
                     self.mended = bytes.into();
                     return;
                 }
-                self.chunks = (next == Following::Chunks).then(Chunks::default);
+                self.chunks = (next == BodyFraming::Chunks).then(ChunkedBodyRepairer::default);
                 if let Some(rest) =
-                    self.chunks.as_mut().and_then(|chunks| chunks.mend(&self.unread))
+                    self.chunks.as_mut().and_then(|chunks| chunks.repair_bytes(&self.unread))
                 {
                     self.unread = rest;
                 }
@@ -133,7 +133,7 @@ fn head_length(bytes: &[u8]) -> Option<usize> {
 }
 
 /// Writes a head without the faults that hyper refuses.
-fn mend(head: &[u8], mended: &mut Vec<u8>) -> Following {
+fn repair_response_head(head: &[u8], mended: &mut Vec<u8>) -> BodyFraming {
     let mut lines = head.split_inclusive(|byte| *byte == b'\n');
     let first = lines.next().unwrap_or_default();
     let (version, status) = first.split_at(memchr::memchr(b' ', first).unwrap_or(0));
@@ -155,14 +155,14 @@ fn mend(head: &[u8], mended: &mut Vec<u8>) -> Following {
         }
     }
     match status {
-        [b'1', b'0', b'1', ..] => Following::Bytes,
-        [b'1', ..] => Following::Head,
-        _ if has_chunks => Following::Chunks,
-        _ => Following::Bytes,
+        [b'1', b'0', b'1', ..] => BodyFraming::Bytes,
+        [b'1', ..] => BodyFraming::Head,
+        _ if has_chunks => BodyFraming::Chunks,
+        _ => BodyFraming::Bytes,
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Mending<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for LenientStream<S> {
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -170,14 +170,14 @@ impl<S: AsyncRead + Unpin> AsyncRead for Mending<S> {
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         if this.mended.is_empty() && !this.unread.is_empty() {
-            this.take_head(false);
+            this.repair_next_head(false);
         }
         while this.mended.is_empty() {
             if !this.expects_head.load(Relaxed) {
                 let start = buffer.filled().len();
                 ready!(Pin::new(&mut this.stream).poll_read(cx, buffer))?;
                 let mended =
-                    this.chunks.as_mut().and_then(|chunks| chunks.mend(&buffer.filled()[start..]));
+                    this.chunks.as_mut().and_then(|chunks| chunks.repair_bytes(&buffer.filled()[start..]));
                 let Some(mended) = mended else { return Poll::Ready(Ok(())) };
                 buffer.set_filled(start);
                 this.mended = mended.into();
@@ -187,7 +187,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Mending<S> {
             let mut read = ReadBuf::new(&mut bytes);
             ready!(Pin::new(&mut this.stream).poll_read(cx, &mut read))?;
             this.unread.extend_from_slice(read.filled());
-            this.take_head(read.filled().is_empty());
+            this.repair_next_head(read.filled().is_empty());
         }
         let count = this.mended.len().min(buffer.remaining());
         buffer.put_slice(&this.mended.split_to(count));
@@ -195,7 +195,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Mending<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Mending<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for LenientStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -250,7 +250,7 @@ mod tests {
                 device.write_all(response.as_bytes()).await.unwrap();
             }
         });
-        let mut upstream = Upstream::new(proxy).await.unwrap();
+        let mut upstream = BackendConnection::new(proxy).await.unwrap();
         for _ in responses {
             let response = upstream.send(Request::default()).await.unwrap();
             assert_eq!(response.into_body().collect().await.unwrap().to_bytes(), "welcome");

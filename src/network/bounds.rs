@@ -66,10 +66,10 @@ impl Default for Bounds {
 }
 
 impl Bounds {
-    pub(super) fn requests(&self) -> Rate {
+    pub(super) fn request_rate(&self) -> Rate {
         Rate::per_second(self.requests_burst.into(), self.requests_per_second.into())
     }
 }
 
 /// The rate of requests to one peer.
-pub(super) const ASKS: Rate = Rate::per_second(NETWORK_ASK_BURST as u64, NETWORK_ASK_RATE as u64);
+pub(super) const OUTBOUND_REQUEST_RATE: Rate = Rate::per_second(NETWORK_ASK_BURST as u64, NETWORK_ASK_RATE as u64);

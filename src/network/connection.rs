@@ -20,13 +20,13 @@ use tokio::{
 };
 
 use super::{
-    OnProgress, Peer, PeerLook, Shared,
-    bounds::ASKS,
+    ProgressCallback, Peer, PeerLook, NetworkState,
+    bounds::OUTBOUND_REQUEST_RATE,
     connection_limits::ConnectionPermit,
-    fault::{self, AskError, CANCELLED, CloseReason, Code, Misbehaviour, close, why_ended},
-    keep_alive::{Liveness, Silence},
-    news::News,
-    slow_readers::Reading,
+    fault::{self, AskError, CANCELLED_STREAM_CODE, CloseReason, CloseCode, Misbehaviour, close_with_code, describe_close_reason},
+    keep_alive::{Liveness, KeepAliveTimer},
+    news::ConnectionEvent,
+    slow_readers::PeerReadProgress,
     transfer,
     wire::{AnswerHead, Fault, Head, Intake, NoticeHead, RequestHead, Status},
 };
@@ -44,7 +44,7 @@ use crate::{
 };
 
 /// A connection that both sides have accepted.
-pub(crate) struct Live {
+pub(crate) struct PeerConnection {
     pub peer: Peer,
     pub connection: Connection,
     /// When it was accepted, in milliseconds of the network's clock.
@@ -55,46 +55,46 @@ pub(crate) struct Live {
     place: Mutex<Option<ConnectionPermit>>,
     /// Why this node closed it.
     reason: Mutex<Option<String>>,
-    notices: mpsc::Sender<Queued>,
+    notices: mpsc::Sender<QueuedNotice>,
     notices_bytes: Arc<Semaphore>,
     taken_bytes: Arc<Semaphore>,
     asks: Mutex<RateLimiter>,
     requests: Mutex<RateLimiter>,
     worked_on: Arc<Semaphore>,
     answers: Arc<Semaphore>,
-    pub(super) reading: Reading,
+    pub(super) reading: PeerReadProgress,
     not_understood: AtomicU32,
     accused: AtomicBool,
 }
 
 /// A queued notice, with its share of the queue.
-pub(super) struct Queued(Vec<u8>, OwnedSemaphorePermit);
+pub(super) struct QueuedNotice(Vec<u8>, OwnedSemaphorePermit);
 
 /// The two streams of notices.
-pub(super) struct Notices {
+pub(super) struct NoticeStreams {
     pub send: SendStream,
     pub receive: RecvStream,
 }
 
 /// Why a frame did not arrive.
-enum Broken {
+enum FrameReadError {
     /// The stream was reset, or the connection ended.
     Gone,
     Fault(Fault),
 }
 
-impl Live {
+impl PeerConnection {
     /// Returns the connection, and the queue of its notices.
     pub(super) fn new(
         peer: Peer,
         connection: Connection,
         place: ConnectionPermit,
-        shared: &Shared,
-    ) -> (Arc<Live>, mpsc::Receiver<Queued>) {
+        shared: &NetworkState,
+    ) -> (Arc<PeerConnection>, mpsc::Receiver<QueuedNotice>) {
         let ticks = shared.clock.now();
         let (notices, queue) = mpsc::channel(NETWORK_NOTICES_QUEUED_MAX);
         let bytes = |bytes: usize| Arc::new(Semaphore::new(bytes));
-        let live = Live {
+        let live = PeerConnection {
             peer,
             connection,
             since: ticks,
@@ -105,11 +105,11 @@ impl Live {
             notices,
             notices_bytes: bytes(NETWORK_NOTICES_QUEUED_BYTES),
             taken_bytes: bytes(NETWORK_NOTICES_TAKEN_BYTES),
-            asks: Mutex::new(RateLimiter::new(ASKS, ticks)),
-            requests: Mutex::new(RateLimiter::new(shared.bounds.requests(), ticks)),
+            asks: Mutex::new(RateLimiter::new(OUTBOUND_REQUEST_RATE, ticks)),
+            requests: Mutex::new(RateLimiter::new(shared.bounds.request_rate(), ticks)),
             worked_on: Arc::new(Semaphore::new(NETWORK_WORKED_ON_PER_PEER_MAX)),
             answers: bytes(NETWORK_ANSWERS_BYTES_PER_PEER),
-            reading: Reading::default(),
+            reading: PeerReadProgress::default(),
             not_understood: AtomicU32::new(0),
             accused: AtomicBool::new(false),
         };
@@ -117,56 +117,56 @@ impl Live {
     }
 
     /// Starts the tasks of the connection.
-    pub(super) fn run(
-        self: &Arc<Live>,
-        shared: &Arc<Shared>,
-        streams: Notices,
-        queue: mpsc::Receiver<Queued>,
+    pub(super) fn spawn_tasks(
+        self: &Arc<PeerConnection>,
+        shared: &Arc<NetworkState>,
+        streams: NoticeStreams,
+        queue: mpsc::Receiver<QueuedNotice>,
     ) {
         // First, since a peer that has got a response may count on this connection for relaying.
-        shared.begin_relaying(self);
-        shared.streams.socket.note_connected(self.connection.remote_address());
-        let Notices { send, receive } = streams;
+        shared.start_relay_tasks(self);
+        shared.streams.socket.mark_connected(self.connection.remote_address());
+        let NoticeStreams { send, receive } = streams;
         runtime::spawn(self.clone().send_notices(shared.clone(), send, queue));
-        runtime::spawn(self.clone().take_notices(shared.clone(), receive));
-        runtime::spawn(self.clone().refuse_streams(shared.clone()));
-        runtime::spawn(self.clone().take_requests(shared.clone()));
-        runtime::spawn(self.clone().watch(shared.clone()));
+        runtime::spawn(self.clone().receive_notices(shared.clone(), receive));
+        runtime::spawn(self.clone().refuse_extra_notice_streams(shared.clone()));
+        runtime::spawn(self.clone().accept_requests(shared.clone()));
+        runtime::spawn(self.clone().watch_until_closed(shared.clone()));
     }
 
     /// Compares the identity of two connections.
-    pub(super) fn is(&self, other: &Live) -> bool {
+    pub(super) fn is_same_connection(&self, other: &PeerConnection) -> bool {
         self.connection.stable_id() == other.connection.stable_id()
             && self.peer.address == other.peer.address
             && self.since == other.since
     }
 
     /// Closes it. The peer and [`ConnectionHandler::closed`](super::ConnectionHandler::closed) get the reason.
-    pub(super) fn close(&self, code: Code, why: &str) {
+    pub(super) fn close(&self, code: CloseCode, why: &str) {
         lock(&self.reason).get_or_insert_with(|| why.to_owned());
-        close(&self.connection, code, why);
+        close_with_code(&self.connection, code, why);
     }
 
     /// Closes a relayed connection that a direct one has replaced, once its requests have had time to finish (N11).
-    pub(super) async fn drain(self: Arc<Live>, direct: Connection) {
+    pub(super) async fn close_after_draining(self: Arc<PeerConnection>, direct: Connection) {
         let _ = timeout(RELAY_DRAIN, direct.closed()).await;
-        self.close(Code::Enough, fault::DIRECT);
+        self.close(CloseCode::Enough, fault::REPLACED_BY_DIRECT_REASON);
     }
 
     /// Notes that the peer is not silent.
-    pub(super) fn note_heard(&self, ticks: Tick) {
+    pub(super) fn record_peer_activity(&self, ticks: Tick) {
         self.heard.store(ticks.0, Ordering::Relaxed);
     }
 
-    pub(super) fn set_relaxed(&self, is_relaxed: bool) {
+    pub(super) fn set_relaxed_keep_alive(&self, is_relaxed: bool) {
         self.is_relaxed.store(is_relaxed, Ordering::Relaxed);
     }
 
-    pub(super) fn take_place(&self) -> Option<ConnectionPermit> {
+    pub(super) fn take_permit(&self) -> Option<ConnectionPermit> {
         lock(&self.place).take()
     }
 
-    pub(super) fn look(&self, address: SocketAddr, ticks: Tick) -> PeerLook {
+    pub(super) fn snapshot_stats(&self, address: SocketAddr, ticks: Tick) -> PeerLook {
         let stats = self.connection.stats();
         PeerLook {
             key: self.peer.key,
@@ -182,40 +182,40 @@ impl Live {
     }
 
     /// Queues a notice. False: the queue is full, or the connection has ended.
-    pub(super) fn notify(&self, notice: Vec<u8>) -> bool {
+    pub(super) fn queue_notice(&self, notice: Vec<u8>) -> bool {
         if notice.is_empty() || notice.len() > NETWORK_NOTICE_BYTES_MAX {
             return false;
         }
         let permit = self.notices_bytes.clone().try_acquire_many_owned(notice.len() as u32);
-        permit.is_ok_and(|permit| self.notices.try_send(Queued(notice, permit)).is_ok())
+        permit.is_ok_and(|permit| self.notices.try_send(QueuedNotice(notice, permit)).is_ok())
     }
 
     /// Sends a request and waits for the answer. Dropping the future cancels the request at the peer.
-    pub(super) async fn ask(
+    pub(super) async fn send_request(
         &self,
-        shared: &Shared,
+        shared: &NetworkState,
         request: &[u8],
         answer_bytes_max: usize,
-        on_progress: OnProgress<'_>,
+        on_progress: ProgressCallback<'_>,
     ) -> Result<Vec<u8>, AskError> {
         if request.is_empty() || request.len() > NETWORK_REQUEST_BYTES_MAX {
             return Err(AskError::Request);
         }
-        self.wait_to_ask(shared).await;
-        let left = || AskError::Left(self.why_ended());
+        self.wait_for_request_rate_limit(shared).await;
+        let left = || AskError::Left(self.describe_close_reason());
         let (send, recv) = self.connection.open_bi().await.map_err(|_| left())?;
-        let mut exchange = Exchange { send, recv, over: false };
+        let mut exchange = RequestStream { send, recv, over: false };
         let head =
             RequestHead { answer_bytes_max: answer_bytes_max as u32, bytes: request.len() as u32 };
         // A busy peer answers before it has read the request, and stops the stream. So write errors do not count.
         let _ = exchange.send.write_all(&head.write()).await;
         let _ = exchange.send.write_all(request).await;
         let _ = exchange.send.finish();
-        let answer = receive::<AnswerHead>(&mut exchange.recv, answer_bytes_max, on_progress).await;
+        let answer = receive_single_frame::<AnswerHead>(&mut exchange.recv, answer_bytes_max, on_progress).await;
         let (head, answer) = answer.map_err(|broken| match broken {
-            Broken::Gone => left(),
-            Broken::Fault(fault) => {
-                self.accuse(shared, Misbehaviour::Answer(fault));
+            FrameReadError::Gone => left(),
+            FrameReadError::Fault(fault) => {
+                self.report_misbehaviour(shared, Misbehaviour::Answer(fault));
                 match fault {
                     Fault::Oversize { .. } => AskError::Oversize(answer_bytes_max),
                     fault => AskError::Garbage(fault),
@@ -231,7 +231,7 @@ impl Live {
         }
     }
 
-    async fn wait_to_ask(&self, shared: &Shared) {
+    async fn wait_for_request_rate_limit(&self, shared: &NetworkState) {
         loop {
             let ticks = shared.clock.now();
             let wait = {
@@ -246,47 +246,47 @@ impl Live {
     }
 
     /// Reports the first misbehaviour of the peer and closes the connection.
-    pub(super) fn accuse(&self, shared: &Shared, what: Misbehaviour) {
+    pub(super) fn report_misbehaviour(&self, shared: &NetworkState, what: Misbehaviour) {
         // Errors on a closed connection are a result of closing it.
         if self.connection.close_reason().is_some() || self.accused.swap(true, Ordering::Relaxed) {
             return;
         }
         let why = what.to_string();
-        shared.table.news(News::Misbehaved(self.peer.key, what));
-        self.close(Code::Misbehaved, &why);
+        shared.table.queue_event(ConnectionEvent::Misbehaved(self.peer.key, what));
+        self.close(CloseCode::Misbehaved, &why);
     }
 
-    fn why_ended(&self) -> String {
+    fn describe_close_reason(&self) -> String {
         let reason = lock(&self.reason).clone();
-        let ended = || self.connection.close_reason().as_ref().map(why_ended);
+        let ended = || self.connection.close_reason().as_ref().map(describe_close_reason);
         reason.or_else(ended).unwrap_or_else(|| "the request was abandoned".to_owned())
     }
 
-    async fn watch(self: Arc<Live>, shared: Arc<Shared>) {
+    async fn watch_until_closed(self: Arc<PeerConnection>, shared: Arc<NetworkState>) {
         let ended = tokio::select! {
             ended = self.connection.closed() => ended,
-            never = self.listen(&shared) => match never {},
+            never = self.run_keep_alive_loop(&shared) => match never {},
         };
-        if let Some(what) = fault::broken(&ended)
+        if let Some(what) = fault::find_protocol_violation(&ended)
             && !self.accused.swap(true, Ordering::Relaxed)
         {
-            shared.table.news(News::Misbehaved(self.peer.key, what));
+            shared.table.queue_event(ConnectionEvent::Misbehaved(self.peer.key, what));
         }
         let lasted = shared.clock.now().since(self.since);
         let is_pushed_off =
-            fault::is_closed_for(&ended, Code::Duplicate) && lasted > NETWORK_CROSSING;
+            fault::is_closed_with_code(&ended, CloseCode::Duplicate) && lasted > NETWORK_CROSSING;
         let why = match is_pushed_off {
             true => CloseReason::PushedOff,
-            false => CloseReason::Other(self.why_ended()),
+            false => CloseReason::Other(self.describe_close_reason()),
         };
-        shared.table.forget(&self, why);
+        shared.table.remove_connection(&self, why);
     }
 
     /// Records when packets arrive, sends keep-alives, and closes the connection if the peer stays silent.
-    async fn listen(&self, shared: &Shared) -> std::convert::Infallible {
+    async fn run_keep_alive_loop(&self, shared: &NetworkState) -> std::convert::Infallible {
         let mut received = 0;
         let mut challenged = 0;
-        let mut silence = Silence::default();
+        let mut silence = KeepAliveTimer::default();
         loop {
             let stats = self.connection.stats();
 
@@ -302,15 +302,15 @@ impl Live {
             // As in RFC 9000 section 10.1, a slow line gets the time for three retransmissions.
             let timeout = shared.bounds.idle.max(self.connection.rtt() * 9);
 
-            match silence.check(has_heard, is_relaxed, timeout) {
-                Liveness::Alive => self.note_heard(shared.clock.now()),
+            match silence.check_liveness(has_heard, is_relaxed, timeout) {
+                Liveness::Alive => self.record_peer_activity(shared.clock.now()),
                 // A relayed connection outlives the loss of its relay, and has checks of its own (N11).
                 _ if self.peer.is_relayed() => {}
                 Liveness::Quiet => {}
                 // The peer acknowledges the datagram, and ignores it.
                 Liveness::NeedsKeepAlive => drop(self.connection.send_datagram(Bytes::new())),
                 Liveness::Lost => {
-                    self.close(Code::Enough, &why_ended(&quinn::ConnectionError::TimedOut));
+                    self.close(CloseCode::Enough, &describe_close_reason(&quinn::ConnectionError::TimedOut));
                 }
             }
             sleep(NETWORK_HEARD_EVERY).await;
@@ -318,14 +318,14 @@ impl Live {
     }
 
     async fn send_notices(
-        self: Arc<Live>,
-        shared: Arc<Shared>,
+        self: Arc<PeerConnection>,
+        shared: Arc<NetworkState>,
         mut send: SendStream,
-        mut queue: mpsc::Receiver<Queued>,
+        mut queue: mpsc::Receiver<QueuedNotice>,
     ) {
         loop {
             // The sender is part of this connection, so the queue stays open.
-            let Queued(notice, permit) = tokio::select! {
+            let QueuedNotice(notice, permit) = tokio::select! {
                 queued = queue.recv() => match queued {
                     Some(queued) => queued,
                     None => return,
@@ -334,11 +334,11 @@ impl Live {
             };
             let head = Bytes::copy_from_slice(&NoticeHead(notice.len() as u32).write());
             for part in [head, notice.into()] {
-                match self.write(&shared, &mut send, part).await {
+                match self.write_with_timeout(&shared, &mut send, part).await {
                     Some(Ok(())) => {}
                     Some(Err(quinn::WriteError::ConnectionLost(_))) => return,
-                    Some(Err(_)) => return self.accuse(&shared, Misbehaviour::Notices),
-                    None => return self.accuse(&shared, Misbehaviour::Unread),
+                    Some(Err(_)) => return self.report_misbehaviour(&shared, Misbehaviour::Notices),
+                    None => return self.report_misbehaviour(&shared, Misbehaviour::Unread),
                 }
             }
             drop(permit);
@@ -346,25 +346,25 @@ impl Live {
     }
 
     /// Writes to a stream. `None`: the peer does not read it.
-    async fn write(
+    async fn write_with_timeout(
         &self,
-        shared: &Shared,
+        shared: &NetworkState,
         send: &mut SendStream,
         part: Bytes,
     ) -> Option<Result<(), quinn::WriteError>> {
         // The peer makes room only after it has read a good part of its window.
         let bytes_max = NETWORK_STREAM_WINDOW_BYTES as usize;
         let writing = pin!(send.write_chunk(part));
-        transfer::run(&self.connection, shared.bounds.unread_time, bytes_max, writing).await
+        transfer::run_with_min_rate(&self.connection, shared.bounds.unread_time, bytes_max, writing).await
     }
 
-    async fn take_notices(self: Arc<Live>, shared: Arc<Shared>, mut recv: RecvStream) {
+    async fn receive_notices(self: Arc<PeerConnection>, shared: Arc<NetworkState>, mut recv: RecvStream) {
         let mut intake = Intake::<NoticeHead>::new(NETWORK_NOTICE_BYTES_MAX);
         loop {
             let chunk = match recv.read_chunk(NETWORK_BUFFER_BYTES, true).await {
                 Ok(Some(chunk)) => chunk.bytes,
                 Err(quinn::ReadError::ConnectionLost(_)) => return,
-                Ok(None) | Err(_) => return self.accuse(&shared, Misbehaviour::Notices),
+                Ok(None) | Err(_) => return self.report_misbehaviour(&shared, Misbehaviour::Notices),
             };
             let mut arrived = &chunk[..];
             while !arrived.is_empty() {
@@ -376,93 +376,93 @@ impl Live {
                         let Ok(permit) = permit else { return };
                         shared.table.queue_notice(&self, notice, permit);
                     }
-                    Err(fault) => return self.accuse(&shared, Misbehaviour::Notice(fault)),
+                    Err(fault) => return self.report_misbehaviour(&shared, Misbehaviour::Notice(fault)),
                 }
             }
         }
     }
 
     /// Allows a single stream of notices.
-    async fn refuse_streams(self: Arc<Live>, shared: Arc<Shared>) {
+    async fn refuse_extra_notice_streams(self: Arc<PeerConnection>, shared: Arc<NetworkState>) {
         if self.connection.accept_uni().await.is_ok() {
-            self.accuse(&shared, Misbehaviour::Notices);
+            self.report_misbehaviour(&shared, Misbehaviour::Notices);
         }
     }
 
-    async fn take_requests(self: Arc<Live>, shared: Arc<Shared>) {
+    async fn accept_requests(self: Arc<PeerConnection>, shared: Arc<NetworkState>) {
         while let Ok((send, recv)) = self.connection.accept_bi().await {
             let overdrawn = lock(&self.requests).overdraw(shared.clock.now());
             if overdrawn > NETWORK_REQUESTS_OVERDRAWN_MAX {
-                return self.accuse(&shared, Misbehaviour::TooManyRequests(overdrawn));
+                return self.report_misbehaviour(&shared, Misbehaviour::TooManyRequests(overdrawn));
             }
-            let exchange = Exchange { send, recv, over: false };
+            let exchange = RequestStream { send, recv, over: false };
             let live = self.clone();
             let shared = shared.clone();
             runtime::spawn(async move {
                 match overdrawn {
-                    0 => live.serve(&shared, exchange).await,
-                    _ => exchange.say(Status::Busy).await,
+                    0 => live.serve_request(&shared, exchange).await,
+                    _ => exchange.send_status(Status::Busy).await,
                 }
             });
         }
     }
 
     /// Reads a request and sends its answer.
-    async fn serve(self: &Arc<Live>, shared: &Arc<Shared>, mut exchange: Exchange) {
+    async fn serve_request(self: &Arc<PeerConnection>, shared: &Arc<NetworkState>, mut exchange: RequestStream) {
         let received = {
             let bytes_max = NETWORK_REQUEST_BYTES_MAX;
-            let receiving = pin!(receive::<RequestHead>(&mut exchange.recv, bytes_max, &|_| {}));
-            transfer::run(&self.connection, shared.bounds.request_time, bytes_max, receiving).await
+            let receiving = pin!(receive_single_frame::<RequestHead>(&mut exchange.recv, bytes_max, &|_| {}));
+            transfer::run_with_min_rate(&self.connection, shared.bounds.request_time, bytes_max, receiving).await
         };
         let (head, request) = match received {
-            None => return self.accuse(shared, Misbehaviour::Silence),
-            Some(Err(Broken::Gone)) => return,
-            Some(Err(Broken::Fault(fault))) => {
-                return self.accuse(shared, Misbehaviour::Request(fault));
+            None => return self.report_misbehaviour(shared, Misbehaviour::Silence),
+            Some(Err(FrameReadError::Gone)) => return,
+            Some(Err(FrameReadError::Fault(fault))) => {
+                return self.report_misbehaviour(shared, Misbehaviour::Request(fault));
             }
             Some(Ok(request)) => request,
         };
         let given_up = exchange.send.stopped();
-        let work = self.work(shared, head.answer_bytes_max as usize, request);
+        let work = self.run_request_handler(shared, head.answer_bytes_max as usize, request);
         let (status, answer) = tokio::select! {
             done = work => done,
             _ = given_up => return,
         };
         match (status, answer) {
             (Status::Answer, Some((answer, reservation))) => {
-                if !exchange.answer(answer, shared, self).await {
-                    return self.accuse(shared, Misbehaviour::Unread);
+                if !exchange.send_response(answer, shared, self).await {
+                    return self.report_misbehaviour(shared, Misbehaviour::Unread);
                 }
                 drop(reservation);
                 exchange.reset_if_cancelled().await;
             }
-            (status, _) => exchange.say(status).await,
+            (status, _) => exchange.send_status(status).await,
         }
     }
 
     /// Has the handler answer a request, once a worker is free. Returns the answer with its reserved memory, which is
     /// held until the answer is sent.
-    async fn work(
-        self: &Arc<Live>,
-        shared: &Arc<Shared>,
+    async fn run_request_handler(
+        self: &Arc<PeerConnection>,
+        shared: &Arc<NetworkState>,
         answer_bytes_max: usize,
         request: Vec<u8>,
-    ) -> (Status, Option<(Vec<u8>, Reservation)>) {
+    ) -> (Status, Option<(Vec<u8>, MemoryReservation)>) {
         let answer_bytes_max = answer_bytes_max.min(NETWORK_ANSWER_BYTES_MAX);
-        let turn = timeout(shared.bounds.turn_time, self.turn(shared, answer_bytes_max)).await;
+        let turn = timeout(shared.bounds.turn_time, self.acquire_worker_and_memory(shared, answer_bytes_max)).await;
         let Ok(Some((turn, mut reservation))) = turn else { return (Status::Busy, None) };
         let serving = shared.clone();
         let peer = self.peer.clone();
         let work = move || {
             let answer = serving
-                .serve_relay(&peer, &request)
+                .answer_relay_request(&peer, &request)
                 .or_else(|| serving.handler.asked(&peer, request));
             drop(turn);
             answer
         };
         match spawn_blocking(work).await {
             Ok(Some(answer)) if answer.len() <= answer_bytes_max => {
-                if !reservation.fit(shared, answer.len()).await {
+                if !reservation.resize_to(shared, answer.len()).await {
                     return (Status::Busy, None);
                 }
                 (Status::Answer, Some((answer, reservation)))
@@ -471,7 +471,7 @@ impl Live {
             Ok(None) => {
                 let count = self.not_understood.fetch_add(1, Ordering::Relaxed) + 1;
                 if count > NETWORK_NOT_UNDERSTOOD_MAX {
-                    self.accuse(shared, Misbehaviour::NotUnderstood(count));
+                    self.report_misbehaviour(shared, Misbehaviour::NotUnderstood(count));
                 }
                 (Status::NotUnderstood, None)
             }
@@ -482,40 +482,40 @@ impl Live {
 
     /// Waits for a worker, and for memory for an answer of typical length. The share of the peer is taken first, so
     /// that a peer with many requests does not block other peers.
-    async fn turn(&self, shared: &Shared, answer_bytes_max: usize) -> Option<(Turn, Reservation)> {
+    async fn acquire_worker_and_memory(&self, shared: &NetworkState, answer_bytes_max: usize) -> Option<(WorkerPermit, MemoryReservation)> {
         let bytes = answer_bytes_max.min(NETWORK_ANSWER_BYTES_USUAL);
         let one = |of: &Arc<Semaphore>| of.clone().acquire_owned();
         let many = |of: &Arc<Semaphore>| of.clone().acquire_many_owned(bytes as u32);
         let of_peer = many(&self.answers).await.ok()?;
         let turn_of_peer = one(&self.worked_on).await.ok()?;
-        let of_all = shared.reserve(&shared.answers, bytes as u32).await?;
-        let reservation = Reservation { typical: [of_peer, of_all], long: None };
-        Some((Turn(turn_of_peer, one(&shared.worked_on).await.ok()?), reservation))
+        let of_all = shared.reserve_response_memory(&shared.answers, bytes as u32).await?;
+        let reservation = MemoryReservation { typical: [of_peer, of_all], long: None };
+        Some((WorkerPermit(turn_of_peer, one(&shared.worked_on).await.ok()?), reservation))
     }
 }
 
 /// A worker: the share of the peer, and one of all workers.
-struct Turn(
+struct WorkerPermit(
     #[expect(dead_code, reason = "held until it is dropped")] OwnedSemaphorePermit,
     #[expect(dead_code, reason = "held until it is dropped")] OwnedSemaphorePermit,
 );
 
 /// Reserved memory for an answer.
-struct Reservation {
+struct MemoryReservation {
     /// Bytes out of the share of the peer, and out of all.
     typical: [OwnedSemaphorePermit; 2],
     /// A slot for a long answer.
     long: Option<OwnedSemaphorePermit>,
 }
 
-impl Reservation {
+impl MemoryReservation {
     /// Adjusts the reservation to an answer of this length. False: there is no memory for it.
-    async fn fit(&mut self, shared: &Shared, bytes: usize) -> bool {
+    async fn resize_to(&mut self, shared: &NetworkState, bytes: usize) -> bool {
         for permit in &mut self.typical {
             drop(permit.split(permit.num_permits().saturating_sub(bytes)));
         }
         if bytes > NETWORK_ANSWER_BYTES_USUAL {
-            let long = timeout(shared.bounds.turn_time, shared.reserve(&shared.long_answers, 1));
+            let long = timeout(shared.bounds.turn_time, shared.reserve_response_memory(&shared.long_answers, 1));
             self.long = long.await.ok().flatten();
         }
         bytes <= NETWORK_ANSWER_BYTES_USUAL || self.long.is_some()
@@ -523,28 +523,28 @@ impl Reservation {
 }
 
 /// A stream with a request and its answer. Dropping it before the end cancels the request.
-struct Exchange {
+struct RequestStream {
     send: SendStream,
     recv: RecvStream,
     over: bool,
 }
 
-impl Exchange {
+impl RequestStream {
     /// Sends an answer. False: the peer does not read it.
-    async fn answer(&mut self, answer: Vec<u8>, shared: &Shared, live: &Live) -> bool {
-        let _sent = live.reading.begin(answer.len(), shared.clock.now());
+    async fn send_response(&mut self, answer: Vec<u8>, shared: &NetworkState, live: &PeerConnection) -> bool {
+        let _sent = live.reading.begin_response(answer.len(), shared.clock.now());
         let head = AnswerHead { status: Status::Answer, bytes: answer.len() as u32 };
         let mut rest = Bytes::from(answer);
         let mut part = Bytes::copy_from_slice(&head.write());
         while !part.is_empty() {
-            match live.write(shared, &mut self.send, part).await {
-                Some(Ok(())) => live.reading.read(shared.clock.now()),
+            match live.write_with_timeout(shared, &mut self.send, part).await {
+                Some(Ok(())) => live.reading.record_read(shared.clock.now()),
                 Some(Err(_)) => return true,
                 None => return false,
             }
             part = rest.split_to(rest.len().min(NETWORK_BUFFER_BYTES));
         }
-        self.end();
+        self.finish_stream();
         true
     }
 
@@ -557,53 +557,53 @@ impl Exchange {
     }
 
     /// Sends a status in place of an answer, and reads no more of the request.
-    async fn say(mut self, status: Status) {
+    async fn send_status(mut self, status: Status) {
         let head = AnswerHead { status, bytes: 0 };
         if self.send.write_all(&head.write()).await.is_ok() {
-            self.end();
+            self.finish_stream();
         }
     }
 
-    fn end(&mut self) {
+    fn finish_stream(&mut self) {
         self.over = self.send.finish().is_ok();
     }
 }
 
-impl Drop for Exchange {
+impl Drop for RequestStream {
     fn drop(&mut self) {
         // This fails on streams that have ended, which need no reset.
-        let _ = self.recv.stop(if self.over { VarInt::from_u32(0) } else { CANCELLED });
+        let _ = self.recv.stop(if self.over { VarInt::from_u32(0) } else { CANCELLED_STREAM_CODE });
         if !self.over {
-            let _ = self.send.reset(CANCELLED);
+            let _ = self.send.reset(CANCELLED_STREAM_CODE);
         }
     }
 }
 
 /// Packets whose data is read in one call (choice: as many as the system joins into one).
-const CHUNKS_AT_ONCE: usize = 64;
+const CHUNKS_PER_READ: usize = 64;
 
 /// Receives the only frame of a stream, and the end of the stream.
-async fn receive<H: Head>(
+async fn receive_single_frame<H: Head>(
     recv: &mut RecvStream,
     body_bytes_max: usize,
-    on_progress: OnProgress<'_>,
-) -> Result<(H, Vec<u8>), Broken> {
+    on_progress: ProgressCallback<'_>,
+) -> Result<(H, Vec<u8>), FrameReadError> {
     let mut intake = Intake::new(body_bytes_max);
     let mut frame = None;
-    let mut chunks = [const { Bytes::new() }; CHUNKS_AT_ONCE];
-    while let Some(count) = recv.read_chunks(&mut chunks).await.map_err(|_| Broken::Gone)? {
+    let mut chunks = [const { Bytes::new() }; CHUNKS_PER_READ];
+    while let Some(count) = recv.read_chunks(&mut chunks).await.map_err(|_| FrameReadError::Gone)? {
         for chunk in chunks.iter_mut().take(count).map(std::mem::take) {
             let mut arrived = &chunk[..];
             if frame.is_none() {
-                frame = intake.take(&mut arrived).map_err(Broken::Fault)?;
+                frame = intake.take(&mut arrived).map_err(FrameReadError::Fault)?;
             }
             if frame.is_some() && !arrived.is_empty() {
-                return Err(Broken::Fault(Fault::Trailing));
+                return Err(FrameReadError::Fault(Fault::Trailing));
             }
         }
         if let Some(progress) = intake.progress() {
             on_progress(progress);
         }
     }
-    frame.ok_or(Broken::Fault(Fault::Short))
+    frame.ok_or(FrameReadError::Fault(Fault::Short))
 }

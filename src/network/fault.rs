@@ -14,7 +14,7 @@ pub const PUSHED_OFF: &str =
     "the peer replaced it with another connection that uses this node's key";
 
 /// Why a relayed connection ended that a direct one replaced.
-pub(super) const DIRECT: &str = "a direct connection replaced it";
+pub(super) const REPLACED_BY_DIRECT_REASON: &str = "a direct connection replaced it";
 
 /// A protocol violation of a peer, which closes its connection (N6).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -135,7 +135,7 @@ pub enum AskError {
 
 /// The error code in a CONNECTION_CLOSE frame (RFC 9000 section 19.19).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Code {
+pub(crate) enum CloseCode {
     /// The node shuts down.
     Farewell = 0,
     /// The two nodes have another connection.
@@ -151,9 +151,9 @@ pub(crate) enum Code {
 }
 
 /// The error code of a stream whose request was cancelled.
-pub(super) const CANCELLED: VarInt = VarInt::from_u32(6);
+pub(super) const CANCELLED_STREAM_CODE: VarInt = VarInt::from_u32(6);
 
-pub(crate) fn close(connection: &Connection, code: Code, why: &str) {
+pub(crate) fn close_with_code(connection: &Connection, code: CloseCode, why: &str) {
     let mut len = why.len().min(NETWORK_REASON_BYTES_MAX);
     while !why.is_char_boundary(len) {
         len -= 1;
@@ -162,16 +162,16 @@ pub(crate) fn close(connection: &Connection, code: Code, why: &str) {
 }
 
 /// Whether the peer closed the connection with this code.
-pub(crate) fn is_closed_for(error: &ConnectionError, code: Code) -> bool {
+pub(crate) fn is_closed_with_code(error: &ConnectionError, code: CloseCode) -> bool {
     let ConnectionError::ApplicationClosed(close) = error else { return false };
     close.error_code == VarInt::from_u32(code as u32)
 }
 
 /// The violation of QUIC by the peer that ended a connection.
-pub(super) fn broken(error: &ConnectionError) -> Option<Misbehaviour> {
+pub(super) fn find_protocol_violation(error: &ConnectionError) -> Option<Misbehaviour> {
     let ConnectionError::TransportError(error) = error else { return None };
     let flood = [TransportErrorCode::STREAM_LIMIT_ERROR, TransportErrorCode::FLOW_CONTROL_ERROR];
-    let text = words(error.to_string().as_bytes());
+    let text = sanitize_peer_text(error.to_string().as_bytes());
     match error.code {
         code if flood.contains(&code) => Some(Misbehaviour::Flood(text)),
         // Errors of this side.
@@ -181,37 +181,37 @@ pub(super) fn broken(error: &ConnectionError) -> Option<Misbehaviour> {
 }
 
 /// Describes why a connection ended.
-pub(crate) fn why_ended(error: &ConnectionError) -> String {
+pub(crate) fn describe_close_reason(error: &ConnectionError) -> String {
     match error {
         ConnectionError::ApplicationClosed(close) if close.reason.is_empty() => {
             "the peer closed it".to_owned()
         }
         ConnectionError::ApplicationClosed(close) => {
-            format!("the peer closed it: {}", words(&close.reason))
+            format!("the peer closed it: {}", sanitize_peer_text(&close.reason))
         }
         ConnectionError::TimedOut => "the peer stopped responding".to_owned(),
         ConnectionError::Reset => "the peer restarted".to_owned(),
         ConnectionError::LocallyClosed => "this node closed it".to_owned(),
-        other => words(other.to_string().as_bytes()),
+        other => sanitize_peer_text(other.to_string().as_bytes()),
     }
 }
 
 /// Makes text from a peer safe to show: one line of limited length, without control characters.
-fn words(bytes: &[u8]) -> String {
+fn sanitize_peer_text(bytes: &[u8]) -> String {
     let bytes = &bytes[..bytes.len().min(NETWORK_REASON_BYTES_MAX)];
     let shown = |c: char| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c };
     String::from_utf8_lossy(bytes).chars().map(shown).collect()
 }
 
 /// Converts an error of quinn for a connection to this address.
-pub(crate) fn connect_error(
+pub(crate) fn to_connect_error(
     address: SocketAddr,
     error: &ConnectionError,
     time: Duration,
 ) -> ConnectError {
     /// The TLS alert `no_application_protocol` (RFC 7301 section 3.2).
-    const NO_PROTOCOL: u8 = 120;
-    let other_protocol = TransportErrorCode::crypto(NO_PROTOCOL);
+    const NO_APPLICATION_PROTOCOL_ALERT: u8 = 120;
+    let other_protocol = TransportErrorCode::crypto(NO_APPLICATION_PROTOCOL_ALERT);
     match error {
         ConnectionError::VersionMismatch => ConnectError::OtherVersion(address),
         ConnectionError::TimedOut => ConnectError::TimedOut { address, time },
@@ -228,9 +228,9 @@ pub(crate) fn connect_error(
             ConnectError::Refused { address, why }
         }
         ConnectionError::TransportError(error) => {
-            ConnectError::NoNode { address, why: words(error.to_string().as_bytes()) }
+            ConnectError::NoNode { address, why: sanitize_peer_text(error.to_string().as_bytes()) }
         }
         ConnectionError::LocallyClosed => ConnectError::Closed,
-        other => ConnectError::Refused { address, why: why_ended(other) },
+        other => ConnectError::Refused { address, why: describe_close_reason(other) },
     }
 }

@@ -13,12 +13,12 @@ use tokio::{
 };
 
 use super::{
-    Peer, Shared, canonical,
-    connection::{Live, Notices},
-    connection_limits::{ConnectionPermit, HalfOpen, Verdict},
-    fault::{CloseReason, Code, ConnectError, Misbehaviour, close, connect_error, is_closed_for},
+    Peer, NetworkState, unmap_ipv4_address,
+    connection::{PeerConnection, NoticeStreams},
+    connection_limits::{ConnectionPermit, HandshakePermit, HandshakeVerdict},
+    fault::{CloseReason, CloseCode, ConnectError, Misbehaviour, close_with_code, to_connect_error, is_closed_with_code},
     hooks::NetworkHooks,
-    news::News,
+    news::ConnectionEvent,
     sockets, tls, wire,
 };
 use crate::{
@@ -30,9 +30,9 @@ use crate::{
 };
 
 /// Accepts inbound connections on a socket until it is closed. `only`: the socket is for this one address.
-pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint, only: Option<SocketAddr>) {
+pub(super) async fn accept_connections(shared: Arc<NetworkState>, endpoint: Endpoint, only: Option<SocketAddr>) {
     while let Some(incoming) = endpoint.accept().await {
-        let from = canonical(incoming.remote_address());
+        let from = unmap_ipv4_address(incoming.remote_address());
         // Two ports mark the other ways.
         if ConnectionPath::from_address(from) != ConnectionPath::Udp || only.is_some_and(|only| only != from) {
             incoming.ignore();
@@ -41,35 +41,35 @@ pub(super) async fn receive(shared: Arc<Shared>, endpoint: Endpoint, only: Optio
         let shown = incoming.remote_address_validated();
         let is_expected = shown && shared.handler.expects(from.ip());
         let verdict = match is_expected {
-            true => shared.places.judge_expected(from.ip(), shared.clock.now()),
-            false => shared.places.judge(from.ip(), shown, shared.clock.now()),
+            true => shared.places.check_expected_handshake(from.ip(), shared.clock.now()),
+            false => shared.places.check_handshake(from.ip(), shown, shared.clock.now()),
         };
         match verdict {
-            Verdict::Ignore => incoming.ignore(),
+            HandshakeVerdict::Ignore => incoming.ignore(),
             // This fails only if the address is validated already, which `judge` has ruled out.
-            Verdict::ShowAddress => drop(incoming.retry()),
-            Verdict::Welcome => {
+            HandshakeVerdict::ShowAddress => drop(incoming.retry()),
+            HandshakeVerdict::Welcome => {
                 let half_open = shared.places.begin_handshake(shown.then_some(from.ip()));
-                drop(runtime::spawn(welcome(shared.clone(), incoming, half_open, None)));
+                drop(runtime::spawn(handle_inbound_connection(shared.clone(), incoming, half_open, None)));
             }
         }
     }
 }
 
 /// Takes a place for a connection. A preferred node gets a reserved place if there is no other (N7).
-pub(super) fn take_place(
-    shared: &Shared,
+pub(super) fn acquire_connection_permit(
+    shared: &NetworkState,
     key: Option<&PublicKey>,
     address: SocketAddr,
     outbound: bool,
 ) -> Option<ConnectionPermit> {
     let reserved =
-        || shared.handler.prefers(key, address).then(|| shared.places.reserve(outbound))?;
-    shared.places.enter(address.ip(), outbound).or_else(reserved)
+        || shared.handler.prefers(key, address).then(|| shared.places.acquire_reserved_slot(outbound))?;
+    shared.places.acquire_slot(address.ip(), outbound).or_else(reserved)
 }
 
 /// The origin of an inbound connection through a relay (N11).
-pub(super) struct Relayed {
+pub(super) struct RelayOrigin {
     /// The node that the relay named.
     pub key: [u8; 32],
     /// The address that the peer gets.
@@ -77,11 +77,11 @@ pub(super) struct Relayed {
 }
 
 /// Handles one inbound connection. It gets a place only after the handshake, because that depends on the key.
-pub(super) async fn welcome(
-    shared: Arc<Shared>,
+pub(super) async fn handle_inbound_connection(
+    shared: Arc<NetworkState>,
     incoming: Incoming,
-    half_open: HalfOpen,
-    relayed: Option<Relayed>,
+    half_open: HandshakePermit,
+    relayed: Option<RelayOrigin>,
 ) {
     let begun = shared.clock.now();
     let of_feature = Features::protocol_for(&shared, &incoming, relayed.is_some());
@@ -93,63 +93,63 @@ pub(super) async fn welcome(
     let time = shared.bounds.handshake_time;
     let Ok(Ok(connection)) = timeout(time, connecting).await else { return };
     // The handshake has proved the key.
-    let Ok(key) = tls::peer_of(&connection) else { return };
+    let Ok(key) = tls::authenticated_peer_key(&connection) else { return };
     let from = match relayed {
-        None => shared.streams.socket.shown(connection.remote_address()),
+        None => shared.streams.socket.display_address(connection.remote_address()),
         Some(relayed) if relayed.key == *key.as_bytes() => relayed.address,
-        Some(_) => return close(&connection, Code::OtherNode, "the relay named another node"),
+        Some(_) => return close_with_code(&connection, CloseCode::OtherNode, "the relay named another node"),
     };
     if key == shared.me {
-        return close(&connection, Code::NotAdmitted, "this is the node itself");
+        return close_with_code(&connection, CloseCode::NotAdmitted, "this is the node itself");
     }
     if !shared.handler.admits(&key, from) {
-        return close(
+        return close_with_code(
             &connection,
-            Code::NotAdmitted,
+            CloseCode::NotAdmitted,
             "this node does not accept connections from your node",
         );
     }
     if let Some(protocol) = of_feature {
         return drop(runtime::spawn((protocol.serve)(shared, connection, key, from)));
     }
-    let Some(place) = take_place(&shared, Some(&key), from, false) else {
-        return close(&connection, Code::NotAdmitted, "it accepts no more connections for now");
+    let Some(place) = acquire_connection_permit(&shared, Some(&key), from, false) else {
+        return close_with_code(&connection, CloseCode::NotAdmitted, "it accepts no more connections for now");
     };
-    let receive = match timeout(time, opened(&connection)).await {
+    let receive = match timeout(time, accept_notice_stream(&connection)).await {
         Ok(Ok(stream)) => stream,
-        Ok(Err(NotOpened::Lost(_))) => return,
-        Ok(Err(NotOpened::Byte(byte))) => {
-            return accuse(&shared, &connection, key, Misbehaviour::Opening(byte));
+        Ok(Err(NoticeStreamError::Lost(_))) => return,
+        Ok(Err(NoticeStreamError::Byte(byte))) => {
+            return report_misbehaviour(&shared, &connection, key, Misbehaviour::Opening(byte));
         }
-        Err(_) => return accuse(&shared, &connection, key, Misbehaviour::NoOpening),
+        Err(_) => return report_misbehaviour(&shared, &connection, key, Misbehaviour::NoOpening),
     };
     drop(half_open);
     let peer = Peer { key, address: from, outbound: false };
-    let (live, queue) = Live::new(peer, connection, place, &shared);
-    match shared.table.adopt(&live, begun) {
+    let (live, queue) = PeerConnection::new(peer, connection, place, &shared);
+    match shared.table.add_connection(&live, begun) {
         Ok(()) => {}
         Err(Some(_)) => {
-            return live.close(Code::Duplicate, "another connection between the two nodes is kept");
+            return live.close(CloseCode::Duplicate, "another connection between the two nodes is kept");
         }
-        Err(None) => return live.close(Code::Farewell, "the node shuts down"),
+        Err(None) => return live.close(CloseCode::Farewell, "the node shuts down"),
     }
-    match open(&live.connection).await {
-        Ok(send) => live.run(&shared, Notices { send, receive }, queue),
+    match open_notice_stream(&live.connection).await {
+        Ok(send) => live.spawn_tasks(&shared, NoticeStreams { send, receive }, queue),
         Err(_) => {
             let why = "the connection ended during the handshake".to_owned();
-            shared.table.forget(&live, CloseReason::Other(why));
+            shared.table.remove_connection(&live, CloseReason::Other(why));
         }
     }
 }
 
-fn accuse(shared: &Shared, connection: &Connection, key: PublicKey, what: Misbehaviour) {
-    close(connection, Code::Misbehaved, &what.to_string());
-    shared.table.news(News::Misbehaved(key, what));
+fn report_misbehaviour(shared: &NetworkState, connection: &Connection, key: PublicKey, what: Misbehaviour) {
+    close_with_code(connection, CloseCode::Misbehaved, &what.to_string());
+    shared.table.queue_event(ConnectionEvent::Misbehaved(key, what));
 }
 
 /// Connects to a node at the first of its addresses that answers.
 pub(super) async fn connect(
-    shared: &Arc<Shared>,
+    shared: &Arc<NetworkState>,
     addresses: &[SocketAddr],
     expected: Option<PublicKey>,
 ) -> Result<Peer, ConnectError> {
@@ -164,22 +164,22 @@ pub(super) async fn connect(
         return Ok(live.peer.clone());
     }
     let full = || ConnectError::Full(shared.bounds.outbound);
-    let mut place = take_place(shared, expected.as_ref(), first, true).ok_or_else(full)?;
-    let (address, connection) = call(shared, addresses).await?;
+    let mut place = acquire_connection_permit(shared, expected.as_ref(), first, true).ok_or_else(full)?;
+    let (address, connection) = dial_addresses(shared, addresses).await?;
     if address.ip() != first.ip() {
-        place = take_place(shared, expected.as_ref(), address, true).ok_or_else(full)?;
+        place = acquire_connection_permit(shared, expected.as_ref(), address, true).ok_or_else(full)?;
     }
     let why = |why: tls::IdentityRefusal| ConnectError::NoNode { address, why: why.to_string() };
-    let found = tls::peer_of(&connection).map_err(why)?;
+    let found = tls::authenticated_peer_key(&connection).map_err(why)?;
     if found == shared.me {
-        close(&connection, Code::NotAdmitted, "this is the node itself");
+        close_with_code(&connection, CloseCode::NotAdmitted, "this is the node itself");
         return Err(ConnectError::Oneself(address));
     }
     if let Some(expected) = expected.filter(|expected| *expected != found) {
-        close(&connection, Code::OtherNode, "another node was expected at this address");
+        close_with_code(&connection, CloseCode::OtherNode, "another node was expected at this address");
         return Err(ConnectError::OtherNode { address, found, expected });
     }
-    match agree(shared, connection, Peer { key: found, address, outbound: true }, place).await {
+    match complete_outbound_connection(shared, connection, Peer { key: found, address, outbound: true }, place).await {
         // A full node refuses only after the handshake, and another address may be that of another node.
         Err(refused @ ConnectError::Refused { .. }) if expected.is_none() => {
             let rest: Vec<_> = addresses.iter().copied().filter(|at| *at != address).collect();
@@ -190,8 +190,8 @@ pub(super) async fn connect(
 }
 
 /// Completes an outbound connection, or returns the one that the peer prefers.
-pub(super) async fn agree(
-    shared: &Arc<Shared>,
+pub(super) async fn complete_outbound_connection(
+    shared: &Arc<NetworkState>,
     connection: Connection,
     peer: Peer,
     place: ConnectionPermit,
@@ -199,46 +199,46 @@ pub(super) async fn agree(
     let key = peer.key;
     let address = peer.address;
     let time = shared.bounds.handshake_time;
-    let _claim = match shared.table.claim(&peer).await {
+    let _claim = match shared.table.claim_outbound(&peer).await {
         Ok(claim) => claim,
         Err(live) => {
-            close(&connection, Code::Duplicate, "another connection between the two nodes is kept");
+            close_with_code(&connection, CloseCode::Duplicate, "another connection between the two nodes is kept");
             return Ok(live.peer.clone());
         }
     };
     let begun = shared.clock.now();
     let opening = async {
-        let send = open(&connection).await?;
-        Ok((send, opened(&connection).await?))
+        let send = open_notice_stream(&connection).await?;
+        Ok((send, accept_notice_stream(&connection).await?))
     };
     let (send, receive) = match timeout(time, opening).await {
         Ok(Ok(streams)) => streams,
-        Ok(Err(NotOpened::Byte(byte))) => {
+        Ok(Err(NoticeStreamError::Byte(byte))) => {
             let what = Misbehaviour::Opening(byte);
             let why = what.to_string();
-            accuse(shared, &connection, key, what);
+            report_misbehaviour(shared, &connection, key, what);
             return Err(ConnectError::NoNode { address, why });
         }
-        Ok(Err(NotOpened::Lost(error))) => {
+        Ok(Err(NoticeStreamError::Lost(error))) => {
             // The peer connected at the same time, and its connection has been accepted here.
-            let other = shared.table.get(&key).filter(|_| is_closed_for(&error, Code::Duplicate));
+            let other = shared.table.get(&key).filter(|_| is_closed_with_code(&error, CloseCode::Duplicate));
             let found = other.map(|live| live.peer.clone());
-            return found.ok_or_else(|| connect_error(address, &error, time));
+            return found.ok_or_else(|| to_connect_error(address, &error, time));
         }
         Err(_) => {
-            close(&connection, Code::Enough, "no notice stream was opened after the handshake");
+            close_with_code(&connection, CloseCode::Enough, "no notice stream was opened after the handshake");
             return Err(ConnectError::TimedOut { address, time });
         }
     };
-    let (live, queue) = Live::new(peer, connection, place, shared);
-    match shared.table.adopt(&live, begun) {
-        Ok(()) => live.run(shared, Notices { send, receive }, queue),
+    let (live, queue) = PeerConnection::new(peer, connection, place, shared);
+    match shared.table.add_connection(&live, begun) {
+        Ok(()) => live.spawn_tasks(shared, NoticeStreams { send, receive }, queue),
         Err(Some(other)) => {
-            live.close(Code::Duplicate, "another connection between the two nodes is kept");
+            live.close(CloseCode::Duplicate, "another connection between the two nodes is kept");
             return Ok(other.peer.clone());
         }
         Err(None) => {
-            live.close(Code::Farewell, "the node shuts down");
+            live.close(CloseCode::Farewell, "the node shuts down");
             return Err(ConnectError::Closed);
         }
     }
@@ -246,8 +246,8 @@ pub(super) async fn agree(
 }
 
 /// Tries addresses in parallel, each a little later than the last, until one completes the handshake (RFC 8305).
-async fn call(
-    shared: &Arc<Shared>,
+async fn dial_addresses(
+    shared: &Arc<NetworkState>,
     addresses: &[SocketAddr],
 ) -> Result<(SocketAddr, Connection), ConnectError> {
     let mut calls = JoinSet::new();
@@ -255,13 +255,13 @@ async fn call(
         let shared = shared.clone();
         let address = *address;
         let later = NETWORK_NEXT_ADDRESS * at as u32;
-        calls.spawn(async move { call_one(&shared, address, later).await });
+        calls.spawn(async move { dial_address(&shared, address, later).await });
     }
     let mut most_specific = None;
     while let Some(done) = calls.join_next().await {
         match done {
             Ok(Ok(connected)) => return Ok(connected),
-            Ok(Err(error)) => most_specific = Some(more_specific(most_specific, error)),
+            Ok(Err(error)) => most_specific = Some(choose_more_specific_error(most_specific, error)),
             // The runtime shuts down.
             Err(_) => {}
         }
@@ -269,8 +269,8 @@ async fn call(
     Err(most_specific.unwrap_or(ConnectError::Closed))
 }
 
-async fn call_one(
-    shared: &Shared,
+async fn dial_address(
+    shared: &NetworkState,
     address: SocketAddr,
     later: Duration,
 ) -> Result<(SocketAddr, Connection), ConnectError> {
@@ -280,7 +280,7 @@ async fn call_one(
         unreachable("this node has no listen address of that IP version".to_owned())
     })?;
     // A sandbox may refuse this check already.
-    let way = sockets::has_way_to(address).or_else(|error| socket.shared.note(address, Err(error)));
+    let way = sockets::check_route_to(address).or_else(|error| socket.shared.record_send_result(address, Err(error)));
     way.map_err(|error| unreachable(error.to_string()))?;
     let found = shared.found.endpoint_for(&address);
     let connecting = found
@@ -294,17 +294,17 @@ async fn call_one(
     let time = shared.bounds.handshake_time;
     let ended = tokio::select! {
         ended = timeout(time, connecting) => ended,
-        refusal = socket.shared.refusal_of(address) => return Err(unreachable(refusal.cause)),
+        refusal = socket.shared.wait_for_send_refusal(address) => return Err(unreachable(refusal.cause)),
     };
     match ended {
         Ok(Ok(connection)) => Ok((address, connection)),
-        Ok(Err(error)) => Err(connect_error(address, &error, time)),
+        Ok(Err(error)) => Err(to_connect_error(address, &error, time)),
         Err(_) => Err(ConnectError::TimedOut { address, time }),
     }
 }
 
 /// Chooses the more specific of two errors.
-fn more_specific(one: Option<ConnectError>, other: ConnectError) -> ConnectError {
+fn choose_more_specific_error(one: Option<ConnectError>, other: ConnectError) -> ConnectError {
     let rank = |error: &ConnectError| match error {
         ConnectError::Unreachable { .. } => 0,
         ConnectError::TimedOut { .. } => 1,
@@ -317,31 +317,31 @@ fn more_specific(one: Option<ConnectError>, other: ConnectError) -> ConnectError
 }
 
 /// Why the peer did not open its stream of notices.
-enum NotOpened {
+enum NoticeStreamError {
     Lost(ConnectionError),
     Byte(u8),
 }
 
-impl From<ConnectionError> for NotOpened {
-    fn from(error: ConnectionError) -> NotOpened {
-        NotOpened::Lost(error)
+impl From<ConnectionError> for NoticeStreamError {
+    fn from(error: ConnectionError) -> NoticeStreamError {
+        NoticeStreamError::Lost(error)
     }
 }
 
-async fn open(connection: &Connection) -> Result<SendStream, ConnectionError> {
+async fn open_notice_stream(connection: &Connection) -> Result<SendStream, ConnectionError> {
     let mut stream = connection.open_uni().await?;
     let lost = || connection.close_reason().unwrap_or(ConnectionError::LocallyClosed);
-    stream.write_all(&[wire::NOTICES]).await.map_err(|_| lost())?;
+    stream.write_all(&[wire::NOTICE_STREAM_MARKER]).await.map_err(|_| lost())?;
     Ok(stream)
 }
 
-async fn opened(connection: &Connection) -> Result<RecvStream, NotOpened> {
+async fn accept_notice_stream(connection: &Connection) -> Result<RecvStream, NoticeStreamError> {
     let mut stream = connection.accept_uni().await?;
     let mut byte = [0];
     let lost = || connection.close_reason().unwrap_or(ConnectionError::LocallyClosed);
     stream.read_exact(&mut byte).await.map_err(|_| lost())?;
     match byte {
-        [wire::NOTICES] => Ok(stream),
-        [byte] => Err(NotOpened::Byte(byte)),
+        [wire::NOTICE_STREAM_MARKER] => Ok(stream),
+        [byte] => Err(NoticeStreamError::Byte(byte)),
     }
 }

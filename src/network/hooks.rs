@@ -7,11 +7,11 @@ use crate::{hooks::Extensions, key::SecretKey};
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait NetworkHooks {
     /// Creates the state that features keep in the network of the node with this key.
-    fn network_state(key: &SecretKey) -> Result<Extensions, CryptoError>;
+    fn create_network_state(key: &SecretKey) -> Result<Extensions, CryptoError>;
 
     /// The protocol of a handshake, if it is a feature's.
     fn protocol_for(
-        network: &super::Shared,
+        network: &super::NetworkState,
         incoming: &quinn::Incoming,
         is_relayed: bool,
     ) -> Option<FeatureProtocol>;

@@ -11,7 +11,7 @@ use crate::limits::{
 
 /// The time without a packet of the peer.
 #[derive(Default)]
-pub(super) struct Silence {
+pub(super) struct KeepAliveTimer {
     /// The part that is expected, because the connection was relaxed.
     excused: Duration,
     counted: Duration,
@@ -29,7 +29,7 @@ pub(super) enum Liveness {
     Lost,
 }
 
-impl Silence {
+impl KeepAliveTimer {
     /// Notes that the address of either side has changed.
     ///
     /// A machine that moves does so once. A router that forgets its mapping gives each keep-alive a new port, and the
@@ -42,7 +42,7 @@ impl Silence {
     }
 
     /// To be called every [`NETWORK_HEARD_EVERY`].
-    pub(crate) fn check(&mut self, has_heard: bool, is_relaxed: bool, timeout: Duration) -> Liveness {
+    pub(crate) fn check_liveness(&mut self, has_heard: bool, is_relaxed: bool, timeout: Duration) -> Liveness {
         if let Some(ago) = &mut self.since_migration {
             *ago += NETWORK_HEARD_EVERY;
         }
@@ -75,10 +75,10 @@ mod tests {
     use crate::limits::NETWORK_IDLE;
 
     fn seconds_until(verdict: Liveness, relaxed_for: u64) -> u64 {
-        let mut silence = Silence::default();
+        let mut silence = KeepAliveTimer::default();
         (1..99)
             .map(|n| n * 2)
-            .find(|second| silence.check(false, *second <= relaxed_for, NETWORK_IDLE) == verdict)
+            .find(|second| silence.check_liveness(false, *second <= relaxed_for, NETWORK_IDLE) == verdict)
             .unwrap()
     }
 
@@ -90,7 +90,7 @@ mod tests {
 
     /// The migrations in an hour behind a router with this memory, and the last pause between keep-alives, in seconds.
     fn behind_router(memory: u64, moves_at: u64) -> (u32, u64) {
-        let mut silence = Silence::default();
+        let mut silence = KeepAliveTimer::default();
         let mut migrations = 0;
         let mut sent_at = 0;
         let mut pause = 0;
@@ -100,7 +100,7 @@ mod tests {
                 migrations += 1;
                 silence.on_migration();
             }
-            if silence.check(has_heard, true, NETWORK_IDLE) == Liveness::NeedsKeepAlive {
+            if silence.check_liveness(has_heard, true, NETWORK_IDLE) == Liveness::NeedsKeepAlive {
                 pause = now - sent_at;
                 sent_at = now;
             }

@@ -13,7 +13,7 @@ use crate::key::PublicKey;
 ///
 /// Their queue needs no limit of its own: each event holds a connection slot, or a share of the bytes that its peer
 /// may have queued.
-pub(super) enum News {
+pub(super) enum ConnectionEvent {
     Joined(Peer),
     Left(PublicKey, CloseReason, Option<ConnectionPermit>),
     Notice(PublicKey, Vec<u8>, OwnedSemaphorePermit),

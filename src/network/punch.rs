@@ -20,17 +20,17 @@ use crate::{
 /// Servers ignore shorter packets of an unknown version (RFC 9000 section 5.2.2).
 const PROBE_BYTES: usize = 1200;
 /// A long header with a version that is reserved to force version negotiation (RFC 9000 section 15).
-const PROBE_HEAD: [u8; 5] = [0xc0, 0x1a, 0x2a, 0x3a, 0x4a];
+const PROBE_HEADER: [u8; 5] = [0xc0, 0x1a, 0x2a, 0x3a, 0x4a];
 
 impl Network {
     /// Whether a QUIC server answers at an address although it has sent nothing to the source. The probe leaves from a
     /// new port, and asks for version negotiation, for which the server keeps no state.
-    pub(crate) async fn probe(&self, address: SocketAddr, nonce: [u8; 8]) -> bool {
-        let Ok(socket) = self.socket_towards(address).and_then(tokio::net::UdpSocket::from_std)
+    pub(crate) async fn probe_reachability(&self, address: SocketAddr, nonce: [u8; 8]) -> bool {
+        let Ok(socket) = self.new_connected_socket(address).and_then(tokio::net::UdpSocket::from_std)
         else {
             return false;
         };
-        let mut probe = [&PROBE_HEAD[..], &[8], &nonce, &[0]].concat();
+        let mut probe = [&PROBE_HEADER[..], &[8], &nonce, &[0]].concat();
         probe.resize(PROBE_BYTES, 0);
         // Version 0, and the two connection ids swapped.
         let expected = [&[0, 0, 0, 0, 0, 8][..], &nonce].concat();
@@ -48,7 +48,7 @@ impl Network {
     }
 
     /// Opens this node's routers for packets from an address. `ttl` is that of [`Network::hops_to_internet`].
-    pub(crate) fn punch(&self, address: SocketAddrV4, ttl: u8) {
+    pub(crate) fn punch_hole(&self, address: SocketAddrV4, ttl: u8) {
         let sent =
             self.0.socket_for(address.into()).map(|own| own.shared.send_with_ttl(address, ttl));
         if let Some(Err(error)) = sent {
@@ -70,12 +70,12 @@ impl Network {
         query: &[u8],
         patience: Duration,
     ) -> Option<Vec<u8>> {
-        self.0.socket_for(node.into())?.shared.query(node, query, patience).await
+        self.0.socket_for(node.into())?.shared.send_krpc_query(node, query, patience).await
     }
 
     /// The address of this machine from which packets to an address leave. `None` if there is no route.
-    pub(crate) fn source_towards(&self, address: SocketAddr) -> Option<IpAddr> {
-        Some(self.socket_towards(address).ok()?.local_addr().ok()?.ip())
+    pub(crate) fn source_address_for(&self, address: SocketAddr) -> Option<IpAddr> {
+        Some(self.new_connected_socket(address).ok()?.local_addr().ok()?.ip())
     }
 
     /// The lowest TTL with which a packet passes all routers that have private addresses. Blocks for a moment.
@@ -86,7 +86,7 @@ impl Network {
     ) -> u8 {
         let mut last_private = 1;
         for ttl in 2..=PRIVATE_HOPS_MAX {
-            match self.router_at(towards, ttl) {
+            match self.find_router_at_hop(towards, ttl) {
                 Ok(Some(router)) if is_public(router) => return ttl,
                 Ok(Some(_)) => last_private = ttl,
                 Ok(None) | Err(_) => {}
@@ -96,13 +96,13 @@ impl Network {
     }
 
     /// The router that reports the end of a packet with this TTL, as in traceroute.
-    fn router_at(&self, towards: SocketAddrV4, ttl: u8) -> io::Result<Option<Ipv4Addr>> {
-        let socket = self.socket_towards(towards.into())?;
+    fn find_router_at_hop(&self, towards: SocketAddrV4, ttl: u8) -> io::Result<Option<Ipv4Addr>> {
+        let socket = self.new_connected_socket(towards.into())?;
         udp::router_at(&socket, ttl, HOP_TIMEOUT)
     }
 
     /// A socket with a new port, connected to an address.
-    fn socket_towards(&self, address: SocketAddr) -> io::Result<UdpSocket> {
+    fn new_connected_socket(&self, address: SocketAddr) -> io::Result<UdpSocket> {
         let socket = self.new_socket_for(address)?;
         socket.connect(address)?;
         Ok(socket)

@@ -16,7 +16,7 @@ use crate::{
 
 /// The recent refusals of one socket.
 #[derive(Debug, Default)]
-pub(super) struct Suspects {
+pub(super) struct RefusedSends {
     /// Each address with the time of its last refusal, oldest first.
     refused: Vec<(SocketAddr, Tick)>,
     /// The last send to a public address. It is only noted while there are suspects.
@@ -25,18 +25,18 @@ pub(super) struct Suspects {
 
 /// An address to which the last send was refused.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Suspect {
+pub(super) struct RefusedDestination {
     pub address: SocketAddr,
     /// Whether a send to the internet has worked during the same call, or later.
     pub is_internet_open: bool,
 }
 
-impl Suspects {
+impl RefusedSends {
     pub(crate) fn is_empty(&self) -> bool {
         self.refused.is_empty()
     }
 
-    pub(crate) fn refused(&mut self, to: SocketAddr, now: Tick) {
+    pub(crate) fn record_refusal(&mut self, to: SocketAddr, now: Tick) {
         self.forget(to, now);
         if self.refused.len() == REFUSED_ADDRESSES_MAX {
             self.refused.remove(0);
@@ -44,7 +44,7 @@ impl Suspects {
         self.refused.push((to, now));
     }
 
-    pub(crate) fn sent(&mut self, to: SocketAddr, now: Tick) {
+    pub(crate) fn record_success(&mut self, to: SocketAddr, now: Tick) {
         self.forget(to, now);
         if is_global(to.ip()) {
             self.sent_to_internet = Some(now);
@@ -57,12 +57,12 @@ impl Suspects {
     }
 
     /// The suspects, newest first.
-    pub(crate) fn list(&self, now: Tick) -> Vec<Suspect> {
+    pub(crate) fn list(&self, now: Tick) -> Vec<RefusedDestination> {
         let recent =
             self.refused.iter().rev().filter(|(_, at)| now.since(*at) < REFUSED_REMEMBERED);
         let is_open =
             |at| self.sent_to_internet.is_some_and(|sent| at < sent + NETWORK_HANDSHAKE_TIME);
-        recent.map(|&(address, at)| Suspect { address, is_internet_open: is_open(at) }).collect()
+        recent.map(|&(address, at)| RefusedDestination { address, is_internet_open: is_open(at) }).collect()
     }
 }
 
@@ -71,9 +71,9 @@ impl Network {
     ///
     /// Many firewalls block only IPv6, or only the private addresses of other networks. So a refusal does not count while
     /// other sends reach the same side: the internet, or a peer on the link.
-    pub(crate) fn refusal(&self, is_meant: impl Fn(SocketAddr) -> bool) -> Option<Refusal> {
+    pub(crate) fn find_send_refusal(&self, is_meant: impl Fn(SocketAddr) -> bool) -> Option<Refusal> {
         self.0.sockets.iter().find_map(|socket| {
-            let suspects = socket.shared.suspects();
+            let suspects = socket.shared.refused_destinations();
             let is_suspect = |ip: IpAddr| suspects.iter().any(|suspect| suspect.address.ip() == ip);
             let is_link_open = || {
                 let mut direct =
@@ -100,28 +100,28 @@ mod tests {
 
     #[test]
     fn suspects_are_few_and_end_with_a_send_or_age() {
-        let mut suspects = Suspects::default();
-        (0..100).for_each(|n| suspects.refused(private(n), Tick(0)));
-        suspects.refused(private(98), Tick(5));
-        suspects.sent(private(99), Tick(5));
+        let mut suspects = RefusedSends::default();
+        (0..100).for_each(|n| suspects.record_refusal(private(n), Tick(0)));
+        suspects.record_refusal(private(98), Tick(5));
+        suspects.record_success(private(99), Tick(5));
         let list = suspects.list(Tick(5));
         assert_eq!((list.len(), list[0].address), (REFUSED_ADDRESSES_MAX - 1, private(98)));
         assert_eq!(suspects.list(Tick(0) + REFUSED_REMEMBERED).len(), 1);
-        suspects.sent(private(0), Tick(5) + REFUSED_REMEMBERED);
+        suspects.record_success(private(0), Tick(5) + REFUSED_REMEMBERED);
         assert!(suspects.is_empty());
     }
 
     #[test]
     fn a_send_to_the_internet_counts_for_one_call() {
-        let mut suspects = Suspects::default();
-        let is_open = |suspects: &Suspects| suspects.list(Tick(60_000))[0].is_internet_open;
-        suspects.refused(private(1), Tick(0));
-        suspects.sent(private(2), Tick(500));
+        let mut suspects = RefusedSends::default();
+        let is_open = |suspects: &RefusedSends| suspects.list(Tick(60_000))[0].is_internet_open;
+        suspects.record_refusal(private(1), Tick(0));
+        suspects.record_success(private(2), Tick(500));
         assert!(!is_open(&suspects));
-        suspects.sent("203.0.113.7:31415".parse().unwrap(), Tick(1000));
-        suspects.refused(private(1), Tick(3000));
+        suspects.record_success("203.0.113.7:31415".parse().unwrap(), Tick(1000));
+        suspects.record_refusal(private(1), Tick(3000));
         assert!(is_open(&suspects));
-        suspects.refused(private(1), Tick(60_000));
+        suspects.record_refusal(private(1), Tick(60_000));
         assert!(!is_open(&suspects));
     }
 }

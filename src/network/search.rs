@@ -13,8 +13,8 @@ use quinn::{Endpoint, VarInt};
 use tokio::time::timeout;
 
 use super::{
-    ConnectError, Listening, Network, Peer,
-    fault::Code,
+    ConnectError, ListenSocket, Network, Peer,
+    fault::CloseCode,
     handshake, quic,
     shared_socket::{SEARCH_PROBE, SEARCH_RESPONSE, SharedSocket},
     sockets,
@@ -29,26 +29,26 @@ use crate::{
 
 /// The sockets that port searches have found.
 #[derive(Default)]
-pub(super) struct FoundSockets(Mutex<Found>);
+pub(super) struct PortSearchSockets(Mutex<PortSearchSocketState>);
 
 #[derive(Default)]
-struct Found {
+struct PortSearchSocketState {
     /// By the address of the other node.
-    open: HashMap<SocketAddr, Listening>,
+    open: HashMap<SocketAddr, ListenSocket>,
     /// The bytes that closed sockets have received and sent.
     closed_traffic: (u64, u64),
 }
 
 /// Responds to the probes from one IP address, until it is dropped.
-pub(crate) struct Responder(Arc<SharedSocket>, SocketAddrV4);
+pub(crate) struct ProbeResponder(Arc<SharedSocket>, SocketAddrV4);
 
-impl Drop for Responder {
+impl Drop for ProbeResponder {
     fn drop(&mut self) {
         self.0.forget_prober(*self.1.ip());
     }
 }
 
-impl FoundSockets {
+impl PortSearchSockets {
     pub(crate) fn endpoint_for(&self, address: &SocketAddr) -> Option<Endpoint> {
         lock(&self.0).open.get(address).map(|socket| socket.endpoint.clone())
     }
@@ -57,28 +57,28 @@ impl FoundSockets {
         lock(&self.0).open.values().map(|socket| socket.endpoint.clone()).collect()
     }
 
-    pub(crate) fn traffic(&self) -> (u64, u64) {
+    pub(crate) fn traffic_bytes(&self) -> (u64, u64) {
         let found = lock(&self.0);
-        let each = found.open.values().map(|socket| socket.shared.traffic());
+        let each = found.open.values().map(|socket| socket.shared.traffic_bytes());
         each.fold(found.closed_traffic, |sum, traffic| (sum.0 + traffic.0, sum.1 + traffic.1))
     }
 }
 
-impl Found {
-    fn close(&mut self, address: &SocketAddr) {
+impl PortSearchSocketState {
+    fn close_socket(&mut self, address: &SocketAddr) {
         let Some(socket) = self.open.remove(address) else { return };
-        socket.endpoint.close(VarInt::from_u32(Code::Enough as u32), b"the socket is closed");
-        let (received, sent) = socket.shared.traffic();
+        socket.endpoint.close(VarInt::from_u32(CloseCode::Enough as u32), b"the socket is closed");
+        let (received, sent) = socket.shared.traffic_bytes();
         self.closed_traffic = (self.closed_traffic.0 + received, self.closed_traffic.1 + sent);
     }
 }
 
 impl Network {
     /// Responds to probes from the IP address of a node, whatever their port.
-    pub(crate) fn respond_to_probes(&self, from: SocketAddrV4) -> Option<Responder> {
+    pub(crate) fn respond_to_probes(&self, from: SocketAddrV4) -> Option<ProbeResponder> {
         let socket = self.0.socket_for(from.into())?.shared.clone();
         socket.expect_prober(*from.ip());
-        Some(Responder(socket, from))
+        Some(ProbeResponder(socket, from))
     }
 
     /// Sends one probe from a new socket, and returns that socket if the node responds.
@@ -95,7 +95,7 @@ impl Network {
     }
 
     /// Connects to a node from the socket whose probe it has answered. `own` is this node's key.
-    pub(crate) async fn connect_from(
+    pub(crate) async fn connect_from_socket(
         &self,
         socket: UdpSocket,
         own: &SecretKey,
@@ -104,16 +104,16 @@ impl Network {
         let unreachable = |why: String| ConnectError::Unreachable { address, why };
         let (_, server) = quic(own, &self.0.bounds).map_err(|error| unreachable(error.to_string()))?;
         sockets::enlarge_buffers(&socket2::SockRef::from(&socket));
-        let socket = Listening::on(socket, own, server, self.0.clock)
+        let socket = ListenSocket::from_udp_socket(socket, own, server, self.0.clock)
             .map_err(|error| unreachable(error.to_string()))?;
         let endpoint = socket.endpoint.clone();
         let identity = socket.shared.clone();
         {
             let mut found = lock(&self.0.found.0);
-            found.close(&address);
+            found.close_socket(&address);
             found.open.insert(address, socket);
         }
-        runtime::spawn(handshake::receive(self.0.clone(), endpoint.clone(), Some(address)));
+        runtime::spawn(handshake::accept_connections(self.0.clone(), endpoint.clone(), Some(address)));
         let shared = self.0.clone();
         let (report, result) = tokio::sync::oneshot::channel();
         // A task of its own, so that the socket is closed even if the caller stops waiting.
@@ -122,7 +122,7 @@ impl Network {
             endpoint.wait_idle().await;
             let mut found = lock(&shared.found.0);
             if found.open.get(&address).is_some_and(|open| Arc::ptr_eq(&open.shared, &identity)) {
-                found.close(&address);
+                found.close_socket(&address);
             }
         });
         result.await.unwrap_or(Err(ConnectError::Closed))

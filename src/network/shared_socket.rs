@@ -23,8 +23,8 @@ use tokio::{
 };
 
 use super::{
-    canonical,
-    refused::{Suspect, Suspects},
+    unmap_ipv4_address,
+    refused::{RefusedDestination, RefusedSends},
 };
 use crate::{
     os::{
@@ -52,7 +52,7 @@ pub(super) struct SharedSocket {
     /// Bytes of the datagrams for and from quinn.
     received: AtomicU64,
     sent: AtomicU64,
-    suspects: Mutex<Suspects>,
+    suspects: Mutex<RefusedSends>,
     /// Spares a send the lock and the clock while there are no suspects.
     has_suspects: AtomicBool,
     /// Notified of each refused send.
@@ -76,12 +76,12 @@ impl SharedSocket {
     }
 
     /// The bytes that quinn has received and sent.
-    pub(crate) fn traffic(&self) -> (u64, u64) {
+    pub(crate) fn traffic_bytes(&self) -> (u64, u64) {
         (self.received.load(Ordering::Relaxed), self.sent.load(Ordering::Relaxed))
     }
 
     /// Sends a KRPC query, and returns the next bencoded datagram from that address.
-    pub(crate) async fn query(
+    pub(crate) async fn send_krpc_query(
         &self,
         to: SocketAddrV4,
         query: &[u8],
@@ -93,7 +93,7 @@ impl SharedSocket {
             awaited.retain(|_, sender| !sender.is_closed());
             awaited.insert(to.into(), sender);
         }
-        self.note(to.into(), udp::send_to_v4(&self.quic.raw(), query, to)).ok()?;
+        self.record_send_result(to.into(), udp::send_to_v4(&self.quic.raw(), query, to)).ok()?;
         timeout(patience, response).await.ok()?.ok()
     }
 
@@ -110,19 +110,19 @@ impl SharedSocket {
 
     /// Sends one octet that passes at most `ttl - 1` routers.
     pub(crate) fn send_with_ttl(&self, to: SocketAddrV4, ttl: u8) -> io::Result<()> {
-        self.note(to.into(), udp::send_with_ttl(&self.quic.raw(), to, ttl))
+        self.record_send_result(to.into(), udp::send_with_ttl(&self.quic.raw(), to, ttl))
     }
 
     /// Notes the result of a send, and returns it.
-    pub(crate) fn note(&self, to: SocketAddr, result: io::Result<()>) -> io::Result<()> {
+    pub(crate) fn record_send_result(&self, to: SocketAddr, result: io::Result<()>) -> io::Result<()> {
         let is_refused = result.as_ref().is_err_and(may_be_refusal);
         if is_refused || self.has_suspects.load(Ordering::Relaxed) {
-            let to = canonical(to);
+            let to = unmap_ipv4_address(to);
             let now = self.clock.now();
             let mut suspects = lock(&self.suspects);
             match &result {
-                Ok(()) => suspects.sent(to, now),
-                Err(_) if is_refused => suspects.refused(to, now),
+                Ok(()) => suspects.record_success(to, now),
+                Err(_) if is_refused => suspects.record_refusal(to, now),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 Err(_) => suspects.forget(to, now),
             }
@@ -135,7 +135,7 @@ impl SharedSocket {
     }
 
     /// The addresses to which the last send was refused, newest first.
-    pub(crate) fn suspects(&self) -> Vec<Suspect> {
+    pub(crate) fn refused_destinations(&self) -> Vec<RefusedDestination> {
         lock(&self.suspects).list(self.clock.now())
     }
 
@@ -154,11 +154,11 @@ impl SharedSocket {
     }
 
     /// Waits until the system refuses to send to an address.
-    pub(crate) async fn refusal_of(&self, to: SocketAddr) -> Refusal {
-        let to = canonical(to);
+    pub(crate) async fn wait_for_send_refusal(&self, to: SocketAddr) -> Refusal {
+        let to = unmap_ipv4_address(to);
         loop {
             let refused = self.refused.notified();
-            if self.suspects().iter().any(|suspect| suspect.address == to)
+            if self.refused_destinations().iter().any(|suspect| suspect.address == to)
                 && let Some(refusal) = self.confirm_refusal(to)
             {
                 return refusal;
@@ -174,7 +174,7 @@ impl AsyncUdpSocket for SharedSocket {
     }
 
     fn try_send(&self, transmit: &Transmit) -> io::Result<()> {
-        match self.note(transmit.destination, self.quic.send(transmit)) {
+        match self.record_send_result(transmit.destination, self.quic.send(transmit)) {
             Ok(()) => _ = self.sent.fetch_add(transmit.contents.len() as u64, Ordering::Relaxed),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Err(error),
             // Any other error would end the connection. The datagram counts as lost.
@@ -193,13 +193,13 @@ impl AsyncUdpSocket for SharedSocket {
         for (buffer, meta) in buffers.iter().zip(metas).take(count) {
             let datagram = &buffer[..meta.len.min(meta.stride)];
             if matches!(datagram, [b'd', b'1'..=b'9', b':', ..])
-                && let Some(sender) = lock(&self.awaited).remove(&canonical(meta.addr))
+                && let Some(sender) = lock(&self.awaited).remove(&unmap_ipv4_address(meta.addr))
             {
                 let _ = sender.send(datagram.to_vec());
                 meta.len = 0;
             }
             if datagram == SEARCH_PROBE
-                && let SocketAddr::V4(from) = canonical(meta.addr)
+                && let SocketAddr::V4(from) = unmap_ipv4_address(meta.addr)
                 && lock(&self.probers).contains(from.ip())
             {
                 // A lost response is like a probe that has missed.

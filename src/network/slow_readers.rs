@@ -17,7 +17,7 @@ use tokio::{
     time::sleep,
 };
 
-use super::{Shared, fault::Code};
+use super::{NetworkState, fault::CloseCode};
 use crate::{
     limits::{NETWORK_ANSWER_BYTES_USUAL, NETWORK_UNREAD_LOOK, NETWORK_UNREAD_PRESSED},
     time::Tick,
@@ -25,7 +25,7 @@ use crate::{
 
 /// Measures whether a peer reads its answers.
 #[derive(Default)]
-pub(super) struct Reading {
+pub(super) struct PeerReadProgress {
     /// Answers being sent.
     pub(super) under_way: AtomicU32,
     /// The long answers among them.
@@ -35,43 +35,43 @@ pub(super) struct Reading {
 }
 
 /// Marks an answer as being sent, until dropped.
-pub(super) struct Sent<'r> {
-    reading: &'r Reading,
+pub(super) struct ResponseSendGuard<'r> {
+    reading: &'r PeerReadProgress,
     is_long: bool,
 }
 
-impl Reading {
-    pub(super) fn begin(&self, bytes: usize, ticks: Tick) -> Sent<'_> {
+impl PeerReadProgress {
+    pub(super) fn begin_response(&self, bytes: usize, ticks: Tick) -> ResponseSendGuard<'_> {
         if self.under_way.fetch_add(1, Ordering::Relaxed) == 0 {
             self.read_at.store(ticks.0, Ordering::Relaxed);
         }
 
         let is_long = bytes > NETWORK_ANSWER_BYTES_USUAL;
         self.long_under_way.fetch_add(is_long.into(), Ordering::Relaxed);
-        Sent { reading: self, is_long }
+        ResponseSendGuard { reading: self, is_long }
     }
 
-    pub(super) fn read(&self, ticks: Tick) {
+    pub(super) fn record_read(&self, ticks: Tick) {
         self.read_at.fetch_max(ticks.0, Ordering::Relaxed);
     }
 
     /// The time since the peer last read part of an answer; none: no answer is being sent.
-    pub(super) fn unread(&self, ticks: Tick) -> Option<Duration> {
+    pub(super) fn time_since_last_read(&self, ticks: Tick) -> Option<Duration> {
         let is_sent = self.under_way.load(Ordering::Relaxed) > 0;
         is_sent.then(|| ticks.since(Tick(self.read_at.load(Ordering::Relaxed))))
     }
 }
 
-impl Drop for Sent<'_> {
+impl Drop for ResponseSendGuard<'_> {
     fn drop(&mut self) {
         self.reading.under_way.fetch_sub(1, Ordering::Relaxed);
         self.reading.long_under_way.fetch_sub(self.is_long.into(), Ordering::Relaxed);
     }
 }
 
-impl Shared {
+impl NetworkState {
     /// Waits for memory. If that takes long, slow readers are disconnected one after the other.
-    pub(super) async fn reserve(
+    pub(super) async fn reserve_response_memory(
         &self,
         of: &Arc<Semaphore>,
         permits: u32,
@@ -82,13 +82,13 @@ impl Shared {
             tokio::select! {
                 biased;
                 permit = &mut acquire => return permit.ok(),
-                () = sleep(NETWORK_UNREAD_LOOK) => self.let_one_go(needs_long_place),
+                () = sleep(NETWORK_UNREAD_LOOK) => self.disconnect_slowest_reader(needs_long_place),
             }
         }
     }
 
     /// Disconnects the slowest reader that holds the needed capacity, at most one every [`NETWORK_UNREAD_LOOK`], however many requests wait.
-    fn let_one_go(&self, needs_long_place: bool) {
+    fn disconnect_slowest_reader(&self, needs_long_place: bool) {
         let ticks = self.clock.now();
         let last = self.let_go_at.load(Ordering::Relaxed);
         let is_early = ticks < Tick(last) + NETWORK_UNREAD_LOOK;
@@ -97,15 +97,15 @@ impl Shared {
         if is_early || claim().is_err() {
             return;
         }
-        let unread = |reading: &Reading| {
+        let unread = |reading: &PeerReadProgress| {
             let holds_it = !needs_long_place || reading.long_under_way.load(Ordering::Relaxed) > 0;
-            reading.unread(ticks).filter(|unread| holds_it && *unread >= NETWORK_UNREAD_PRESSED)
+            reading.time_since_last_read(ticks).filter(|unread| holds_it && *unread >= NETWORK_UNREAD_PRESSED)
         };
-        let lives = self.table.all();
+        let lives = self.table.all_connections();
         let longest = lives.iter().filter_map(|live| Some((unread(&live.reading)?, live)));
         if let Some((_, live)) = longest.max_by_key(|(unread, _)| *unread) {
             live.close(
-                Code::Enough,
+                CloseCode::Enough,
                 "it does not read its responses, and other peers need the memory",
             );
         }

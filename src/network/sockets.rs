@@ -38,10 +38,10 @@ pub(super) fn bind(addresses: &[SocketAddr]) -> Result<Vec<UdpSocket>, ListenErr
 
 fn bind_one(address: SocketAddr, both: bool) -> Result<UdpSocket, ListenError> {
     let any_v6 = address.ip() == Ipv6Addr::UNSPECIFIED;
-    let bound = open(address, any_v6 && both).or_else(|error| {
+    let bound = open_udp_socket(address, any_v6 && both).or_else(|error| {
         let instead = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), address.port());
         if any_v6 && both && sockets::is_address_missing(&error) {
-            open(instead, false)
+            open_udp_socket(instead, false)
         } else {
             Err(error)
         }
@@ -54,7 +54,7 @@ fn bind_one(address: SocketAddr, both: bool) -> Result<UdpSocket, ListenError> {
     })
 }
 
-fn open(address: SocketAddr, both: bool) -> io::Result<UdpSocket> {
+fn open_udp_socket(address: SocketAddr, both: bool) -> io::Result<UdpSocket> {
     let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
     if address.is_ipv6() {
         socket.set_only_v6(!both)?;
@@ -78,10 +78,10 @@ pub(super) fn enlarge_buffers(socket: &Socket) {
 ///
 /// # Errors
 /// The system's error, or that the address is one of several machines.
-pub(super) fn has_way_to(address: SocketAddr) -> io::Result<()> {
+pub(super) fn check_route_to(address: SocketAddr) -> io::Result<()> {
     let ip = address.ip().to_canonical();
     if ip.is_multicast() {
-        return Err(not_unicast("a multicast address"));
+        return Err(not_unicast_error("a multicast address"));
     }
     // On Windows a new IPv6 socket takes no mapped address.
     let address = if ip.is_ipv4() { SocketAddr::new(ip, address.port()) } else { address };
@@ -92,15 +92,15 @@ pub(super) fn has_way_to(address: SocketAddr) -> io::Result<()> {
         && ip.is_ipv4()
         && socket.set_broadcast(true).is_ok()
         && socket.connect(&address.into()).is_ok();
-    Err(if is_broadcast { not_unicast("the broadcast address of a network") } else { error })
+    Err(if is_broadcast { not_unicast_error("the broadcast address of a network") } else { error })
 }
 
-fn not_unicast(what: &str) -> io::Error {
+fn not_unicast_error(what: &str) -> io::Error {
     io::Error::other(format!("it is {what}. Use the address of one machine"))
 }
 
 /// Rates how well a socket bound to `bound` can reach `address`, higher is better. None: it cannot.
-pub(super) fn fitness(bound: SocketAddr, both: bool, address: SocketAddr) -> Option<u8> {
+pub(super) fn score_socket_for_address(bound: SocketAddr, both: bool, address: SocketAddr) -> Option<u8> {
     let family = bound.is_ipv4() == address.is_ipv4() || (both && bound.ip().is_unspecified());
     let alike = bound.ip().is_loopback() == address.ip().is_loopback();
     match (family, bound.ip().is_unspecified(), alike) {
@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn broadcast_and_multicast_addresses_are_refused() {
         let check = |text: &str, expect: Option<&str>| {
-            let said = has_way_to(address(text)).err().map(|error| error.to_string());
+            let said = check_route_to(address(text)).err().map(|error| error.to_string());
             assert_eq!(said.is_some(), expect.is_some(), "{text}: {said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())), "{text}");
         };
@@ -154,7 +154,7 @@ mod tests {
     #[test]
     fn sockets_are_rated_by_reachability() {
         let check = |bound: &str, both: bool, to: &str, expect: Option<u8>| {
-            assert_eq!(fitness(address(bound), both, address(to)), expect, "{bound} to {to}");
+            assert_eq!(score_socket_for_address(address(bound), both, address(to)), expect, "{bound} to {to}");
         };
         check("[::]:1", true, "192.0.2.1:1", Some(2));
         check("[::]:1", false, "192.0.2.1:1", None);

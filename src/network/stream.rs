@@ -30,41 +30,41 @@ use tokio::{
 use tokio_websockets::{Limits, Message, ServerBuilder, WebSocketStream};
 
 use self::{
-    dial::Dial,
-    socket::{Registered, StreamSocket},
+    dial::WebSocketDialer,
+    socket::{StreamRegistration, StreamSocket},
 };
 use super::{
-    Bounds, Network, NetworkError, Peer, Shared, connection::Live, connection_limits::Verdict,
-    handshake, quic, reset, tls, transport,
+    Bounds, Network, NetworkError, Peer, NetworkState, connection::PeerConnection, connection_limits::HandshakeVerdict,
+    handshake, quic, reset, tls, build_transport_config,
 };
 use crate::{
     key::{PublicKey, SecretKey},
     limits::*,
-    network::fault::Code,
+    network::fault::CloseCode,
     runtime,
 };
 
-trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
+trait StreamIo: AsyncRead + AsyncWrite + Send + Unpin {}
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> StreamIo for T {}
 
-type WebSocket = WebSocketStream<Box<dyn Io>>;
+type WebSocket = WebSocketStream<Box<dyn StreamIo>>;
 
 /// RFC 6455 section 1.3.
 const ACCEPT_SUFFIX: &[u8] = b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 /// TCP has a slow start of its own. With a second slow start a download would wait for both (choice: half of the queue).
 const INITIAL_WINDOW_BYTES: u64 = 300_000;
 
-pub(super) struct Streams {
+pub(super) struct WebSocketTransport {
     pub socket: Arc<StreamSocket>,
     pub endpoint: Endpoint,
     client: quinn::ClientConfig,
 }
 
-impl Streams {
-    pub(crate) fn new(key: &SecretKey, bounds: &Bounds) -> Result<Streams, NetworkError> {
+impl WebSocketTransport {
+    pub(crate) fn new(key: &SecretKey, bounds: &Bounds) -> Result<WebSocketTransport, NetworkError> {
         let mut congestion = CubicConfig::default();
         congestion.initial_window(INITIAL_WINDOW_BYTES);
-        let mut transport = transport(bounds);
+        let mut transport = build_transport_config(bounds);
         transport.congestion_controller_factory(Arc::new(congestion));
         let transport = Arc::new(transport);
 
@@ -73,26 +73,26 @@ impl Streams {
         server.transport_config(transport).migration(false);
 
         let socket = Arc::new(StreamSocket::new());
-        let config = reset::endpoint_config(key, socket::LOCAL);
+        let config = reset::endpoint_config(key, socket::ENDPOINT_ADDRESS);
         let endpoint = Endpoint::new_with_abstract_socket(
             config,
             Some(server),
             socket.clone(),
             Arc::new(TokioRuntime),
         )?;
-        Ok(Streams { socket, endpoint, client })
+        Ok(WebSocketTransport { socket, endpoint, client })
     }
 }
 
 impl Network {
     /// Connects to the node at a web address. Returns the existing connection, if its way is no worse.
-    pub(crate) async fn connect_by_stream(&self, dial: &Dial) -> Result<Peer, String> {
+    pub(crate) async fn connect_over_websocket(&self, dial: &WebSocketDialer) -> Result<Peer, String> {
         let shared = &self.0;
         let (websocket, ip) = dial.open().await?;
         let stream = shared.streams.socket.add_outbound(ip);
         let inner = stream.address;
-        let address = shared.streams.socket.shown(inner);
-        runtime::spawn(carry(shared.clone(), websocket, stream));
+        let address = shared.streams.socket.display_address(inner);
+        runtime::spawn(pump_packets(shared.clone(), websocket, stream));
 
         let call = shared.streams.endpoint.connect_with(
             shared.streams.client.clone(),
@@ -103,19 +103,19 @@ impl Network {
         let Ok(Ok(connection)) = timeout(shared.bounds.handshake_time, call).await else {
             return Err("no node responds behind the web server".to_owned());
         };
-        let key = tls::peer_of(&connection).map_err(|error| error.to_string())?;
+        let key = tls::authenticated_peer_key(&connection).map_err(|error| error.to_string())?;
         if key == shared.me {
             return Err("this is this node's own address".to_owned());
         }
 
-        let place = handshake::take_place(shared, Some(&key), address, true);
+        let place = handshake::acquire_connection_permit(shared, Some(&key), address, true);
         let place = place.ok_or("this node has too many connections")?;
         let peer = Peer { key, address, outbound: true };
-        handshake::agree(shared, connection, peer, place).await.map_err(|error| error.to_string())
+        handshake::complete_outbound_connection(shared, connection, peer, place).await.map_err(|error| error.to_string())
     }
 
     /// Responds to a request for a stream. `visitor` is the address for which the limits count.
-    pub(crate) fn accept_stream(
+    pub(crate) fn accept_websocket(
         &self,
         request: Request<Incoming>,
         visitor: IpAddr,
@@ -125,7 +125,7 @@ impl Network {
             *response.status_mut() = status;
             response
         };
-        let Some(accept) = accept_header(&request) else {
+        let Some(accept) = accept_header_for_request(&request) else {
             return response(
                 StatusCode::BAD_REQUEST,
                 "This is the address of a djdns node. It needs a WebSocket.\n",
@@ -140,8 +140,8 @@ impl Network {
             if let Ok(Ok(upgraded)) =
                 timeout(STREAM_OPEN_TIMEOUT, hyper::upgrade::on(request)).await
             {
-                let io: Box<dyn Io> = Box::new(TokioIo::new(upgraded));
-                carry(shared, ServerBuilder::new().limits(limits()).serve(io), stream).await;
+                let io: Box<dyn StreamIo> = Box::new(TokioIo::new(upgraded));
+                pump_packets(shared, ServerBuilder::new().limits(websocket_limits()).serve(io), stream).await;
             }
         });
 
@@ -154,53 +154,53 @@ impl Network {
     }
 
     /// The endpoint and address for another connection in the stream of a peer (W4).
-    pub(crate) fn stream_way(&self, key: &PublicKey) -> Option<(&Endpoint, SocketAddr)> {
+    pub(crate) fn websocket_endpoint_for(&self, key: &PublicKey) -> Option<(&Endpoint, SocketAddr)> {
         Some((&self.0.streams.endpoint, self.0.table.get(key)?.connection.remote_address()))
     }
 }
 
 /// `None` unless a node asks for a WebSocket. Only a browser sends an origin, and no web page may reach a node.
-fn accept_header(request: &Request<Incoming>) -> Option<HeaderValue> {
+fn accept_header_for_request(request: &Request<Incoming>) -> Option<HeaderValue> {
     let headers = request.headers();
     let is_websocket = headers.get(header::UPGRADE)?.as_bytes().eq_ignore_ascii_case(b"websocket");
     if !is_websocket || headers.contains_key(header::ORIGIN) {
         return None;
     }
 
-    accept_value(headers.get(header::SEC_WEBSOCKET_KEY)?.as_bytes())
+    compute_websocket_accept(headers.get(header::SEC_WEBSOCKET_KEY)?.as_bytes())
 }
 
 /// The value of `Sec-WebSocket-Accept` for a key.
-fn accept_value(key: &[u8]) -> Option<HeaderValue> {
+fn compute_websocket_accept(key: &[u8]) -> Option<HeaderValue> {
     let digest = sha1_smol::Sha1::from([key, ACCEPT_SUFFIX].concat()).digest();
     data_encoding::BASE64.encode(&digest.bytes()).parse().ok()
 }
 
-fn limits() -> Limits {
+fn websocket_limits() -> Limits {
     Limits::default().max_payload_len(Some(STREAM_PACKET_BYTES_MAX))
 }
 
 /// Accepts connections until the network is closed. Handshakes count for the visitor's address (N6).
-pub(super) async fn accept(shared: Arc<Shared>) {
+pub(super) async fn accept_connections(shared: Arc<NetworkState>) {
     while let Some(incoming) = shared.streams.endpoint.accept().await {
-        let ip = shared.streams.socket.shown(incoming.remote_address()).ip();
-        if shared.places.judge(ip, true, shared.clock.now()) != Verdict::Welcome {
+        let ip = shared.streams.socket.display_address(incoming.remote_address()).ip();
+        if shared.places.check_handshake(ip, true, shared.clock.now()) != HandshakeVerdict::Welcome {
             incoming.ignore();
             continue;
         }
 
         let half_open = shared.places.begin_handshake(Some(ip));
-        runtime::spawn(handshake::welcome(shared.clone(), incoming, half_open, None));
+        runtime::spawn(handshake::handle_inbound_connection(shared.clone(), incoming, half_open, None));
     }
 }
 
 /// Carries packets in both directions until the stream ends, is idle, or breaks a limit.
-async fn carry(shared: Arc<Shared>, websocket: WebSocket, mut stream: Registered) {
+async fn pump_packets(shared: Arc<NetworkState>, websocket: WebSocket, mut stream: StreamRegistration) {
     let address = stream.address;
     let (sink, source) = websocket.split();
     let unused = async {
         sleep(shared.bounds.handshake_time).await;
-        while let Some(live) = connection_in(&shared, address) {
+        while let Some(live) = find_connection_on_stream(&shared, address) {
             let _ = timeout(STREAM_IDLE, live.connection.closed()).await;
             // The last packets tell the peer why the connection has ended.
             sleep(NETWORK_FAREWELL).await;
@@ -208,22 +208,22 @@ async fn carry(shared: Arc<Shared>, websocket: WebSocket, mut stream: Registered
     };
 
     tokio::select! {
-        _ = read(&shared, source, address) => {}
-        _ = write(sink, &mut stream.outgoing) => {}
+        _ = read_packets(&shared, source, address) => {}
+        _ = write_packets(sink, &mut stream.outgoing) => {}
         () = unused => {}
     }
-    tracing::debug!(other_end = %shared.streams.socket.shown(address).ip(), "a stream has ended");
-    if let Some(live) = connection_in(&shared, address) {
-        live.close(Code::Enough, "its stream has ended");
+    tracing::debug!(other_end = %shared.streams.socket.display_address(address).ip(), "a stream has ended");
+    if let Some(live) = find_connection_on_stream(&shared, address) {
+        live.close(CloseCode::Enough, "its stream has ended");
     }
 }
 
-fn connection_in(shared: &Shared, address: SocketAddr) -> Option<Arc<Live>> {
-    shared.table.all().into_iter().find(|live| live.connection.remote_address() == address)
+fn find_connection_on_stream(shared: &NetworkState, address: SocketAddr) -> Option<Arc<PeerConnection>> {
+    shared.table.all_connections().into_iter().find(|live| live.connection.remote_address() == address)
 }
 
-async fn read(
-    shared: &Shared,
+async fn read_packets(
+    shared: &NetworkState,
     mut source: SplitStream<WebSocket>,
     address: SocketAddr,
 ) -> Option<()> {
@@ -232,11 +232,11 @@ async fn read(
         let message = timeout(STREAM_IDLE, source.next()).await.ok()??.ok()?;
         count = count.saturating_add(1);
         if count == STREAM_EARLY_PACKETS_MAX {
-            connection_in(shared, address)?;
+            find_connection_on_stream(shared, address)?;
         }
 
         if message.is_binary() {
-            shared.streams.socket.deliver(address, message.into_payload().into()).await;
+            shared.streams.socket.deliver_packet(address, message.into_payload().into()).await;
         } else if message.is_ping() || message.is_pong() {
             // Each ping queues a response.
             sleep(Duration::from_millis(100)).await;
@@ -246,7 +246,7 @@ async fn read(
     }
 }
 
-async fn write(
+async fn write_packets(
     mut sink: SplitSink<WebSocket, Message>,
     outgoing: &mut mpsc::Receiver<Bytes>,
 ) -> Option<()> {

@@ -13,71 +13,71 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 
 use super::{
     ConnectionHandler, Peer,
-    connection::Live,
-    fault::{CloseReason, Code, DIRECT, REPLACED},
-    news::News,
+    connection::PeerConnection,
+    fault::{CloseReason, CloseCode, REPLACED_BY_DIRECT_REASON, REPLACED},
+    news::ConnectionEvent,
 };
 use crate::{key::PublicKey, runtime, sync::introduction::ConnectionPath, time::Tick, util::mutex::lock};
 
-pub(crate) struct Table {
+pub(crate) struct ConnectionTable {
     me: PublicKey,
-    rows: Mutex<Rows>,
-    news: mpsc::UnboundedSender<News>,
+    rows: Mutex<ConnectionTableState>,
+    news: mpsc::UnboundedSender<ConnectionEvent>,
     /// Notified after each change of the rows.
     changed: watch::Sender<()>,
 }
 
 #[derive(Default)]
-struct Rows {
-    live: HashMap<PublicKey, Arc<Live>>,
+struct ConnectionTableState {
+    live: HashMap<PublicKey, Arc<PeerConnection>>,
     /// Peers with an outbound connection that is not yet accepted.
     claims: HashSet<PublicKey>,
     closed: bool,
 }
 
 /// The exclusive right to complete an outbound connection with a peer, until dropped.
-pub(super) struct Claim<'a> {
-    table: &'a Table,
+pub(super) struct OutboundClaim<'a> {
+    table: &'a ConnectionTable,
     key: PublicKey,
 }
 
 /// Which of two connections stays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stays {
+enum DuplicateWinner {
     Old,
     New,
 }
 
-impl Table {
+impl ConnectionTable {
     /// Returns an empty table, and the queue of its events.
-    pub(super) fn new(me: PublicKey) -> (Table, mpsc::UnboundedReceiver<News>) {
+    pub(super) fn new(me: PublicKey) -> (ConnectionTable, mpsc::UnboundedReceiver<ConnectionEvent>) {
         let (news, receiver) = mpsc::unbounded_channel();
         let rows = Mutex::default();
-        (Table { me, rows, news, changed: watch::Sender::new(()) }, receiver)
+        (ConnectionTable { me, rows, news, changed: watch::Sender::new(()) }, receiver)
     }
 
-    pub(crate) fn get(&self, key: &PublicKey) -> Option<Arc<Live>> {
-        self.rows().live.get(key).cloned()
+    pub(crate) fn get(&self, key: &PublicKey) -> Option<Arc<PeerConnection>> {
+        self.lock_state().live.get(key).cloned()
     }
 
-    pub(super) fn all(&self) -> Vec<Arc<Live>> {
-        self.rows().live.values().cloned().collect()
+    pub(super) fn all_connections(&self) -> Vec<Arc<PeerConnection>> {
+        self.lock_state().live.values().cloned().collect()
     }
 
-    pub(super) fn news(&self, news: News) {
+    pub(super) fn queue_event(&self, news: ConnectionEvent) {
         // The receiver is gone after a shutdown.
         let _ = self.news.send(news);
     }
 
     /// Claims the right to complete an outbound connection, or returns the existing one. Waits while another call
     /// holds the claim. A relayed connection does not stand in the way of a direct one.
-    pub(super) async fn claim(&self, peer: &Peer) -> Result<Claim<'_>, Arc<Live>> {
+    pub(super) async fn claim_outbound(&self, peer: &Peer) -> Result<OutboundClaim<'_>, Arc<PeerConnection>> {
         let key = peer.key;
         let mut changed = self.changed.subscribe();
         loop {
             changed.borrow_and_update();
             {
-                let mut rows = self.rows();
+                let mut rows = self.lock_state();
                 let live = rows.live.get(&key);
                 if let Some(live) =
                     live.filter(|live| ConnectionPath::from_address(peer.address) <= ConnectionPath::from_address(live.peer.address))
@@ -85,7 +85,7 @@ impl Table {
                     return Err(live.clone());
                 }
                 if rows.claims.insert(key) {
-                    return Ok(Claim { table: self, key });
+                    return Ok(OutboundClaim { table: self, key });
                 }
             }
             // The sender is in this table.
@@ -97,8 +97,8 @@ impl Table {
     ///
     /// # Errors
     /// The connection that stays; none: the network is closed.
-    pub(super) fn adopt(&self, new: &Arc<Live>, begun: Tick) -> Result<(), Option<Arc<Live>>> {
-        let mut rows = self.rows();
+    pub(super) fn add_connection(&self, new: &Arc<PeerConnection>, begun: Tick) -> Result<(), Option<Arc<PeerConnection>>> {
+        let mut rows = self.lock_state();
         if rows.closed {
             return Err(None);
         }
@@ -109,25 +109,25 @@ impl Table {
             let aged = begun > old.since;
             let way = ConnectionPath::from_address(new.peer.address).cmp(&ConnectionPath::from_address(old.peer.address));
             let stays = match way {
-                Ordering::Greater => Stays::New,
+                Ordering::Greater => DuplicateWinner::New,
                 // Only a peer that has lost its connection opens a worse connection afterwards.
-                Ordering::Less if aged && !new.peer.outbound => Stays::New,
-                Ordering::Less => Stays::Old,
-                Ordering::Equal => stays(self.me, key, old.peer.outbound, new.peer.outbound, aged),
+                Ordering::Less if aged && !new.peer.outbound => DuplicateWinner::New,
+                Ordering::Less => DuplicateWinner::Old,
+                Ordering::Equal => choose_duplicate_winner(self.me, key, old.peer.outbound, new.peer.outbound, aged),
             };
-            if stays == Stays::Old {
+            if stays == DuplicateWinner::Old {
                 return Err(Some(old.clone()));
             }
             let why = if way.is_gt() {
-                runtime::spawn(old.clone().drain(new.connection.clone()));
-                CloseReason::Other(DIRECT.to_owned())
+                runtime::spawn(old.clone().close_after_draining(new.connection.clone()));
+                CloseReason::Other(REPLACED_BY_DIRECT_REASON.to_owned())
             } else {
-                old.close(Code::Duplicate, REPLACED);
+                old.close(CloseCode::Duplicate, REPLACED);
                 CloseReason::Replaced
             };
-            self.news(News::Left(key, why, old.take_place()));
+            self.queue_event(ConnectionEvent::Left(key, why, old.take_permit()));
         }
-        self.news(News::Joined(new.peer.clone()));
+        self.queue_event(ConnectionEvent::Joined(new.peer.clone()));
         rows.live.insert(key, new.clone());
         drop(rows);
         self.changed.send_replace(());
@@ -135,73 +135,73 @@ impl Table {
     }
 
     /// Removes a connection that has ended.
-    pub(super) fn forget(&self, ended: &Live, why: CloseReason) {
-        let mut rows = self.rows();
-        if rows.live.get(&ended.peer.key).is_some_and(|live| live.is(ended)) {
+    pub(super) fn remove_connection(&self, ended: &PeerConnection, why: CloseReason) {
+        let mut rows = self.lock_state();
+        if rows.live.get(&ended.peer.key).is_some_and(|live| live.is_same_connection(ended)) {
             rows.live.remove(&ended.peer.key);
-            self.news(News::Left(ended.peer.key, why, ended.take_place()));
+            self.queue_event(ConnectionEvent::Left(ended.peer.key, why, ended.take_permit()));
             drop(rows);
             self.changed.send_replace(());
         }
     }
 
     /// Queues a notice for the handler. Notices on a connection that was replaced are dropped.
-    pub(super) fn queue_notice(&self, from: &Live, notice: Vec<u8>, permit: OwnedSemaphorePermit) {
-        let rows = self.rows();
-        if rows.live.get(&from.peer.key).is_some_and(|live| live.is(from)) {
-            self.news(News::Notice(from.peer.key, notice, permit));
+    pub(super) fn queue_notice(&self, from: &PeerConnection, notice: Vec<u8>, permit: OwnedSemaphorePermit) {
+        let rows = self.lock_state();
+        if rows.live.get(&from.peer.key).is_some_and(|live| live.is_same_connection(from)) {
+            self.queue_event(ConnectionEvent::Notice(from.peer.key, notice, permit));
         }
     }
 
     /// Accepts no more connections.
     pub(super) fn close(&self) {
-        self.rows().closed = true;
+        self.lock_state().closed = true;
     }
 
-    fn rows(&self) -> MutexGuard<'_, Rows> {
+    fn lock_state(&self) -> MutexGuard<'_, ConnectionTableState> {
         lock(&self.rows)
     }
 }
 
-impl Drop for Claim<'_> {
+impl Drop for OutboundClaim<'_> {
     fn drop(&mut self) {
-        self.table.rows().claims.remove(&self.key);
+        self.table.lock_state().claims.remove(&self.key);
         self.table.changed.send_replace(());
     }
 }
 
 /// Decides which of two connections between `me` and `peer` stays. `aged`: the peer had accepted the old connection
 /// before the new one began.
-fn stays(me: PublicKey, peer: PublicKey, old_mine: bool, new_mine: bool, aged: bool) -> Stays {
+fn choose_duplicate_winner(me: PublicKey, peer: PublicKey, old_mine: bool, new_mine: bool, aged: bool) -> DuplicateWinner {
     match (old_mine, new_mine) {
         // This node never opens a second connection on purpose.
-        (true | false, true) if old_mine || aged => Stays::Old,
+        (true | false, true) if old_mine || aged => DuplicateWinner::Old,
         // A peer that opens a second connection has lost the first one, or has restarted.
-        (false, false) => Stays::New,
-        (true, false) if aged => Stays::New,
+        (false, false) => DuplicateWinner::New,
+        (true, false) if aged => DuplicateWinner::New,
         // Both connected at the same time: the connection opened by the smaller key stays.
-        (_, new_mine) if new_mine == (me < peer) => Stays::New,
-        _ => Stays::Old,
+        (_, new_mine) if new_mine == (me < peer) => DuplicateWinner::New,
+        _ => DuplicateWinner::Old,
     }
 }
 
 /// Passes events to the handler, in order.
-pub(super) async fn dispatch(
+pub(super) async fn dispatch_events(
     handler: Arc<dyn ConnectionHandler>,
-    mut news: mpsc::UnboundedReceiver<News>,
+    mut news: mpsc::UnboundedReceiver<ConnectionEvent>,
 ) {
     while let Some(news) = news.recv().await {
         match news {
-            News::Joined(peer) => handler.joined(&peer),
-            News::Left(key, why, place) => {
+            ConnectionEvent::Joined(peer) => handler.joined(&peer),
+            ConnectionEvent::Left(key, why, place) => {
                 handler.closed(&key, &why);
                 drop(place);
             }
-            News::Notice(key, notice, permit) => {
+            ConnectionEvent::Notice(key, notice, permit) => {
                 handler.told(&key, notice);
                 drop(permit);
             }
-            News::Misbehaved(key, what) => handler.misbehaved(&key, what),
+            ConnectionEvent::Misbehaved(key, what) => handler.misbehaved(&key, what),
         }
     }
 }
@@ -221,10 +221,10 @@ mod tests {
     fn both_sides_keep_the_same_connection() {
         let (small, large) = keys();
         for (first_by_small, then_by_small) in [(true, false), (false, true)] {
-            let at_small = stays(small, large, first_by_small, then_by_small, false);
-            let at_large = stays(large, small, !first_by_small, !then_by_small, false);
+            let at_small = choose_duplicate_winner(small, large, first_by_small, then_by_small, false);
+            let at_large = choose_duplicate_winner(large, small, !first_by_small, !then_by_small, false);
             assert_eq!(at_small, at_large);
-            let expect = if first_by_small { Stays::Old } else { Stays::New };
+            let expect = if first_by_small { DuplicateWinner::Old } else { DuplicateWinner::New };
             assert_eq!(at_small, expect, "the connection of the smaller key stays");
         }
     }
@@ -233,10 +233,10 @@ mod tests {
     fn a_peer_that_reconnects_replaces_its_connection() {
         let (small, large) = keys();
         for (me, peer) in [(small, large), (large, small)] {
-            assert_eq!(stays(me, peer, false, false, false), Stays::New);
-            assert_eq!(stays(me, peer, true, false, true), Stays::New);
-            assert_eq!(stays(me, peer, true, true, true), Stays::Old);
-            assert_eq!(stays(me, peer, false, true, true), Stays::Old);
+            assert_eq!(choose_duplicate_winner(me, peer, false, false, false), DuplicateWinner::New);
+            assert_eq!(choose_duplicate_winner(me, peer, true, false, true), DuplicateWinner::New);
+            assert_eq!(choose_duplicate_winner(me, peer, true, true, true), DuplicateWinner::Old);
+            assert_eq!(choose_duplicate_winner(me, peer, false, true, true), DuplicateWinner::Old);
         }
     }
 }

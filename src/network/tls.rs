@@ -35,10 +35,10 @@ pub const ALPN: &[u8] = b"djdns/1";
 pub(crate) const SERVER_NAME: &str = "djdns";
 
 /// The PKCS#8 header of a 32-byte Ed25519 seed (RFC 8410 section 7).
-const PKCS8_HEAD: [u8; 16] =
+const PKCS8_HEADER: [u8; 16] =
     [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
 /// The SubjectPublicKeyInfo header of a 32-byte Ed25519 key (RFC 8410 section 4).
-const SPKI_HEAD: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0];
+const SPKI_HEADER: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0];
 
 /// Why a certificate does not identify a node.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -54,7 +54,7 @@ pub enum IdentityRefusal {
 }
 
 /// The TLS configurations for connecting and listening.
-pub(crate) struct Crypto {
+pub(crate) struct PeerTlsConfigs {
     pub client: Arc<QuicClientConfig>,
     pub server: Arc<QuicServerConfig>,
 }
@@ -70,16 +70,16 @@ pub enum CryptoError {
     Cipher(#[from] quinn::crypto::rustls::NoInitialCipherSuite),
 }
 
-impl Crypto {
-    pub(super) fn of(key: &SecretKey) -> Result<Crypto, CryptoError> {
-        Crypto::with_protocol(key, ALPN)
+impl PeerTlsConfigs {
+    pub(super) fn new(key: &SecretKey) -> Result<PeerTlsConfigs, CryptoError> {
+        PeerTlsConfigs::with_protocol(key, ALPN)
     }
 
-    pub(crate) fn with_protocol(key: &SecretKey, alpn: &[u8]) -> Result<Crypto, CryptoError> {
+    pub(crate) fn with_protocol(key: &SecretKey, alpn: &[u8]) -> Result<PeerTlsConfigs, CryptoError> {
         let provider = Arc::new(ring::default_provider());
-        let verifier = Arc::new(Verifier(provider.clone()));
-        let certificate = certificate(key)?;
-        let pkcs8 = || PrivateKeyDer::Pkcs8(pkcs8(key));
+        let verifier = Arc::new(NodeKeyVerifier(provider.clone()));
+        let certificate = build_self_signed_certificate(key)?;
+        let pkcs8 = || PrivateKeyDer::Pkcs8(to_pkcs8(key));
         let mut client = rustls::ClientConfig::builder_with_provider(provider.clone())
             .with_protocol_versions(&[&TLS13])?
             .dangerous()
@@ -95,7 +95,7 @@ impl Crypto {
         server.alpn_protocols = vec![alpn.to_vec()];
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
-        Ok(Crypto {
+        Ok(PeerTlsConfigs {
             client: Arc::new(QuicClientConfig::try_from(client)?),
             server: Arc::new(QuicServerConfig::try_from(server)?),
         })
@@ -103,13 +103,13 @@ impl Crypto {
 }
 
 /// The self-signed certificate of a node key. It is deterministic.
-fn certificate(key: &SecretKey) -> Result<CertificateDer<'static>, rcgen::Error> {
-    let pair = rcgen::KeyPair::try_from(&pkcs8(key))?;
+fn build_self_signed_certificate(key: &SecretKey) -> Result<CertificateDer<'static>, rcgen::Error> {
+    let pair = rcgen::KeyPair::try_from(&to_pkcs8(key))?;
     Ok(rcgen::CertificateParams::default().self_signed(&pair)?.der().clone())
 }
 
-fn pkcs8(key: &SecretKey) -> PrivatePkcs8KeyDer<'static> {
-    [&PKCS8_HEAD[..], &key.seed()].concat().into()
+fn to_pkcs8(key: &SecretKey) -> PrivatePkcs8KeyDer<'static> {
+    [&PKCS8_HEADER[..], &key.seed()].concat().into()
 }
 
 /// The node key in a certificate chain, which must be a single certificate (N1).
@@ -120,12 +120,12 @@ pub fn identity(certificates: &[CertificateDer<'_>]) -> Result<PublicKey, Identi
     let [certificate] = certificates else {
         return Err(IdentityRefusal::Certificates(certificates.len()));
     };
-    let spki = spki(certificate)?;
-    let raw = spki.strip_prefix(&SPKI_HEAD).and_then(|raw| <[u8; 32]>::try_from(raw).ok());
+    let spki = extract_spki(certificate)?;
+    let raw = spki.strip_prefix(&SPKI_HEADER).and_then(|raw| <[u8; 32]>::try_from(raw).ok());
     Ok(PublicKey::admit(RawKey(raw.ok_or(IdentityRefusal::OtherKind)?))?)
 }
 
-fn spki(
+fn extract_spki(
     certificate: &CertificateDer<'_>,
 ) -> Result<SubjectPublicKeyInfoDer<'static>, IdentityRefusal> {
     let parsed = ParsedCertificate::try_from(certificate);
@@ -133,7 +133,7 @@ fn spki(
 }
 
 /// The node key that the peer of a connection has proved to own.
-pub(crate) fn peer_of(connection: &quinn::Connection) -> Result<PublicKey, IdentityRefusal> {
+pub(crate) fn authenticated_peer_key(connection: &quinn::Connection) -> Result<PublicKey, IdentityRefusal> {
     let identity_of_peer = connection.peer_identity();
     let certificates =
         identity_of_peer.and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok());
@@ -142,10 +142,10 @@ pub(crate) fn peer_of(connection: &quinn::Connection) -> Result<PublicKey, Ident
 
 /// Accepts every peer that proves to own the key in its certificate.
 #[derive(Debug)]
-struct Verifier(Arc<CryptoProvider>);
+struct NodeKeyVerifier(Arc<CryptoProvider>);
 
-impl Verifier {
-    fn admit(&self, one: &CertificateDer<'_>, more: &[CertificateDer<'_>]) -> Result<(), Error> {
+impl NodeKeyVerifier {
+    fn check_certificate(&self, one: &CertificateDer<'_>, more: &[CertificateDer<'_>]) -> Result<(), Error> {
         let count = 1 + more.len();
         let who = if count > 1 {
             Err(IdentityRefusal::Certificates(count))
@@ -175,7 +175,7 @@ macro_rules! signature_methods {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            let spki = spki(certificate)
+            let spki = extract_spki(certificate)
                 .map_err(|_| Error::InvalidCertificate(CertificateError::BadEncoding))?;
             let algorithms = &self.0.signature_verification_algorithms;
             verify_tls13_signature_with_raw_key(message, &spki, signature, algorithms)
@@ -187,7 +187,7 @@ macro_rules! signature_methods {
     };
 }
 
-impl ServerCertVerifier for Verifier {
+impl ServerCertVerifier for NodeKeyVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -196,13 +196,13 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.admit(end_entity, intermediates).map(|()| ServerCertVerified::assertion())
+        self.check_certificate(end_entity, intermediates).map(|()| ServerCertVerified::assertion())
     }
 
     signature_methods!();
 }
 
-impl ClientCertVerifier for Verifier {
+impl ClientCertVerifier for NodeKeyVerifier {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &[]
     }
@@ -213,7 +213,7 @@ impl ClientCertVerifier for Verifier {
         intermediates: &[CertificateDer<'_>],
         _now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.admit(end_entity, intermediates).map(|()| ClientCertVerified::assertion())
+        self.check_certificate(end_entity, intermediates).map(|()| ClientCertVerified::assertion())
     }
 
     signature_methods!();
@@ -225,7 +225,7 @@ pub(super) mod tests {
 
     /// The verifier for peers, for tests that connect without a node.
     pub(in crate::network) fn verifier() -> Arc<dyn ServerCertVerifier> {
-        Arc::new(Verifier(Arc::new(ring::default_provider())))
+        Arc::new(NodeKeyVerifier(Arc::new(ring::default_provider())))
     }
 
     fn alice() -> SecretKey {
@@ -235,19 +235,19 @@ pub(super) mod tests {
     /// N1 accepts: one certificate of an Ed25519 key, which is the identity.
     #[test]
     fn certificates_are_deterministic() {
-        let certificate = certificate(&alice()).unwrap();
+        let certificate = build_self_signed_certificate(&alice()).unwrap();
         assert_eq!(identity(std::slice::from_ref(&certificate)), Ok(alice().public()));
-        assert_eq!(self::certificate(&alice()).unwrap(), certificate);
+        assert_eq!(self::build_self_signed_certificate(&alice()).unwrap(), certificate);
     }
 
     /// N1 refuses: no certificate, two of them, another kind of key, a weak key, malformed bytes.
     #[test]
     fn other_certificates_are_refused() {
-        let good = certificate(&alice()).unwrap();
+        let good = build_self_signed_certificate(&alice()).unwrap();
         let other = rcgen::KeyPair::generate().unwrap();
         let other = rcgen::CertificateParams::default().self_signed(&other).unwrap();
         let mut weak = good.to_vec();
-        let at = weak.windows(12).position(|part| part == SPKI_HEAD).unwrap() + SPKI_HEAD.len();
+        let at = weak.windows(12).position(|part| part == SPKI_HEADER).unwrap() + SPKI_HEADER.len();
         weak[at..at + 32].fill(0);
         let check = |certificates: &[CertificateDer<'_>], expect: IdentityRefusal| {
             assert_eq!(identity(certificates), Err(expect));

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 use crate::{limits::TRANSFER_MEASURED_EVERY, sync::transfer_timeout::TransferTimeout, time::Tick};
 
 /// Waits for a transfer of at most `bytes_max`. `None`: it has timed out.
-pub(super) async fn run<F: Future>(
+pub(super) async fn run_with_min_rate<F: Future>(
     connection: &Connection,
     patience: Duration,
     bytes_max: usize,
@@ -17,7 +17,7 @@ pub(super) async fn run<F: Future>(
     // The time is the sum of the waits, so that a suspended machine does not blame its peers.
     let mut now = Tick::START;
     let mut rule = TransferTimeout::new(patience, bytes_max, now);
-    let mut counted = carried_bytes(connection);
+    let mut counted = transferred_bytes(connection);
 
     loop {
         let wait = rule.remaining(now).min(TRANSFER_MEASURED_EVERY);
@@ -27,7 +27,7 @@ pub(super) async fn run<F: Future>(
         now += wait;
 
         // The sum falls when sent packets turn out to be lost.
-        let carried = carried_bytes(connection).max(counted);
+        let carried = transferred_bytes(connection).max(counted);
         rule.on_traffic(carried - counted, now);
         counted = carried;
 
@@ -38,7 +38,7 @@ pub(super) async fn run<F: Future>(
 }
 
 /// Both directions count, because a request has to leave before its answer can come.
-fn carried_bytes(connection: &Connection) -> u64 {
+fn transferred_bytes(connection: &Connection) -> u64 {
     let stats = connection.stats();
     stats.udp_rx.bytes + stats.udp_tx.bytes.saturating_sub(stats.path.lost_bytes)
 }

@@ -47,7 +47,7 @@ pub struct Routers {
 impl Default for Routers {
     fn default() -> Routers {
         Routers {
-            search_at: SocketAddr::from((SSDP, SSDP_PORT)),
+            search_at: SocketAddr::from((SSDP_GROUP, SSDP_PORT)),
             trusted: Vec::new(),
             step_time: MAPPING_STEP_TIME,
             renewed_after: MAPPING_RENEWED_AFTER,
@@ -57,11 +57,11 @@ impl Default for Routers {
 }
 
 /// The group and port of SSDP (UPnP Device Architecture 2.0 section 1.2).
-const SSDP: Ipv4Addr = Ipv4Addr::new(239, 255, 255, 250);
+const SSDP_GROUP: Ipv4Addr = Ipv4Addr::new(239, 255, 255, 250);
 const SSDP_PORT: u16 = 1900;
 
 /// The settings that stay the same while a [`Mapping`] runs.
-pub(crate) struct Settings {
+pub(crate) struct MappingSettings {
     pub routers: Routers,
     /// The external port of an earlier run. It is requested first.
     pub port: Option<u16>,
@@ -74,22 +74,22 @@ pub(crate) struct Settings {
 
 /// The addresses to map in the machine's current network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Targets {
-    pub v4: Option<Target>,
+pub(crate) struct MappingTargets {
+    pub v4: Option<MappingTarget>,
     /// A public address that needs a pinhole in the router's firewall.
-    pub v6: Option<Target>,
+    pub v6: Option<MappingTarget>,
 }
 
 /// A socket of this machine, and its router.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Target {
+pub(crate) struct MappingTarget {
     /// The address may be unspecified if there is no `router`.
     pub inside: SocketAddr,
     /// The default gateway, with [`SERVER_PORT`]. Without it only UPnP is tried.
     pub router: Option<SocketAddr>,
 }
 
-impl Target {
+impl MappingTarget {
     fn is_pinhole(&self) -> bool {
         self.router.is_some_and(|router| router.is_ipv6())
     }
@@ -112,7 +112,7 @@ pub enum NoMapping {
     #[error("no router responds to UPnP, NAT-PMP or PCP")]
     NoRouter,
     /// The address is unspecified if the router names none.
-    #[error("{}", not_outside(.0))]
+    #[error("{}", describe_non_public_address(.0))]
     NotOutside(IpAddr),
     #[error("the router refuses: {0}")]
     Refused(String),
@@ -123,7 +123,7 @@ pub enum NoMapping {
 }
 
 impl NoMapping {
-    fn unnamed() -> NoMapping {
+    fn no_external_address() -> NoMapping {
         NoMapping::NotOutside(Ipv4Addr::UNSPECIFIED.into())
     }
 
@@ -131,16 +131,16 @@ impl NoMapping {
         NoMapping::Refused("its settings do not let this machine open ports".to_owned())
     }
 
-    fn exhausted() -> NoMapping {
+    fn no_free_port() -> NoMapping {
         NoMapping::Refused("it has no free port for this machine".to_owned())
     }
 
-    fn unreadable() -> NoMapping {
+    fn malformed_response() -> NoMapping {
         NoMapping::Refused("its response cannot be read".to_owned())
     }
 }
 
-fn not_outside(ip: &IpAddr) -> String {
+fn describe_non_public_address(ip: &IpAddr) -> String {
     match ip {
         ip if ip.is_unspecified() => "the router has no public address. It is offline, or behind \
                                       the provider's NAT or another router"
@@ -159,7 +159,7 @@ fn not_outside(ip: &IpAddr) -> String {
 pub struct Mapping {
     state: watch::Receiver<State>,
     pinhole: watch::Receiver<State>,
-    targets: watch::Sender<Targets>,
+    targets: watch::Sender<MappingTargets>,
     enough: Option<oneshot::Sender<()>>,
     task: JoinHandle<()>,
 }
@@ -169,27 +169,27 @@ impl Mapping {
     /// the unspecified address, the address towards the router is used.
     pub fn keep(socket: SocketAddr, routers: Routers) -> Mapping {
         // Only PCP needs the secret. Without a clock, only the first few restarts of the router cause a renewal.
-        let settings = Settings { routers, port: None, secret: [0; 32], ticks: || 0 };
-        let v4 = Some(Target { inside: socket, router: None });
-        Mapping::start(settings, Targets { v4, v6: None })
+        let settings = MappingSettings { routers, port: None, secret: [0; 32], ticks: || 0 };
+        let v4 = Some(MappingTarget { inside: socket, router: None });
+        Mapping::start(settings, MappingTargets { v4, v6: None })
     }
 
     /// Maps the targets by any protocol, in a task of the current tokio runtime.
-    pub(crate) fn start(settings: Settings, targets: Targets) -> Mapping {
+    pub(crate) fn start(settings: MappingSettings, targets: MappingTargets) -> Mapping {
         let [(v4, state), (v6, pinhole)] = [(); 2].map(|()| watch::channel(State::Asking));
         let (targets, current) = watch::channel(targets);
         let (enough, stop) = oneshot::channel();
-        let task = runtime::spawn(keeper::run(settings, current, [v4, v6], stop));
+        let task = runtime::spawn(keeper::maintain_mappings(settings, current, [v4, v6], stop));
         Mapping { state, pinhole, targets, enough: Some(enough), task }
     }
 
     /// Asks the router again immediately, for these targets.
-    pub(crate) fn retarget(&self, targets: Targets) {
+    pub(crate) fn set_targets(&self, targets: MappingTargets) {
         self.targets.send_replace(targets);
     }
 
     /// The address for which the router's IPv6 firewall is open.
-    pub(crate) fn pinhole(&self) -> Option<SocketAddr> {
+    pub(crate) fn pinhole_address(&self) -> Option<SocketAddr> {
         match *self.pinhole.borrow() {
             State::At(address) => Some(address),
             State::Asking | State::None(_) => None,
@@ -229,7 +229,7 @@ impl Drop for Mapping {
 }
 
 /// Checks the external address that a router names.
-fn check_outside(ip: IpAddr) -> Result<(), NoMapping> {
+fn check_external_address(ip: IpAddr) -> Result<(), NoMapping> {
     if is_global(ip) { Ok(()) } else { Err(NoMapping::NotOutside(ip)) }
 }
 

@@ -1,6 +1,6 @@
 //! Framing of QUIC streams: a head of fixed length, then the number of bytes that it announces (N1).
 //!
-//! A request stream carries one frame in each direction. The stream of notices begins with `NOTICES` and carries
+//! A request stream carries one frame in each direction. The stream of notices begins with `NOTICE_STREAM_MARKER` and carries
 //! frames until the connection ends. Numbers are big-endian. [`Intake`] parses bytes without doing any I/O.
 //!
 //! ```text
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The byte that opens the stream of notices. With it a node accepts the connection.
-pub(super) const NOTICES: u8 = 1;
+pub(super) const NOTICE_STREAM_MARKER: u8 = 1;
 
 /// A framing error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -83,8 +83,8 @@ impl Head for RequestHead {
     const BYTES: usize = 8;
 
     fn read(bytes: &[u8]) -> Result<RequestHead, Fault> {
-        let head = RequestHead { answer_bytes_max: number(bytes), bytes: number(&bytes[4..]) };
-        at_most(head.bytes, NETWORK_REQUEST_BYTES_MAX)?;
+        let head = RequestHead { answer_bytes_max: read_u32(bytes), bytes: read_u32(&bytes[4..]) };
+        check_length_limit(head.bytes, NETWORK_REQUEST_BYTES_MAX)?;
         if head.bytes == 0 { Err(Fault::Empty) } else { Ok(head) }
     }
 
@@ -104,10 +104,10 @@ impl Head for AnswerHead {
             3 => Status::TooLong,
             other => return Err(Fault::Status(other)),
         };
-        let head = AnswerHead { status, bytes: number(&bytes[1..]) };
+        let head = AnswerHead { status, bytes: read_u32(&bytes[1..]) };
         // Only an answer has a body.
         if status != Status::Answer {
-            at_most(head.bytes, 0)?;
+            check_length_limit(head.bytes, 0)?;
         }
         Ok(head)
     }
@@ -121,8 +121,8 @@ impl Head for NoticeHead {
     const BYTES: usize = 4;
 
     fn read(bytes: &[u8]) -> Result<NoticeHead, Fault> {
-        let head = NoticeHead(number(bytes));
-        at_most(head.0, NETWORK_NOTICE_BYTES_MAX)?;
+        let head = NoticeHead(read_u32(bytes));
+        check_length_limit(head.0, NETWORK_NOTICE_BYTES_MAX)?;
         if head.0 == 0 { Err(Fault::Empty) } else { Ok(head) }
     }
 
@@ -156,12 +156,12 @@ impl NoticeHead {
     }
 }
 
-fn number(bytes: &[u8]) -> u32 {
+fn read_u32(bytes: &[u8]) -> u32 {
     let first: [u8; 4] = std::array::from_fn(|at| bytes.get(at).copied().unwrap_or_default());
     u32::from_be_bytes(first)
 }
 
-fn at_most(bytes: u32, bytes_max: usize) -> Result<(), Fault> {
+fn check_length_limit(bytes: u32, bytes_max: usize) -> Result<(), Fault> {
     let bytes = bytes as usize;
     if bytes > bytes_max { Err(Fault::Oversize { bytes, bytes_max }) } else { Ok(()) }
 }
@@ -188,12 +188,12 @@ impl<H: Head> Intake<H> {
     pub fn take(&mut self, arrived: &mut &[u8]) -> Result<Option<(H, Vec<u8>)>, Fault> {
         let head = match self.head {
             Some(head) => head,
-            None => match self.take_head(arrived)? {
+            None => match self.take_header(arrived)? {
                 Some(head) => head,
                 None => return Ok(None),
             },
         };
-        self.fill(arrived, head.body_bytes());
+        self.fill_buffer(arrived, head.body_bytes());
         if self.bytes.len() < head.body_bytes() {
             return Ok(None);
         }
@@ -216,8 +216,8 @@ impl<H: Head> Intake<H> {
         Some(ResponseProgress { received_bytes: self.bytes.len() as u64, announced_bytes })
     }
 
-    fn take_head(&mut self, arrived: &mut &[u8]) -> Result<Option<H>, Fault> {
-        self.fill(arrived, H::BYTES);
+    fn take_header(&mut self, arrived: &mut &[u8]) -> Result<Option<H>, Fault> {
+        self.fill_buffer(arrived, H::BYTES);
         if self.bytes.len() < H::BYTES {
             return Ok(None);
         }
@@ -233,7 +233,7 @@ impl<H: Head> Intake<H> {
         Ok(Some(head))
     }
 
-    fn fill(&mut self, arrived: &mut &[u8], until: usize) {
+    fn fill_buffer(&mut self, arrived: &mut &[u8], until: usize) {
         let take = arrived.len().min(until.saturating_sub(self.bytes.len()));
         let (now, later) = arrived.split_at(take);
         if self.bytes.capacity() - self.bytes.len() < take {

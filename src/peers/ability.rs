@@ -9,15 +9,15 @@ use std::{
     time::Duration,
 };
 
-use super::{Shared, lock};
+use super::{PeersContext, lock};
 use crate::{
     key::PublicKey,
-    network::{AskError, OnProgress},
+    network::{AskError, ProgressCallback},
 };
 
 /// Requests that the same releases understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Family {
+pub(crate) enum RequestFamily {
     /// Requests for content (C3).
     Content,
     /// Requests for the files that a node has promised to keep (C2).
@@ -51,32 +51,32 @@ pub(crate) enum Family {
 }
 
 /// Whether a peer understands a family; `None` before its first answer, for which all other requests wait.
-type Ability = Arc<tokio::sync::Mutex<Option<bool>>>;
+type FamilySupport = Arc<tokio::sync::Mutex<Option<bool>>>;
 
 /// The known abilities of the connected peers.
 #[derive(Default)]
-pub(crate) struct Abilities(Mutex<HashMap<(PublicKey, Family), Ability>>);
+pub(crate) struct PeerCapabilities(Mutex<HashMap<(PublicKey, RequestFamily), FamilySupport>>);
 
-impl Abilities {
-    fn of(&self, peer: &PublicKey, family: Family) -> Ability {
+impl PeerCapabilities {
+    fn support_for(&self, peer: &PublicKey, family: RequestFamily) -> FamilySupport {
         lock(&self.0).entry((*peer, family)).or_default().clone()
     }
 
     /// Whether a peer may understand a family.
-    fn may(&self, peer: &PublicKey, family: Family) -> bool {
+    fn may_support(&self, peer: &PublicKey, family: RequestFamily) -> bool {
         let known = lock(&self.0);
         let ability = known.get(&(*peer, family)).and_then(|ability| ability.try_lock().ok());
         ability.is_none_or(|ability| *ability != Some(false))
     }
 
     /// Sends a request, if the peer may understand its family. `None` if there is no answer.
-    async fn ask(
+    async fn request_if_supported(
         &self,
         peer: &PublicKey,
-        family: Family,
+        family: RequestFamily,
         request: impl Future<Output = Result<Vec<u8>, AskError>>,
     ) -> Option<Vec<u8>> {
-        let ability = self.of(peer, family);
+        let ability = self.support_for(peer, family);
         let mut known = ability.lock().await;
         match *known {
             Some(false) => None,
@@ -97,49 +97,49 @@ impl Abilities {
     }
 
     /// Forgets a peer whose connection has ended.
-    pub(crate) fn forget(&self, peer: &PublicKey) {
+    pub(crate) fn forget_peer(&self, peer: &PublicKey) {
         lock(&self.0).retain(|(known, _), _| known != peer);
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Connected peers that may understand requests of this family.
-    pub(crate) fn able_peers(&self, family: Family) -> Vec<PublicKey> {
+    pub(crate) fn peers_supporting(&self, family: RequestFamily) -> Vec<PublicKey> {
         let keys = self.connected_peers().into_iter().map(|peer| peer.key);
-        keys.filter(|key| self.abilities.may(key, family)).collect()
+        keys.filter(|key| self.abilities.may_support(key, family)).collect()
     }
 
     /// Sends a request of this family, if the peer may understand it. `None` if there is no answer.
-    pub(crate) async fn ask_newer(
+    pub(crate) async fn request_if_supported(
         &self,
         peer: &PublicKey,
-        family: Family,
+        family: RequestFamily,
         request: Vec<u8>,
         answer_bytes_max: usize,
         patience: Duration,
     ) -> Option<Vec<u8>> {
-        self.ask_newer_with_progress(peer, family, request, answer_bytes_max, patience, &|_| {})
+        self.request_if_supported_with_progress(peer, family, request, answer_bytes_max, patience, &|_| {})
             .await
     }
 
-    /// [`Shared::ask_newer`] that reports each part of the answer.
-    pub(crate) async fn ask_newer_with_progress(
+    /// [`PeersContext::request_if_supported`] that reports each part of the answer.
+    pub(crate) async fn request_if_supported_with_progress(
         &self,
         peer: &PublicKey,
-        family: Family,
+        family: RequestFamily,
         request: Vec<u8>,
         answer_bytes_max: usize,
         patience: Duration,
-        on_progress: OnProgress<'_>,
+        on_progress: ProgressCallback<'_>,
     ) -> Option<Vec<u8>> {
         let asking = async {
             let network = self.network().ok_or(AskError::NotConnected)?;
             let answer = network
-                .ask_with_progress(peer, request, answer_bytes_max, patience, on_progress)
+                .request_with_progress(peer, request, answer_bytes_max, patience, on_progress)
                 .await;
             answer.inspect_err(|error| tracing::debug!(%peer, ?family, %error, "a request failed"))
         };
-        self.abilities.ask(peer, family, asking).await
+        self.abilities.request_if_supported(peer, family, asking).await
     }
 }
 
@@ -164,31 +164,31 @@ mod tests {
 
     #[tokio::test]
     async fn an_unknown_request_is_sent_once() {
-        let abilities = Abilities::default();
+        let abilities = PeerCapabilities::default();
         let peer = peer();
         let refused = ready(Err(AskError::NotUnderstood));
-        assert_eq!(abilities.ask(&peer, Family::Meeting, refused).await, None);
-        assert!(!abilities.may(&peer, Family::Meeting));
-        assert_eq!(abilities.ask(&peer, Family::Meeting, pending()).await, None);
-        assert!(abilities.may(&peer, Family::Content), "another family is a question of its own");
-        abilities.forget(&peer);
+        assert_eq!(abilities.request_if_supported(&peer, RequestFamily::Meeting, refused).await, None);
+        assert!(!abilities.may_support(&peer, RequestFamily::Meeting));
+        assert_eq!(abilities.request_if_supported(&peer, RequestFamily::Meeting, pending()).await, None);
+        assert!(abilities.may_support(&peer, RequestFamily::Content), "another family is a question of its own");
+        abilities.forget_peer(&peer);
         assert!(
-            abilities.may(&peer, Family::Meeting),
+            abilities.may_support(&peer, RequestFamily::Meeting),
             "the next connection may be with a newer program"
         );
     }
 
     #[tokio::test]
     async fn requests_wait_for_the_first_answer() {
-        let abilities = Abilities::default();
+        let abilities = PeerCapabilities::default();
         let peer = peer();
-        let mut first = Box::pin(abilities.ask(&peer, Family::Content, pending()));
+        let mut first = Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, pending()));
         assert!(is_pending(first.as_mut()));
-        let mut second = Box::pin(abilities.ask(&peer, Family::Content, ready(Ok(vec![7]))));
+        let mut second = Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, ready(Ok(vec![7]))));
         assert!(is_pending(second.as_mut()));
         drop(first);
         assert_eq!(second.await, Some(vec![7]));
-        let _pending = Box::pin(abilities.ask(&peer, Family::Content, pending()));
-        assert_eq!(abilities.ask(&peer, Family::Content, ready(Ok(vec![8]))).await, Some(vec![8]));
+        let _pending = Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, pending()));
+        assert_eq!(abilities.request_if_supported(&peer, RequestFamily::Content, ready(Ok(vec![8]))).await, Some(vec![8]));
     }
 }

@@ -1,18 +1,18 @@
 //! Collects what other machines say about this node's public address, for followed names (U1).
 
-use super::Peers;
+use super::PeersService;
 use crate::{limits::PEERS_LOOK_PATIENCE, node::addresses::AddressEvidence};
 
-impl Peers {
+impl PeersService {
     /// The evidence without the addresses of interfaces. It asks the sync engine, so it may block.
-    pub(crate) fn address_evidence(&self) -> AddressEvidence {
+    pub(crate) fn public_address_evidence(&self) -> AddressEvidence {
         let shared = &self.shared;
         let peers = shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let peers = peers.iter().flatten();
         AddressEvidence {
             interfaces: Vec::new(),
             configured: shared.configured_ip(),
-            dht: shared.confirmed_ip(),
+            dht: shared.confirmed_public_ip(),
             router: shared.mapped_address().map(|address| address.ip()),
             peers: peers.filter_map(|peer| Some((peer.address, peer.seen_as?.ip()))).collect(),
         }

@@ -7,48 +7,48 @@ use std::{collections::HashMap, net::SocketAddr, time::Duration};
 use crate::{time::Tick, util::backoff::Backoff};
 
 /// For an address that may work (choice: a restart is noticed soon).
-const LIKELY: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(900));
+const LIKELY_ADDRESS_BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(900));
 /// For a private address that has never worked, and is on no link or VPN of this machine. It is probably in another home.
-const UNLIKELY: Backoff = Backoff::new(Duration::from_secs(3600), Duration::from_hours(24));
+const UNLIKELY_ADDRESS_BACKOFF: Backoff = Backoff::new(Duration::from_secs(3600), Duration::from_hours(24));
 /// The remembered addresses (choice: more than the address book has in use).
 const ADDRESSES_MAX: usize = 2048;
 
 #[derive(Default)]
-pub(super) struct CallPauses(HashMap<SocketAddr, Calls>);
+pub(super) struct DialBackoffs(HashMap<SocketAddr, DialHistory>);
 
 #[derive(Default)]
-struct Calls {
+struct DialHistory {
     count: u32,
     next: Tick,
     has_worked: bool,
 }
 
-impl CallPauses {
+impl DialBackoffs {
     /// Counts a call, unless the address has a pause.
-    pub(crate) fn take(&mut self, address: SocketAddr, is_likely: bool, now: Tick) -> bool {
-        let calls = self.calls(address);
+    pub(crate) fn try_start_dial(&mut self, address: SocketAddr, is_likely: bool, now: Tick) -> bool {
+        let calls = self.history_or_default(address);
         if now < calls.next {
             return false;
         }
 
-        let backoff = if is_likely || calls.has_worked { LIKELY } else { UNLIKELY };
+        let backoff = if is_likely || calls.has_worked { LIKELY_ADDRESS_BACKOFF } else { UNLIKELY_ADDRESS_BACKOFF };
         calls.next = now + backoff.pause(calls.count);
         calls.count += 1;
         true
     }
 
     pub(crate) fn on_connected(&mut self, address: SocketAddr) {
-        *self.calls(address) = Calls { has_worked: true, ..Calls::default() };
+        *self.history_or_default(address) = DialHistory { has_worked: true, ..DialHistory::default() };
     }
 
     /// Ends the pauses of addresses for which a person waits.
-    pub(crate) fn hurry(&mut self, addresses: &[SocketAddr]) {
+    pub(crate) fn clear_backoffs(&mut self, addresses: &[SocketAddr]) {
         for address in addresses {
-            self.calls(*address).next = Tick::START;
+            self.history_or_default(*address).next = Tick::START;
         }
     }
 
-    fn calls(&mut self, address: SocketAddr) -> &mut Calls {
+    fn history_or_default(&mut self, address: SocketAddr) -> &mut DialHistory {
         if self.0.len() >= ADDRESSES_MAX {
             self.0.clear();
         }
@@ -63,11 +63,11 @@ mod tests {
     #[test]
     fn an_address_in_another_home_is_called_once() {
         let address = "192.168.7.2:31415".parse().unwrap();
-        let in_half_an_hour = |pauses: &mut CallPauses| {
-            (0..1800).filter(|second| pauses.take(address, false, Tick(second * 1000))).count()
+        let in_half_an_hour = |pauses: &mut DialBackoffs| {
+            (0..1800).filter(|second| pauses.try_start_dial(address, false, Tick(second * 1000))).count()
         };
 
-        let mut pauses = CallPauses::default();
+        let mut pauses = DialBackoffs::default();
         assert_eq!(in_half_an_hour(&mut pauses), 1);
         pauses.on_connected(address);
         assert_eq!(in_half_an_hour(&mut pauses), 8);

@@ -8,7 +8,7 @@ use std::{
 
 use tokio::task::JoinSet;
 
-use super::{Shared, reachability::public_v4};
+use super::{PeersContext, reachability::as_public_ipv4};
 use crate::{
     clock,
     key::PublicKey,
@@ -16,18 +16,18 @@ use crate::{
     network::{ConnectError, Network, Peer, PeerLook},
     node::root_names::local_networks,
     page::reverse_name,
-    peers::{call_pauses::CallPauses, lock, reachability::is_global},
+    peers::{call_pauses::DialBackoffs, lock, reachability::is_global},
     random,
     sync::introduction::ConnectionPath,
 };
 
 /// An address that only the default route leads to (RFC 5737). Nothing is sent there.
-const ANY_PUBLIC: SocketAddr = SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::new(192, 0, 2, 1), 9));
+const DEFAULT_ROUTE_PROBE_ADDRESS: SocketAddr = SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::new(192, 0, 2, 1), 9));
 
-impl Shared {
+impl PeersContext {
     /// Connects to a node at any of its addresses. While doorbells work, a public IPv4 address is called only if it answers
     /// a probe.
-    pub(super) async fn call_directly(
+    pub(super) async fn dial_directly(
         self: Arc<Self>,
         mut addresses: Vec<SocketAddr>,
         key: Option<PublicKey>,
@@ -36,17 +36,17 @@ impl Shared {
         addresses.truncate(NETWORK_ADDRESSES_TRIED_MAX);
         let mut calls = JoinSet::new();
         if self.dht.is_usable() {
-            for address in addresses.extract_if(.., |address| public_v4(*address).is_some()) {
-                let call = |address| self.clone().call_if_open(network.clone(), address, key);
-                public_v4(address).map(|address| calls.spawn(call(address)));
+            for address in addresses.extract_if(.., |address| as_public_ipv4(*address).is_some()) {
+                let call = |address| self.clone().dial_or_await_callback(network.clone(), address, key);
+                as_public_ipv4(address).map(|address| calls.spawn(call(address)));
             }
         }
-        for address in addresses.extract_if(.., |address| !self.take_call(&network, *address)) {
+        for address in addresses.extract_if(.., |address| !self.try_start_dial(&network, *address)) {
             network.keep_firewall_open(address);
-            calls.spawn(self.clone().wait_for_call(address, key));
+            calls.spawn(self.clone().wait_for_inbound_connection(address, key));
         }
         if calls.is_empty() || !addresses.is_empty() {
-            calls.spawn(call_any(network, addresses, key));
+            calls.spawn(dial_any_address(network, addresses, key));
         }
         let mut errors = Vec::new();
         while let Some(Ok(result)) = calls.join_next().await {
@@ -68,7 +68,7 @@ impl Shared {
     }
 
     /// Calls an address if it is open or this node has no router. Otherwise opens the router, and waits for a call.
-    async fn call_if_open(
+    async fn dial_or_await_callback(
         self: Arc<Self>,
         network: Network,
         to: SocketAddrV4,
@@ -78,17 +78,17 @@ impl Shared {
         let is_meant = |peer: &PeerLook| key.map_or(peer.address == address, |key| key == peer.key);
         let is_direct = |peer: &PeerLook| is_meant(peer) && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp;
         let is_open = key.is_some() && network.peers().iter().any(is_direct)
-            || self.take_call(&network, address)
-                && (!self.is_behind_router(to) || network.probe(address, random::bytes()).await);
+            || self.try_start_dial(&network, address)
+                && (!self.is_behind_router(to) || network.probe_reachability(address, random::bytes()).await);
         if is_open {
             return network.connect(&[address], key).await;
         }
 
-        self.open_router(to).await;
-        self.wait_for_call(address, key).await
+        self.punch_hole(to).await;
+        self.wait_for_inbound_connection(address, key).await
     }
 
-    async fn wait_for_call(
+    async fn wait_for_inbound_connection(
         self: Arc<Self>,
         address: SocketAddr,
         key: Option<PublicKey>,
@@ -102,30 +102,30 @@ impl Shared {
     }
 
     /// Whether an address is called now. Without the DHT a node that returns cannot ring, so calls have no pauses of their own.
-    fn take_call(&self, network: &Network, address: SocketAddr) -> bool {
+    fn try_start_dial(&self, network: &Network, address: SocketAddr) -> bool {
         if !self.dht.is_usable() || address.ip().is_loopback() {
             return true;
         }
 
         // A VPN has another source address than the default route.
-        let source = network.source_towards(address);
+        let source = network.source_address_for(address);
         let is_likely = is_global(&address)
-            || source != network.source_towards(ANY_PUBLIC)
+            || source != network.source_address_for(DEFAULT_ROUTE_PROBE_ADDRESS)
             || reverse_name::AddressPrefix::new(address.ip(), 128).is_within(&local_networks());
         is_likely && !self.dht.is_findable()
-            || lock(&self.call_pauses).take(address, is_likely, clock::tick())
+            || lock(&self.call_pauses).try_start_dial(address, is_likely, clock::tick())
     }
 
     /// Ends all pauses and rings the members' nodes, because this machine has woken up, moved, or got its network back.
-    pub(super) fn call_again(&self) {
+    pub(super) fn reset_backoffs_and_redial(&self) {
         tracing::debug!("calling all nodes again");
-        *lock(&self.call_pauses) = CallPauses::default();
+        *lock(&self.call_pauses) = DialBackoffs::default();
         self.doorbell.forget_failures();
         // A relaxed connection would notice late that it has ended.
-        self.network().inspect(|network| network.set_relaxed(&BTreeSet::new()));
+        self.network().inspect(|network| network.set_relaxed_keep_alive_peers(&BTreeSet::new()));
 
         let Some(shared) = self.me.upgrade() else { return };
-        self.queue.run(move |engine| {
+        self.queue.try_push_closure(move |engine| {
             engine.redial_known_nodes();
             engine.web_addresses_mut().reset_backoffs();
             let Some(network) = shared.network().filter(|_| shared.dht.is_usable()) else { return };
@@ -136,7 +136,7 @@ impl Shared {
 
 /// Connects to a node at any of its addresses. Machines in different homes often have the same private address, so that
 /// another node may answer there.
-async fn call_any(
+async fn dial_any_address(
     network: Network,
     mut addresses: Vec<SocketAddr>,
     key: Option<PublicKey>,

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use tokio::time::sleep;
 
-use super::{Shared, ability::Family, doorbell::Callee, web};
+use super::{PeersContext, ability::RequestFamily, doorbell::DialTarget, web};
 use crate::{
     key::PublicKey,
     limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
@@ -15,45 +15,45 @@ use crate::{
 };
 
 /// The interval of observations while there are peers, and the shortest pause after an event (choice).
-const OBSERVED_EVERY: Duration = Duration::from_secs(3);
-const OBSERVED_AFTER: Duration = Duration::from_millis(250);
+const OBSERVATION_INTERVAL: Duration = Duration::from_secs(3);
+const OBSERVATION_PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The bytes between two observations that show a transfer (choice: more than a handshake or a change takes).
-const BUSY_BYTES: u64 = 24 * 1024;
+const BUSY_THRESHOLD_BYTES: u64 = 24 * 1024;
 /// Attempts to deliver a report (choice: the peer may be busy).
 const REPORT_ATTEMPTS: usize = 3;
 
 #[derive(Default)]
-pub(super) struct Observer {
+pub(super) struct ConnectionObserver {
     pub due_at: Tick,
     observed_at: Tick,
     /// The traffic of each peer at that time.
     bytes: BTreeMap<PublicKey, u64>,
 }
 
-impl Observer {
+impl ConnectionObserver {
     /// Notes that a peer has joined, or that the user may have trusted a page.
-    pub(crate) fn hurry(&mut self) {
-        self.due_at = self.due_at.min(self.observed_at + OBSERVED_AFTER);
+    pub(crate) fn schedule_soon(&mut self) {
+        self.due_at = self.due_at.min(self.observed_at + OBSERVATION_PAUSE_MIN);
     }
 
-    pub(crate) fn observe(&mut self, shared: &Shared, engine: &mut SyncEngine, now: Tick) {
+    pub(crate) fn report_connections_to_engine(&mut self, shared: &PeersContext, engine: &mut SyncEngine, now: Tick) {
         let Some(network) = shared.network() else { return };
         let peers = network.peers();
         self.observed_at = now;
-        self.due_at = if peers.is_empty() { Tick::NEVER } else { now + OBSERVED_EVERY };
+        self.due_at = if peers.is_empty() { Tick::NEVER } else { now + OBSERVATION_INTERVAL };
 
         let mut facts = NetworkFacts {
-            is_reachable: !peers.is_empty() && shared.reachability().is_expected(),
-            is_dht_silent: shared.dht.silence().is_some(),
+            is_reachable: !peers.is_empty() && shared.reachability().is_likely_reachable(),
+            is_dht_silent: shared.dht.join_failure_reason().is_some(),
             trusted: shared.node.anchors().into_values().collect_tree(),
-            web_address: web::own_address(shared),
+            web_address: web::own_web_address(shared),
             ..NetworkFacts::default()
         };
         let before = std::mem::take(&mut self.bytes);
         for peer in &peers {
             let bytes = peer.bytes_in + peer.bytes_out;
             self.bytes.insert(peer.key, bytes);
-            if before.get(&peer.key).is_some_and(|before| bytes >= before + BUSY_BYTES) {
+            if before.get(&peer.key).is_some_and(|before| bytes >= before + BUSY_THRESHOLD_BYTES) {
                 facts.busy.insert(peer.key);
             }
             if peer.silent >= NETWORK_SILENT {
@@ -63,27 +63,27 @@ impl Observer {
         }
         engine.set_network_facts(facts);
 
-        network.set_relaxed(&engine.slow_keepalive_peers());
+        network.set_relaxed_keep_alive_peers(&engine.slow_keepalive_peers());
         shared.dht.set_settled(engine.is_passive_reader() && !peers.is_empty());
     }
 }
 
-pub(super) fn carry_out(shared: &Arc<Shared>, call: DialAction) {
+pub(super) fn execute_call(shared: &Arc<PeersContext>, call: DialAction) {
     let runtime = &shared.runtime;
     let shared = shared.clone();
     match call {
-        DialAction::Ring(node) => shared.meet(Callee { addresses: node.addresses, key: node.key }, false),
+        DialAction::Ring(node) => shared.start_rendezvous(DialTarget { addresses: node.addresses, key: node.key }, false),
         DialAction::Stream(address, source, ip) => {
-            drop(runtime.spawn(async move { web::dial(&shared, address, source, ip).await }));
+            drop(runtime.spawn(async move { web::dial_web_address(&shared, address, source, ip).await }));
         }
-        DialAction::Upgrade(key, addresses) => drop(runtime.spawn(shared.try_udp(key, addresses))),
-        DialAction::Resolve(name, port) => drop(runtime.spawn(resolve(shared, name, port))),
+        DialAction::Upgrade(key, addresses) => drop(runtime.spawn(shared.try_upgrade_to_udp(key, addresses))),
+        DialAction::Resolve(name, port) => drop(runtime.spawn(resolve_peer_name(shared, name, port))),
         DialAction::Report(peer, report) => drop(runtime.spawn(send_report(shared, peer, report))),
     }
 }
 
-async fn resolve(shared: Arc<Shared>, name: Name, port: u16) {
-    let found = shared.addresses_of(&name, port).await;
+async fn resolve_peer_name(shared: Arc<PeersContext>, name: Name, port: u16) {
+    let found = shared.resolve_host_addresses(&name, port).await;
     let found = found
         .inspect_err(|why| tracing::debug!(why, "the name of a host does not resolve"))
         .unwrap_or_default();
@@ -91,18 +91,18 @@ async fn resolve(shared: Arc<Shared>, name: Name, port: u16) {
     let first_of_each_family =
         [true, false].map(|is_ipv4| found.iter().find(|address| address.is_ipv4() == is_ipv4));
     for address in first_of_each_family.into_iter().flatten() {
-        shared.queue.push(Input::FoundAt { address: *address, how: How::Page });
+        shared.queue.push_input(Input::FoundAt { address: *address, how: How::Page });
     }
 }
 
-async fn send_report(shared: Arc<Shared>, peer: PublicKey, report: Vec<u8>) {
+async fn send_report(shared: Arc<PeersContext>, peer: PublicKey, report: Vec<u8>) {
     let accepted = codec::encode(&true);
     for _ in 0..REPORT_ATTEMPTS {
         let response = shared
-            .ask_newer(&peer, Family::Reports, report.clone(), accepted.len(), ASK_PATIENCE)
+            .request_if_supported(&peer, RequestFamily::Reports, report.clone(), accepted.len(), ASK_PATIENCE)
             .await;
         if response.as_ref() == Some(&accepted)
-            || !shared.able_peers(Family::Reports).contains(&peer)
+            || !shared.peers_supporting(RequestFamily::Reports).contains(&peer)
         {
             return;
         }
@@ -111,7 +111,7 @@ async fn send_report(shared: Arc<Shared>, peer: PublicKey, report: Vec<u8>) {
 }
 
 /// Responds with whether the report was queued. `None` if it is malformed.
-pub(super) fn receive_report(shared: &Shared, peer: PublicKey, request: &[u8]) -> Option<Vec<u8>> {
-    let is_queued = shared.queue.report(peer, SourceReport::decode(request)?, request.len());
+pub(super) fn receive_report(shared: &PeersContext, peer: PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+    let is_queued = shared.queue.push_report(peer, SourceReport::decode(request)?, request.len());
     Some(codec::encode(&is_queued))
 }

@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use super::{Shared, hooks::PeerHooks, lock};
+use super::{PeersContext, hooks::PeerHooks, lock};
 use crate::{
     clock,
     hooks::Features,
@@ -20,9 +20,9 @@ use crate::{
 };
 
 /// Handles the connections of the network.
-pub(crate) struct PeerConnections(pub(crate) Arc<Shared>);
+pub(crate) struct PeerConnectionHandler(pub(crate) Arc<PeersContext>);
 
-impl ConnectionHandler for PeerConnections {
+impl ConnectionHandler for PeerConnectionHandler {
     /// Refuses peers that lied. The sync engine closes other unwanted connections.
     fn admits(&self, key: &PublicKey, _from: SocketAddr) -> bool {
         !lock(&self.0.liars).contains(key)
@@ -39,13 +39,13 @@ impl ConnectionHandler for PeerConnections {
     fn joined(&self, peer: &Peer) {
         tracing::debug!(target: flow::LOG_TARGET, peer = %peer.key, address = %peer.address, "connected");
         let Peer { key: peer, address, outbound } = *peer;
-        self.0.queue.push(Input::Joined { peer, address, outbound });
+        self.0.queue.push_input(Input::Joined { peer, address, outbound });
         let elapsed = clock::ticks().saturating_sub(self.0.node.opened_at.0).max(1);
         self.0.transfers.copies.notify_one();
         self.0.peer_joined.notify_one();
         self.0.proof_tasks.on_peer_joined();
-        self.0.introductions.note_joined();
-        self.0.web.on_joined(&self.0, peer, address);
+        self.0.introductions.on_peer_connected();
+        self.0.web.on_peer_connected(&self.0, peer, address);
         lock(&self.0.call_pauses).on_connected(address);
         self.0.reset_parent_reports(&peer);
         self.0.outside.wake();
@@ -54,28 +54,28 @@ impl ConnectionHandler for PeerConnections {
         // Only the first peer counts for the time of discovery.
         let discovery = &self.0.transfers.counts.discovery;
         let _ = discovery.compare_exchange(0, elapsed, Ordering::Relaxed, Ordering::Relaxed);
-        let warning = lock(&self.0.duplicates).connected(&peer, address, clock::tick());
+        let warning = lock(&self.0.duplicates).on_peer_connected(&peer, address, clock::tick());
         if let Some(warning) = warning {
             tracing::warn!("{warning}");
         }
-        self.0.runtime.spawn(self.0.clone().ask_new_peer_last_heard(peer));
+        self.0.runtime.spawn(self.0.clone().request_last_seen_from_new_peer(peer));
         let shared = self.0.clone();
         // Reading an outbox may wait for the disk.
         self.0.runtime.spawn_blocking(move || {
             outbox::met(&shared.node, &peer);
-            Features::peer_connected(&shared, &peer);
+            Features::on_peer_connected(&shared, &peer);
         });
     }
 
     fn closed(&self, key: &PublicKey, why: &CloseReason) {
         tracing::debug!(target: flow::LOG_TARGET, peer = %key, %why, "disconnected");
-        self.0.queue.push(Input::Left { peer: *key });
+        self.0.queue.push_input(Input::Left { peer: *key });
 
         self.0.dht.wake();
-        self.0.abilities.forget(key);
+        self.0.abilities.forget_peer(key);
         // A copy here may be spare only because this peer has the file too.
         self.0.transfers.copies.notify_one();
-        self.0.web.on_closed(key);
+        self.0.web.on_peer_disconnected(key);
         if !self.0.dht.is_passive()
             && self.0.network().is_some_and(|network| network.is_own_node(key))
         {
@@ -83,12 +83,12 @@ impl ConnectionHandler for PeerConnections {
             self.0.doorbell.expect_callers();
         }
         self.0.reset_parent_reports(key);
-        self.0.outside.forget(key);
-        lock(&self.0.partings).note(*key, self.0.node.timestamp());
+        self.0.outside.forget_peer(key);
+        lock(&self.0.partings).record_disconnect(*key, self.0.node.timestamp());
 
-        lock(&self.0.duplicates).disconnected(key, *why == CloseReason::Replaced);
+        lock(&self.0.duplicates).on_peer_disconnected(key, *why == CloseReason::Replaced);
         if *why == CloseReason::PushedOff {
-            let warning = lock(&self.0.duplicates).replaced(clock::tick());
+            let warning = lock(&self.0.duplicates).on_connection_replaced(clock::tick());
             if let Some(warning) = warning {
                 tracing::warn!("{warning}");
             }
@@ -96,7 +96,7 @@ impl ConnectionHandler for PeerConnections {
     }
 
     fn told(&self, key: &PublicKey, notice: Vec<u8>) {
-        self.0.queue.push(Input::Told { peer: *key, notice });
+        self.0.queue.push_input(Input::Told { peer: *key, notice });
     }
 
     fn asked(&self, peer: &Peer, request: Vec<u8>) -> Option<Vec<u8>> {
@@ -105,18 +105,18 @@ impl ConnectionHandler for PeerConnections {
 
         match RequestKind::from_request(&request)? {
             RequestKind::Sync => {
-                shared.note_request(&request);
+                shared.on_hosts_request(&request);
                 let handed = shared.handed.load();
                 sync::answer(&peer.key, peer.address, &request, &*shared.node, &handed)
             }
-            RequestKind::Content => shared.serve_content(&peer.key, &request),
-            RequestKind::Introduction => shared.serve_introduction(&peer.key, &request),
-            RequestKind::DhtNodes => shared.serve_dht(&request),
-            RequestKind::Membership => shared.serve_membership(&peer.key, &request),
-            RequestKind::Agents => Features::answer_peer(&shared.node, peer, &request),
-            RequestKind::Probe => shared.serve_probe(&peer.key, &request),
+            RequestKind::Content => shared.answer_content_request(&peer.key, &request),
+            RequestKind::Introduction => shared.answer_introduction_request(&peer.key, &request),
+            RequestKind::DhtNodes => shared.answer_dht_request(&request),
+            RequestKind::Membership => shared.answer_membership_query(&peer.key, &request),
+            RequestKind::Agents => Features::answer_peer_request(&shared.node, peer, &request),
+            RequestKind::Probe => shared.answer_probe_request(&peer.key, &request),
             RequestKind::SmallPage => sync::small_page_response(&peer.key, &request, &*shared.node),
-            RequestKind::WebAddresses => super::web::exchange::respond(shared, &peer.key, &request),
+            RequestKind::WebAddresses => super::web::exchange::answer_address_request(shared, &peer.key, &request),
             RequestKind::Proofs => {
                 let founding = |page: &_, position| read_genesis_entries(&shared.node, page, position);
                 sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
@@ -129,7 +129,7 @@ impl ConnectionHandler for PeerConnections {
             RequestKind::PetitionStages => polls::serve_status_request(&shared.node, &request),
             RequestKind::ParentReport => {
                 let report = ParentReport::decode(&request)?;
-                Some(shared.serve_parent_report(&peer.key, report))
+                Some(shared.answer_parent_report(&peer.key, report))
             }
         }
     }
@@ -137,7 +137,7 @@ impl ConnectionHandler for PeerConnections {
     fn misbehaved(&self, key: &PublicKey, what: Misbehaviour) {
         let is_timeout = what.is_timeout();
         let what = what.to_string();
-        let count = self.0.log_limiter.count(&what);
+        let count = self.0.log_limiter.count_and_check(&what);
 
         if is_timeout {
             if let Some(count) = count {
@@ -149,6 +149,6 @@ impl ConnectionHandler for PeerConnections {
             tracing::warn!(peer = %key, count, "peer disconnected because it violated the \
                                                 protocol: {what}");
         }
-        self.0.queue.push(Input::Misbehaved { peer: *key, what });
+        self.0.queue.push_input(Input::Misbehaved { peer: *key, what });
     }
 }

@@ -4,7 +4,7 @@ use std::{net::SocketAddr, sync::Arc};
 
 use tokio::{net::lookup_host, time::sleep};
 
-use super::{Peers, Shared, doorbell::Callee, lock, page_beacons, sightings::Seen};
+use super::{PeersService, PeersContext, doorbell::DialTarget, lock, page_beacons, sightings::DiscoveredNode};
 use crate::{
     api::{error::peer::PeerError, report::peers::Connected, request::Failure},
     beacon::{Beacon, Code, Short},
@@ -17,14 +17,14 @@ use crate::{
     sync::{How, Input, introduction::IntroductionTarget},
 };
 
-impl Peers {
+impl PeersService {
     /// Connects to a peer now. Must not be called on a thread of a runtime.
     ///
     /// # Errors
     /// A [`Failure`] that says why the peer cannot be reached.
     pub fn connect(&self, to: &Contact) -> Result<Connected, Failure> {
         let before = self.connected_keys();
-        self.connect_any(self.shared.targets(to)?, &before)
+        self.connect_any(self.shared.resolve_dial_targets(to)?, &before)
     }
 
     /// Connects now to a peer that is known by its key.
@@ -35,9 +35,9 @@ impl Peers {
         if *key == self.shared.node.key() {
             return Err(Failure::refused("this is this node's own key"));
         }
-        let seen = lock(&self.shared.sightings).of(key);
+        let seen = lock(&self.shared.sightings).addresses_for_key(key);
         let addresses = seen.unwrap_or_else(|| self.known_addresses(key));
-        self.connect_any(vec![Callee { addresses, key: Some(*key) }], &self.connected_keys())
+        self.connect_any(vec![DialTarget { addresses, key: Some(*key) }], &self.connected_keys())
     }
 
     pub(super) fn connected_keys(&self) -> Vec<PublicKey> {
@@ -48,14 +48,14 @@ impl Peers {
     /// Connects to the first of these nodes that can be reached. `before`: the peers that were connected.
     fn connect_any(
         &self,
-        targets: Vec<Callee>,
+        targets: Vec<DialTarget>,
         before: &[PublicKey],
     ) -> Result<Connected, Failure> {
         let shared = &self.shared;
         let mut refusals = Vec::new();
         for target in targets {
             shared.handed.load().named_nodes().add_user_node(target.key, &target.addresses);
-            match shared.runtime.block_on(shared.reach_or_ring(&target)) {
+            match shared.runtime.block_on(shared.connect_or_ring_doorbell(&target)) {
                 Ok(peer) => {
                     let before = before.contains(&peer.key);
                     let key = peer.key.to_string();
@@ -67,7 +67,7 @@ impl Peers {
                 }
                 Err(ConnectError::TimedOut { .. } | ConnectError::Unreachable { .. })
                     if let Some(problem) =
-                        shared.refused_sends(|to| target.addresses.contains(&to)) =>
+                        shared.refused_send_problem(|to| target.addresses.contains(&to)) =>
                 {
                     refusals.push(problem.to_string());
                 }
@@ -78,17 +78,17 @@ impl Peers {
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Connects to a node, and rings its doorbell if it does not answer (D8).
-    async fn reach_or_ring(&self, callee: &Callee) -> Result<Peer, ConnectError> {
+    async fn connect_or_ring_doorbell(&self, callee: &DialTarget) -> Result<Peer, ConnectError> {
         let is_rung = self.dht.is_usable() && callee.public_address().is_some();
         if is_rung {
-            self.meet(callee.clone(), true);
+            self.start_rendezvous(callee.clone(), true);
         }
         match self.dial(&callee.addresses, callee.key, 0).await {
             Err(error @ ConnectError::TimedOut { .. }) if is_rung && self.dht.is_joined() => {
                 let patience = MEETING_AWAITED - NETWORK_HANDSHAKE_TIME;
-                self.wait_for_peer(|peer| callee.is(peer), patience).await.ok_or(error)
+                self.wait_for_peer(|peer| callee.matches_peer(peer), patience).await.ok_or(error)
             }
             result => result,
         }
@@ -96,7 +96,7 @@ impl Shared {
 
     /// Replaces the configured peers, and connects to them.
     pub(super) fn set_contacts(&self, contacts: Vec<Contact>) {
-        contacts.iter().for_each(|contact| self.contact(contact));
+        contacts.iter().for_each(|contact| self.pass_contact_to_engine(contact));
         *lock(&self.contacts) = contacts;
     }
 
@@ -108,10 +108,10 @@ impl Shared {
             let contacts = lock(&self.contacts).clone();
             for contact in contacts {
                 match contact {
-                    Contact::Address(address) => self.ring(Callee::at(address)),
-                    Contact::Code(Code::Long(beacon)) => self.ring(Callee::of(&beacon)),
+                    Contact::Address(address) => self.ring_contact_doorbell(DialTarget::from_address(address)),
+                    Contact::Code(Code::Long(beacon)) => self.ring_contact_doorbell(DialTarget::from_beacon(&beacon)),
                     Contact::Code(Code::Short(_)) => {}
-                    Contact::Host(name, port) => self.contact_by_name(name, port),
+                    Contact::Host(name, port) => self.resolve_contact_by_name(name, port),
                 }
             }
         }
@@ -119,41 +119,41 @@ impl Shared {
 
     /// Passes the addresses of a configured peer to the sync engine. A short beacon has none: its
     /// node is connected once discovery finds it.
-    fn contact(&self, contact: &Contact) {
+    fn pass_contact_to_engine(&self, contact: &Contact) {
         let how = How::Told;
         match contact {
             Contact::Address(address) => {
-                self.queue.push(Input::FoundAt { address: *address, how });
-                self.ring(Callee::at(*address));
+                self.queue.push_input(Input::FoundAt { address: *address, how });
+                self.ring_contact_doorbell(DialTarget::from_address(*address));
             }
             Contact::Code(Code::Long(beacon)) => {
-                self.queue.push(Input::Found { beacon: beacon.clone(), how });
-                self.ring(Callee::of(beacon));
+                self.queue.push_input(Input::Found { beacon: beacon.clone(), how });
+                self.ring_contact_doorbell(DialTarget::from_beacon(beacon));
             }
             Contact::Code(Code::Short(_)) => {}
-            Contact::Host(name, port) => self.contact_by_name(name.clone(), *port),
+            Contact::Host(name, port) => self.resolve_contact_by_name(name.clone(), *port),
         }
     }
 
     /// Rings the doorbell of a configured peer, which may be behind a router (D8).
-    fn ring(&self, callee: Callee) {
+    fn ring_contact_doorbell(&self, callee: DialTarget) {
         if self.dht.is_usable() {
-            self.meet(callee, false);
+            self.start_rendezvous(callee, false);
         }
     }
 
-    fn contact_by_name(&self, name: Name, port: u16) {
+    fn resolve_contact_by_name(&self, name: Name, port: u16) {
         let beacons = page_beacons::beacons_at_name(&self.node, &name);
         if !beacons.is_empty() {
             let found = beacons.into_iter().map(|beacon| Input::Found { beacon, how: How::Told });
-            return found.for_each(|found| self.queue.push(found));
+            return found.for_each(|found| self.queue.push_input(found));
         }
         let Some(shared) = self.me.upgrade() else { return };
         self.runtime.spawn(async move {
-            match shared.addresses_of(&name, port).await {
+            match shared.resolve_host_addresses(&name, port).await {
                 Ok(addresses) => addresses.into_iter().for_each(|address| {
-                    shared.queue.push(Input::FoundAt { address, how: How::Told });
-                    shared.ring(Callee::at(address));
+                    shared.queue.push_input(Input::FoundAt { address, how: How::Told });
+                    shared.ring_contact_doorbell(DialTarget::from_address(address));
                 }),
                 Err(why) => tracing::warn!("{why}"),
             }
@@ -161,36 +161,36 @@ impl Shared {
     }
 
     /// Finds the addresses of the peer that a person named.
-    fn targets(&self, to: &Contact) -> Result<Vec<Callee>, Failure> {
+    fn resolve_dial_targets(&self, to: &Contact) -> Result<Vec<DialTarget>, Failure> {
         match to {
-            Contact::Address(address) => Ok(vec![Callee { addresses: vec![*address], key: None }]),
+            Contact::Address(address) => Ok(vec![DialTarget { addresses: vec![*address], key: None }]),
             Contact::Code(Code::Long(beacon)) => {
-                self.beacon_target(beacon).map(|target| vec![target])
+                self.dial_target_for_beacon(beacon).map(|target| vec![target])
             }
-            Contact::Code(Code::Short(short)) => self.discovered_targets(short),
-            Contact::Host(name, port) => self.named_targets(name, *port),
+            Contact::Code(Code::Short(short)) => self.resolve_short_beacon(short),
+            Contact::Host(name, port) => self.dial_targets_for_name(name, *port),
         }
     }
 
-    fn beacon_target(&self, beacon: &Beacon) -> Result<Callee, Failure> {
+    fn dial_target_for_beacon(&self, beacon: &Beacon) -> Result<DialTarget, Failure> {
         if beacon.key() == self.node.key() {
             return Err(Failure::refused("this is this node's own beacon"));
         }
         beacon.check_time(clock::now()).map_err(Failure::refused)?;
-        self.queue.push(Input::Found { beacon: beacon.clone(), how: How::Told });
-        Ok(Callee { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) })
+        self.queue.push_input(Input::Found { beacon: beacon.clone(), how: How::Told });
+        Ok(DialTarget { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) })
     }
 
     /// Asks peers for the node with a short beacon, then waits some seconds until discovery finds it.
-    fn discovered_targets(&self, short: &Short) -> Result<Vec<Callee>, Failure> {
+    fn resolve_short_beacon(&self, short: &Short) -> Result<Vec<DialTarget>, Failure> {
         if short.matches(&self.node.key()) {
             return Err(Failure::refused("this is this node's own beacon"));
         }
-        let is_seen = !lock(&self.sightings).meant_by(short).is_empty();
+        let is_seen = !lock(&self.sightings).matching_short_beacon(short).is_empty();
         let far = match is_seen {
             true => Err(None),
             false => self.runtime.block_on(async {
-                let introduced = self.introduce(&IntroductionTarget::Id(short.id())).await;
+                let introduced = self.connect_by_introduction(&IntroductionTarget::Id(short.id())).await;
                 match introduced.filter(|peer| short.matches(&peer.key)) {
                     Some(peer) => Ok(peer),
                     None => self.connect_by_dht(short).await,
@@ -199,11 +199,11 @@ impl Shared {
         };
         match far {
             Ok(peer) => {
-                return Ok(vec![Callee { addresses: vec![peer.address], key: Some(peer.key) }]);
+                return Ok(vec![DialTarget { addresses: vec![peer.address], key: Some(peer.key) }]);
             }
             Err(Some(silent)) => {
                 let error = PeerError::Silent { node: *short, address: silent.to_string() };
-                let refused = self.refused_sends(|to| to == silent);
+                let refused = self.refused_send_problem(|to| to == silent);
                 return Err(refused.map_or_else(|| error.into(), Failure::unreachable));
             }
             Err(None) => {}
@@ -213,9 +213,9 @@ impl Shared {
         }
         let begun = clock::tick();
         loop {
-            let seen = lock(&self.sightings).meant_by(short);
+            let seen = lock(&self.sightings).matching_short_beacon(short);
             if !seen.is_empty() {
-                let target = |seen: &Seen| Callee {
+                let target = |seen: &DiscoveredNode| DialTarget {
                     addresses: seen.addresses(),
                     key: Some(seen.beacon.key()),
                 };
@@ -226,7 +226,7 @@ impl Shared {
             if left.is_zero() {
                 let error = PeerError::NotFound { node: *short };
                 return Err(self
-                    .refused_broadcasts()
+                    .refused_broadcast_problem()
                     .map_or_else(|| error.into(), Failure::unreachable));
             }
             self.wait_for_change(left);
@@ -234,11 +234,11 @@ impl Shared {
     }
 
     /// Uses the BEACON records at a name, or else its addresses.
-    fn named_targets(&self, name: &Name, port: u16) -> Result<Vec<Callee>, Failure> {
+    fn dial_targets_for_name(&self, name: &Name, port: u16) -> Result<Vec<DialTarget>, Failure> {
         let beacons = page_beacons::beacons_at_name(&self.node, name);
         let usable = beacons.iter().filter(|beacon| beacon.key() != self.node.key());
-        let good: Vec<Callee> =
-            usable.filter_map(|beacon| self.beacon_target(beacon).ok()).collect();
+        let good: Vec<DialTarget> =
+            usable.filter_map(|beacon| self.dial_target_for_beacon(beacon).ok()).collect();
         if !good.is_empty() {
             return Ok(good);
         }
@@ -247,13 +247,13 @@ impl Shared {
                 "all beacons at {name} have expired, or belong to this node"
             )));
         }
-        let addresses = self.runtime.block_on(self.addresses_of(name, port));
+        let addresses = self.runtime.block_on(self.resolve_host_addresses(name, port));
         let addresses = addresses.map_err(Failure::unreachable)?;
-        Ok(vec![Callee { addresses, key: None }])
+        Ok(vec![DialTarget { addresses, key: None }])
     }
 
     /// Resolves a name with the pages stored here, or else with this machine's resolver.
-    pub(super) async fn addresses_of(
+    pub(super) async fn resolve_host_addresses(
         &self,
         name: &Name,
         port: u16,

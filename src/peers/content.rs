@@ -22,7 +22,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Peers, Shared, ability::Family, hooks::PeerHooks, lock};
+use super::{PeersService, PeersContext, ability::RequestFamily, hooks::PeerHooks, lock};
 use crate::{
     api::error::peer::PeerError,
     clock,
@@ -45,8 +45,8 @@ use crate::{
 };
 
 /// Contents that are being fetched, and what is sent and received.
-pub struct Transfers {
-    running: Mutex<BTreeMap<Id, Arc<Transfer>>>,
+pub struct ContentTransfers {
+    running: Mutex<BTreeMap<Id, Arc<ContentTransfer>>>,
     places: Arc<Semaphore>,
     uploads: Mutex<Uploads>,
     /// Bytes per second that all fetches together may receive; 0 without a limit.
@@ -55,12 +55,12 @@ pub struct Transfers {
     next_download: Mutex<Tick>,
     /// Wakes the task that looks whether enough copies exist.
     pub(crate) copies: Notify,
-    pub counts: Counts,
+    pub counts: TransferCounters,
 }
 
 /// Counters for metrics.
 #[derive(Default)]
-pub struct Counts {
+pub struct TransferCounters {
     pub downloaded: AtomicU64,
     pub uploaded: AtomicU64,
     /// Milliseconds from the request of the last content to its first piece.
@@ -70,23 +70,23 @@ pub struct Counts {
 }
 
 /// A content that is being fetched.
-pub struct Transfer {
+pub struct ContentTransfer {
     pub track: Track,
     pin: Pin,
     partial: OnceLock<Partial>,
     plan: Mutex<Option<Fetch>>,
-    state: watch::Sender<Progress>,
+    state: watch::Sender<ContentFetchStatus>,
     /// Peers that sent false pieces, and how many.
     liars: Mutex<BTreeMap<PublicKey, u32>>,
     /// Wakes the task when a reader has moved.
     moved: Notify,
     cancelled: Notify,
-    activity: Mutex<download::Activity>,
+    activity: Mutex<download::TransferActivity>,
 }
 
 /// How far a content is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Progress {
+pub enum ContentFetchStatus {
     /// No peer has sent anything of it yet. The reason is a sentence.
     Waiting(String),
     /// Pieces that are here.
@@ -97,21 +97,21 @@ pub enum Progress {
     Failed(String),
 }
 
-impl Default for Transfers {
-    fn default() -> Transfers {
-        Transfers {
+impl Default for ContentTransfers {
+    fn default() -> ContentTransfers {
+        ContentTransfers {
             running: Mutex::default(),
             places: Arc::new(Semaphore::new(CONTENT_FETCHES_MAX)),
             uploads: Mutex::default(),
             download: AtomicU64::new(0),
             next_download: Mutex::default(),
             copies: Notify::new(),
-            counts: Counts::default(),
+            counts: TransferCounters::default(),
         }
     }
 }
 
-impl Transfers {
+impl ContentTransfers {
     /// Sets how many bytes per second are sent and received.
     pub fn set_rates(&self, (upload, download): (Option<u64>, Option<u64>)) {
         lock(&self.uploads).set_rate(upload);
@@ -119,7 +119,7 @@ impl Transfers {
     }
 
     /// The time until this many more bytes may be requested.
-    pub(crate) fn download_wait(&self, bytes: u64, now: Tick) -> Duration {
+    pub(crate) fn download_throttle_delay(&self, bytes: u64, now: Tick) -> Duration {
         let Some(spacing) = (bytes * 1000).checked_div(self.download.load(Ordering::Relaxed))
         else {
             return Duration::ZERO;
@@ -131,9 +131,9 @@ impl Transfers {
     }
 }
 
-impl Transfer {
+impl ContentTransfer {
     /// How far it is, now and later.
-    pub fn progress(&self) -> watch::Receiver<Progress> {
+    pub fn progress(&self) -> watch::Receiver<ContentFetchStatus> {
         self.state.subscribe()
     }
 
@@ -147,7 +147,7 @@ impl Transfer {
     ///
     /// # Errors
     /// Why they will not come.
-    pub async fn read(self: &Arc<Transfer>, at: u64, most: usize) -> Result<Bytes, String> {
+    pub async fn read(self: &Arc<ContentTransfer>, at: u64, most: usize) -> Result<Bytes, String> {
         let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
         let within = (at % CONTENT_PIECE_BYTES as u64) as usize;
         let length = length(self.track.size, piece).saturating_sub(within).min(most);
@@ -158,7 +158,7 @@ impl Transfer {
                 plan.read_from(piece);
             }
             self.moved.notify_one();
-            if let Progress::Failed(why) = &*progress.borrow_and_update() {
+            if let ContentFetchStatus::Failed(why) = &*progress.borrow_and_update() {
                 return Err(why.clone());
             }
             progress.changed().await.map_err(|_| "the fetch has ended".to_owned())?;
@@ -173,11 +173,11 @@ impl Transfer {
     }
 
     /// The pieces that are here, once a peer has the content.
-    fn held(&self) -> Option<u32> {
+    fn stored_piece_count(&self) -> Option<u32> {
         Some(self.partial.get()?.pieces().held())
     }
 
-    fn set(&self, progress: Progress) {
+    fn set_status(&self, progress: ContentFetchStatus) {
         self.state.send_if_modified(|state| {
             let is_new = *state != progress;
             *state = progress;
@@ -186,22 +186,22 @@ impl Transfer {
     }
 }
 
-impl Peers {
+impl PeersService {
     /// The transfers of content.
-    pub fn transfers(&self) -> &Transfers {
+    pub fn transfers(&self) -> &ContentTransfers {
         &self.shared.transfers
     }
 
     /// Begins to fetch a content, unless that is running already.
-    pub fn fetch_content(&self, track: &Track, pin: Pin) -> Arc<Transfer> {
-        let download = self.download(track, pin);
+    pub fn fetch_content(&self, track: &Track, pin: Pin) -> Arc<ContentTransfer> {
+        let download = self.start_or_join_download(track, pin);
         let transfer = download.transfer.clone();
-        self.shared.runtime.spawn(async move { download.wait(Duration::MAX).await });
+        self.shared.runtime.spawn(async move { download.wait_until_stored(Duration::MAX).await });
         transfer
     }
 
     /// The fetch of a content, if one is running.
-    pub fn transfer(&self, content: &Id) -> Option<Arc<Transfer>> {
+    pub fn transfer(&self, content: &Id) -> Option<Arc<ContentTransfer>> {
         lock(&self.shared.transfers.running).get(content).cloned()
     }
 
@@ -213,12 +213,12 @@ impl Peers {
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Fetches a content.
-    async fn run(self: &Arc<Self>, transfer: &Arc<Transfer>) -> Result<(), String> {
+    async fn run_content_fetch(self: &Arc<Self>, transfer: &Arc<ContentTransfer>) -> Result<(), String> {
         let begun = clock::tick();
-        let tree = self.find_tree(transfer).await?;
-        transfer.note_source();
+        let tree = self.obtain_hash_tree(transfer).await?;
+        transfer.record_source_seen();
         let shared = self.clone();
         let fetching = transfer.clone();
         let opened = spawn_blocking(move || {
@@ -233,7 +233,7 @@ impl Shared {
         let partial = opened.await.map_err(|error| error.to_string())??;
         *lock(&transfer.plan) = Some(Fetch::new(partial.pieces()));
         let partial = transfer.partial.get_or_init(|| partial);
-        transfer.set(Progress::Fetching(partial.pieces().held()));
+        transfer.set_status(ContentFetchStatus::Fetching(partial.pieces().held()));
         let mut asked_at = None;
         let mut saved_at = begun;
         let mut tasks: JoinSet<()> = JoinSet::new();
@@ -243,7 +243,7 @@ impl Shared {
             let now = clock::tick();
             if asked_at.is_none_or(|at| now >= at + CONTENT_ASKED_EVERY) {
                 asked_at = Some(now);
-                self.ask_holdings(transfer, &mut tasks);
+                self.request_piece_availability(transfer, &mut tasks);
             }
             if now >= saved_at + CONTENT_SAVED_EVERY {
                 saved_at = now;
@@ -306,20 +306,20 @@ impl Shared {
     }
 
     /// The tree of a content: from an interrupted fetch, or else from a peer.
-    async fn find_tree(self: &Arc<Self>, transfer: &Transfer) -> Result<Tree, String> {
+    async fn obtain_hash_tree(self: &Arc<Self>, transfer: &ContentTransfer) -> Result<Tree, String> {
         let Track { root, size, content, .. } = &transfer.track;
         let known = self.node.content().ok().and_then(|store| store.unfinished(content));
         if let Some(tree) = known.filter(|tree| tree.root() == *root && tree.size() == *size) {
             return Ok(tree);
         }
         loop {
-            let peers = self.able_peers(Family::Content);
+            let peers = self.peers_supporting(RequestFamily::Content);
             // A silent peer must not hold up the rest. Each request has a task, so that a peer can say that it does not
             // understand it.
             let ask = |peer: PublicKey| {
                 let shared = self.clone();
                 let request = Request::Holding(HoldingOf { root: *root, hashes: true });
-                self.runtime.spawn(async move { shared.ask_content(&peer, &request).await })
+                self.runtime.spawn(async move { shared.send_content_request(&peer, &request).await })
             };
             let mut answers =
                 stream::iter(peers.clone()).map(ask).buffer_unordered(CONTENT_TREE_SOURCES);
@@ -331,19 +331,19 @@ impl Shared {
                     return Ok(tree);
                 }
             }
-            transfer.set(Progress::Waiting(
+            transfer.set_status(ContentFetchStatus::Waiting(
                 PeerError::NoPeerHasContent { connected: peers.len() }.to_string(),
             ));
             lock(&transfer.activity).is_absent = true;
             // A new peer may have it.
             sleep(CONTENT_FAST).await;
-            let _ = timeout(CONTENT_ASKED_EVERY, self.introductions.next_joined()).await;
+            let _ = timeout(CONTENT_ASKED_EVERY, self.introductions.wait_for_next_connection()).await;
         }
     }
 
     /// Asks all peers what they have of a content.
-    fn ask_holdings(self: &Arc<Self>, transfer: &Arc<Transfer>, tasks: &mut JoinSet<()>) {
-        let peers = self.able_peers(Family::Content);
+    fn request_piece_availability(self: &Arc<Self>, transfer: &Arc<ContentTransfer>, tasks: &mut JoinSet<()>) {
+        let peers = self.peers_supporting(RequestFamily::Content);
         if let Some(plan) = &mut *lock(&transfer.plan) {
             let left: Vec<PublicKey> =
                 plan.peers().filter(|peer| !peers.contains(peer)).copied().collect();
@@ -355,7 +355,7 @@ impl Shared {
             tasks.spawn(async move {
                 let root = fetching.track.root;
                 let request = Request::Holding(HoldingOf { root, hashes: false });
-                let answer = shared.ask_content(&peer, &request).await;
+                let answer = shared.send_content_request(&peer, &request).await;
                 let holding =
                     answer.and_then(|bytes| codec::decode::<Holding>(&bytes, bytes.len()).ok());
                 let whole = count(fetching.track.size);
@@ -369,8 +369,8 @@ impl Shared {
         }
     }
 
-    async fn fetch_piece(self: Arc<Self>, transfer: &Arc<Transfer>, ask: Ask, begun: Tick) {
-        let wait = self.transfers.download_wait(CONTENT_PIECE_BYTES as u64, clock::tick());
+    async fn fetch_piece(self: Arc<Self>, transfer: &Arc<ContentTransfer>, ask: Ask, begun: Tick) {
+        let wait = self.transfers.download_throttle_delay(CONTENT_PIECE_BYTES as u64, clock::tick());
         // Even a sleep without length lasts until the timer's next millisecond.
         if !wait.is_zero() {
             sleep(wait).await;
@@ -383,9 +383,9 @@ impl Shared {
         // On a slow line a piece takes longer than a reader waits without news.
         let on_progress = |_| lock(&transfer.activity).advanced_at = clock::tick();
         let answer = self
-            .ask_newer_with_progress(
+            .request_if_supported_with_progress(
                 &ask.peer,
-                Family::Content,
+                RequestFamily::Content,
                 request.encode(),
                 request.answer_bytes_max(),
                 CONTENT_PATIENCE,
@@ -415,12 +415,12 @@ impl Shared {
                 match stored.await {
                     Ok(Some(Ok(outcome))) => {
                         if let Outcome::False(stored) = outcome {
-                            self.note_false_piece(transfer, &ask.peer, ask.piece + stored);
+                            self.record_corrupt_piece(transfer, &ask.peer, ask.piece + stored);
                         }
                         outcome
                     }
                     Ok(Some(Err(error))) => {
-                        transfer.set(Progress::Waiting(error.to_string()));
+                        transfer.set_status(ContentFetchStatus::Waiting(error.to_string()));
                         // The disk may have space again later.
                         sleep(CONTENT_REST).await;
                         Outcome::Dropped
@@ -441,38 +441,38 @@ impl Shared {
             if held == Some(stored) {
                 self.transfers.counts.retrieval.store(millis(now.since(begun)), Ordering::Relaxed);
             }
-            transfer.set(Progress::Fetching(held.unwrap_or_default()));
+            transfer.set_status(ContentFetchStatus::Fetching(held.unwrap_or_default()));
         }
     }
 
-    fn note_false_piece(&self, transfer: &Transfer, peer: &PublicKey, piece: u32) {
+    fn record_corrupt_piece(&self, transfer: &ContentTransfer, peer: &PublicKey, piece: u32) {
         *lock(&transfer.liars).entry(*peer).or_default() += 1;
         let content = transfer.track.content.short();
         tracing::warn!(%peer, %content, piece, "a peer sent an invalid piece of content");
     }
 
-    pub(crate) async fn ask_content(&self, peer: &PublicKey, request: &Request) -> Option<Vec<u8>> {
+    pub(crate) async fn send_content_request(&self, peer: &PublicKey, request: &Request) -> Option<Vec<u8>> {
         let bytes = request.encode();
         let most = request.answer_bytes_max();
-        self.ask_newer(peer, Family::Content, bytes, most, CONTENT_PATIENCE).await
+        self.request_if_supported(peer, RequestFamily::Content, bytes, most, CONTENT_PATIENCE).await
     }
 
     /// Answers a request for content. `None` if it is malformed.
-    pub(super) fn serve_content(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn answer_content_request(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
         if let Some(files) = claims::decode_request(request) {
-            return Some(codec::encode(&self.own_claims(&files)));
+            return Some(codec::encode(&self.build_claims_response(&files)));
         }
 
         Some(match Request::decode(request)? {
             Request::Holding(HoldingOf { root, hashes }) => {
-                codec::encode(&self.holding(&root, hashes).unwrap_or_else(Holding::none))
+                codec::encode(&self.local_piece_availability(&root, hashes).unwrap_or_else(Holding::none))
             }
-            Request::Piece(wanted) => self.pieces(peer, wanted).encode(),
-            Request::Inventory(files) => codec::encode(&self.inventory(&files)),
+            Request::Piece(wanted) => self.answer_piece_request(peer, wanted).encode(),
+            Request::Inventory(files) => codec::encode(&self.build_inventory_response(&files)),
         })
     }
 
-    fn own_claims(&self, files: &InventoryOf) -> ClaimsResponse {
+    fn build_claims_response(&self, files: &InventoryOf) -> ClaimsResponse {
         let offer = Features::content_offer(&self.node, &files.page);
         let stored = self.node.content().map(ContentStore::claims_for_peers).unwrap_or_default();
         let stored = offer.add_declined_claims(stored);
@@ -487,7 +487,7 @@ impl Shared {
     }
 
     /// A keeper before 0.7 names a page, and counts every file of the response as a copy. So it is not told of caches.
-    fn inventory(&self, files: &InventoryOf) -> Inventory {
+    fn build_inventory_response(&self, files: &InventoryOf) -> Inventory {
         let offer = Features::content_offer(&self.node, &files.page);
         let stored = self.node.content().map(ContentStore::claims_for_peers).unwrap_or_default();
 
@@ -501,7 +501,7 @@ impl Shared {
         Inventory { keeps: offer.copies > 0 && !offer.is_full, held: Rdata(held.bits().into()) }
     }
 
-    fn holding(&self, root: &Id, hashes: bool) -> Option<Holding> {
+    fn local_piece_availability(&self, root: &Id, hashes: bool) -> Option<Holding> {
         if let Some((_, held)) = self.node.content().ok()?.by_root(root) {
             return Some(Holding::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
         }
@@ -509,12 +509,12 @@ impl Shared {
             let tree = Tree::new(size.into(), vec![*root])?;
             return Some(Holding::of(&tree, &Pieces::all(1), hashes));
         }
-        let transfer = self.arriving(root)?;
+        let transfer = self.find_transfer_by_root(root)?;
         let partial = transfer.partial.get()?;
         Some(Holding::of(&partial.tree, &partial.pieces(), hashes))
     }
 
-    fn pieces(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
+    fn answer_piece_request(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
         let PieceOf { root, piece, count } = wanted;
         let size = Features::piece_size(&self.node, &root).filter(|_| piece == 0);
         let bytes = size.map_or(CONTENT_PIECE_BYTES * count as usize, |size| size as usize);
@@ -532,7 +532,7 @@ impl Shared {
             Err(_) => None,
         };
         let bytes = whole.or_else(|| Features::read_piece(&self.node, root, size?)).or_else(|| {
-            let arriving = self.arriving(&root)?;
+            let arriving = self.find_transfer_by_root(&root)?;
             let partial = arriving.partial.get()?;
             let parts = (piece..piece + count).map_while(|piece| partial.piece(piece));
             Some(parts.collect::<Vec<_>>().concat()).filter(|bytes| !bytes.is_empty())
@@ -543,7 +543,7 @@ impl Shared {
     }
 
     /// The content with this root, if it is being fetched.
-    fn arriving(&self, root: &Id) -> Option<Arc<Transfer>> {
+    fn find_transfer_by_root(&self, root: &Id) -> Option<Arc<ContentTransfer>> {
         lock(&self.transfers.running).values().find(|transfer| transfer.track.root == *root).cloned()
     }
 }

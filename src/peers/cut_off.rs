@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::select_ok;
 
-use super::{Peers, Shared, reachability::is_global};
+use super::{PeersService, PeersContext, reachability::is_global};
 use crate::{
     api::{peers::DhtState, problem::PeerProblem},
     discovery,
@@ -17,17 +17,17 @@ use crate::{
 const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The verdict if neither the DHT nor any peer responds.
-fn verdict(shared: &Shared) -> Option<PeerProblem> {
-    let has_resolver = matches!(shared.dht.silence()?, DhtState::Silent);
-    let is_cut_off = shared.is_alone() && !shared.has_only_ipv6();
+fn diagnose_isolation(shared: &PeersContext) -> Option<PeerProblem> {
+    let has_resolver = matches!(shared.dht.join_failure_reason()?, DhtState::Silent);
+    let is_cut_off = shared.has_no_peers() && !shared.has_only_ipv6();
     let web_failure =
         || shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.describe_web_dial_failure(None)).flatten();
     is_cut_off.then(|| PeerProblem::CutOff { has_resolver, web_failure: web_failure() })
 }
 
-/// [`verdict`] if the user needs a node on the internet. A person alone and a club on one LAN have no problem.
-fn machine_problem(shared: &Shared) -> Option<PeerProblem> {
-    let verdict = verdict(shared)?;
+/// [`diagnose_isolation`] if the user needs a node on the internet. A person alone and a club on one LAN have no problem.
+fn machine_isolation_problem(shared: &PeersContext) -> Option<PeerProblem> {
+    let verdict = diagnose_isolation(shared)?;
     let is_own = shared.node.own_node_predicate();
     let has_remote_node = shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
         let mut needed = engine
@@ -41,10 +41,10 @@ fn machine_problem(shared: &Shared) -> Option<PeerProblem> {
 }
 
 /// Whether this machine is cut off, and for which pages.
-pub(super) fn problems(shared: &Shared) -> Vec<PeerProblem> {
-    let mut problems = Vec::from_iter(machine_problem(shared));
+pub(super) fn isolation_problems(shared: &PeersContext) -> Vec<PeerProblem> {
+    let mut problems = Vec::from_iter(machine_isolation_problem(shared));
     let lacks_udp =
-        !shared.settings.has_udp() || shared.dht.silence().is_some() && !shared.has_only_ipv6();
+        !shared.settings.has_udp() || shared.dht.join_failure_reason().is_some() && !shared.has_only_ipv6();
     if !lacks_udp {
         return problems;
     }
@@ -63,17 +63,17 @@ pub(super) fn problems(shared: &Shared) -> Vec<PeerProblem> {
     problems
 }
 
-impl Peers {
+impl PeersService {
     /// The verdict for an invitation. A machine without a way to the internet is used on its LAN.
-    pub(crate) fn cut_off(&self) -> Option<PeerProblem> {
-        verdict(&self.shared).filter(|_| discovery::default_routes().iter().any(Option::is_some))
+    pub(crate) fn isolation_problem(&self) -> Option<PeerProblem> {
+        diagnose_isolation(&self.shared).filter(|_| discovery::default_routes().iter().any(Option::is_some))
     }
 
     /// Whether a peer with this page responds now. Must not be called on a thread of a runtime.
     pub(crate) fn has_responding_peer(&self, page: Id) -> bool {
         // A busy sync engine is no sign of a lost network.
         let Some((progress, network)) = self.progress(&page).zip(self.shared.network()) else {
-            return !self.shared.is_alone();
+            return !self.shared.has_no_peers();
         };
 
         let request = Request::Standings(vec![page]);

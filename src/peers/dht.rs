@@ -24,7 +24,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Shared, lock, moment};
+use super::{PeersContext, lock, current_moment};
 use crate::{
     api::peers::{self, DhtState},
     beacon::Short,
@@ -33,7 +33,7 @@ use crate::{
         self,
         dht::{DhtListen, DhtNode},
     },
-    discovery::dht::{Dht, Role, agenda::Agenda, is_public},
+    discovery::dht::{Dht, DhtRole, agenda::Agenda, is_public},
     id::Id,
     key::PublicKey,
     limits::*,
@@ -50,7 +50,7 @@ mod tasks;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use entry::Upstreams;
+pub(crate) use entry::BootstrapResolver;
 
 /// The settings of the DHT.
 pub(crate) struct DhtSettings {
@@ -62,7 +62,7 @@ pub(crate) struct DhtSettings {
 
 impl DhtSettings {
     /// The settings of the section `[peers]`. `None` if the DHT is off.
-    pub(crate) fn of(peers: &config::peers::Peers) -> Option<DhtSettings> {
+    pub(crate) fn from_config(peers: &config::peers::Peers) -> Option<DhtSettings> {
         let (address, is_chosen) = match peers.dht_door() {
             Some(DhtListen::Off) => return None,
             Some(DhtListen::At(address)) => (address, true),
@@ -72,7 +72,7 @@ impl DhtSettings {
     }
 
     /// These settings with a port that the daemon has found in place of the default.
-    pub(crate) fn with_moved_port(self, port: Option<u16>) -> DhtSettings {
+    pub(crate) fn with_fallback_port(self, port: Option<u16>) -> DhtSettings {
         let Some(port) = port else { return self };
         let address = SocketAddrV4::new(*self.address.ip(), port);
         DhtSettings { address, is_chosen: false, ..self }
@@ -83,7 +83,7 @@ impl DhtSettings {
 pub(crate) struct DhtService {
     /// `None` if the DHT is off.
     settings: Option<DhtSettings>,
-    upstreams: watch::Sender<Option<Upstreams>>,
+    upstreams: watch::Sender<Option<BootstrapResolver>>,
     /// Wakes the task when there may be something to do.
     wake: Notify,
     wake_ipv6: Notify,
@@ -93,11 +93,11 @@ pub(crate) struct DhtService {
     must_restart: AtomicBool,
     /// Addresses from slots that answered no probe, and until when they are skipped.
     silent: Mutex<LruCache<SocketAddr, Tick>>,
-    state: Mutex<State>,
+    state: Mutex<DhtServiceState>,
 }
 
 #[derive(Clone, Default)]
-struct State {
+struct DhtServiceState {
     /// `None` while no node of the DHT responds.
     dht: Option<Dht>,
     /// Nodes of the DHT that have responded.
@@ -154,7 +154,7 @@ impl DhtService {
     }
 
     /// Looks for a page immediately.
-    pub(crate) fn hurry(&self, page: Id) {
+    pub(crate) fn search_page_now(&self, page: Id) {
         lock(&self.hurried).insert(page);
         self.wake();
     }
@@ -167,7 +167,7 @@ impl DhtService {
     }
 
     /// Notes an invitation: its DHT nodes, and the node that is looked for while the page has no peer.
-    pub(super) fn note_invitation(
+    pub(super) fn record_invitation(
         &self,
         page: Id,
         inviter: Option<PublicKey>,
@@ -184,18 +184,18 @@ impl DhtService {
     }
 
     /// Whether an invitation to a page has just been accepted. The page may have to arrive before the user can trust it.
-    pub(super) fn is_joining(&self, page: &Id) -> bool {
+    pub(super) fn has_recent_invitation(&self, page: &Id) -> bool {
         let last = lock(&self.state).last_invited;
         let now = clock::tick();
         last.is_some_and(|(id, at)| id == *page && now < at + MEETING_TIME + SEARCH_TIME)
     }
 
-    fn state(&self) -> State {
+    fn state(&self) -> DhtServiceState {
         lock(&self.state).clone()
     }
 
     /// The DHT, while its nodes respond.
-    pub(super) fn joined(&self) -> Option<Dht> {
+    pub(super) fn joined_dht(&self) -> Option<Dht> {
         lock(&self.state).dht.clone()
     }
 
@@ -205,7 +205,7 @@ impl DhtService {
     }
 
     /// Whether the first attempt to join began less than `span` ago, and has not failed.
-    pub(super) fn is_entering(&self, span: Duration) -> bool {
+    pub(super) fn is_bootstrapping(&self, span: Duration) -> bool {
         let state = lock(&self.state);
         let is_recent = |since| clock::tick() < since + span;
         self.settings.is_some()
@@ -215,7 +215,7 @@ impl DhtService {
 
     /// Whether doorbells work, or are about to (D8).
     pub(super) fn is_usable(&self) -> bool {
-        self.is_joined() || self.is_entering(DHT_ENTERING_TIME)
+        self.is_joined() || self.is_bootstrapping(DHT_ENTERING_TIME)
     }
 
     /// The peer whose beacon has this public address.
@@ -224,7 +224,7 @@ impl DhtService {
     }
 
     /// Why the last attempt to join has found no node.
-    pub(super) fn silence(&self) -> Option<DhtState> {
+    pub(super) fn join_failure_reason(&self) -> Option<DhtState> {
         let state = lock(&self.state);
         let is_silence =
             |trouble: &DhtState| matches!(trouble, DhtState::Silent | DhtState::NoBootstrap);
@@ -238,7 +238,7 @@ impl DhtService {
     }
 
     /// Whether a page that a person uses has no peer.
-    pub(super) fn is_isolated(&self) -> bool {
+    pub(super) fn has_page_without_peers(&self) -> bool {
         lock(&self.state).is_isolated
     }
 
@@ -257,7 +257,7 @@ impl DhtService {
     /// The state of the DHT. `None` if it is off.
     pub(crate) fn report(&self) -> Option<peers::DhtStatus> {
         self.settings.as_ref()?;
-        let State { dht, nodes, serves_at, entering_since, trouble, announced, sought, .. } =
+        let DhtServiceState { dht, nodes, serves_at, entering_since, trouble, announced, sought, .. } =
             self.state();
         let state = match (dht, trouble) {
             (Some(_), _) => DhtState::Joined { nodes: nodes.len(), announced, sought },
@@ -269,13 +269,13 @@ impl DhtService {
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Starts the task that joins the DHT and uses it, unless the DHT is off.
     pub(super) fn start_dht(self: &Arc<Self>) {
         let Some(settings) = &self.dht.settings else { return };
         if self.may_use_dht(settings) {
             lock(&self.dht.state).entering_since = Some(clock::tick());
-            self.recall_address();
+            self.load_stored_public_address();
             let invitations = self.node.dht_memory().invitations;
             lock(&self.dht.state).inviters =
                 invitations.iter().map(|invitation| (invitation.page, invitation.inviter)).collect();
@@ -289,29 +289,29 @@ impl Shared {
     }
 
     async fn run_dht(self: &Arc<Self>, settings: &DhtSettings) {
-        let mut bound: Option<(Dht, Role)> = None;
+        let mut bound: Option<(Dht, DhtRole)> = None;
         let mut rest = DHT_REST;
         let mut has_joined = false;
         loop {
-            let role = role(settings);
+            let role = choose_dht_role(settings);
             let may_use = self.may_use_dht(settings);
             if bound.take_if(|(_, before)| *before != role).is_some() {
                 // Its thread frees the port.
                 sleep(DHT_LOOK_LEAST).await;
             }
-            if bound.is_none() && (may_use || role != Role::Client) {
+            if bound.is_none() && (may_use || role != DhtRole::Client) {
                 bound = self.bind_dht(settings, role).await.map(|dht| (dht, role));
             }
             if let Some((dht, _)) = bound.as_ref().filter(|_| may_use) {
                 lock(&self.dht.state).entering_since.get_or_insert_with(clock::tick);
-                if self.join_by_known_nodes(settings, dht).await
-                    || self.join_by_public_entries(settings, dht).await
+                if self.join_dht_via_known_nodes(settings, dht).await
+                    || self.join_dht_via_bootstrap_hosts(settings, dht).await
                 {
                     rest = DHT_REST;
                     if std::mem::replace(&mut has_joined, true) {
-                        self.call_again();
+                        self.reset_backoffs_and_redial();
                     }
-                    self.use_dht(settings, dht).await;
+                    self.use_dht_until_unresponsive(settings, dht).await;
                     lock(&self.dht.state).dht = None;
                 }
                 lock(&self.dht.state).trouble.get_or_insert(DhtState::Silent);
@@ -323,7 +323,7 @@ impl Shared {
     }
 
     /// Binds the DHT's socket. If the default port is taken, it gets another port.
-    async fn bind_dht(&self, settings: &DhtSettings, role: Role) -> Option<Dht> {
+    async fn bind_dht(&self, settings: &DhtSettings, role: DhtRole) -> Option<Dht> {
         let bind = |address: SocketAddrV4| {
             Dht::bind(address.into(), role, Id::from_bytes(random::bytes()), Clock(clock::ticks))
         };
@@ -348,7 +348,7 @@ impl Shared {
     }
 
     /// Uses the DHT until its nodes stop responding.
-    async fn use_dht(self: &Arc<Self>, settings: &DhtSettings, dht: &Dht) {
+    async fn use_dht_until_unresponsive(self: &Arc<Self>, settings: &DhtSettings, dht: &Dht) {
         let nodes = dht.nodes().await;
         tracing::info!(nodes = nodes.len(), "joined the DHT");
         {
@@ -356,37 +356,37 @@ impl Shared {
             (state.nodes, state.trouble) = (nodes, None);
         }
         // Announcements and rings need the public port.
-        self.check_address(dht).await;
+        self.check_public_address(dht).await;
         lock(&self.dht.state).dht = Some(dht.clone());
         self.reported.changed.notify_all();
         tokio::select! {
-            () = self.follow_agenda(dht) => {}
-            () = self.watch_address(dht) => {}
-            () = self.answer_doorbell(dht) => {}
+            () = self.run_dht_agenda(dht) => {}
+            () = self.watch_public_address(dht) => {}
+            () = self.poll_doorbell_and_call_back(dht) => {}
             () = self.maintain_dht_nodes(settings, dht) => {}
         }
         lock(&self.dht.state).trouble = Some(DhtState::Silent);
     }
 
-    async fn follow_agenda(self: &Arc<Self>, dht: &Dht) {
-        let mut agenda = Agenda::new(&Short::of(&self.node.key(), 0), moment());
+    async fn run_dht_agenda(self: &Arc<Self>, dht: &Dht) {
+        let mut agenda = Agenda::new(&Short::of(&self.node.key(), 0), current_moment());
         let mut tasks = JoinSet::new();
         let mut counts_before = BTreeMap::new();
         let mut introducers_before = Vec::new();
         loop {
             let shared = self.clone();
-            let Ok(facts) = spawn_blocking(move || shared.dht_facts()).await else { return };
+            let Ok(facts) = spawn_blocking(move || shared.collect_agenda_inputs()).await else { return };
             let Some((facts, counts)) = facts else {
                 sleep(DHT_LOOK_LEAST).await;
                 continue;
             };
             if self.dht.must_restart.swap(false, Ordering::Relaxed) {
-                agenda.restart(moment());
-                self.call_again();
+                agenda.restart(current_moment());
+                self.reset_backoffs_and_redial();
             }
             for page in &facts.pages {
                 if counts.get(&page.page) < counts_before.get(&page.page) {
-                    agenda.note_lost_peer(page, moment());
+                    agenda.on_peer_lost(page, current_moment());
                 }
             }
             for page in std::mem::take(&mut *lock(&self.dht.hurried)) {
@@ -405,18 +405,18 @@ impl Shared {
                 }
                 introducers_before = introducers;
             }
-            agenda.set_reachable(self.reachability().is_expected());
-            for task in agenda.next(moment(), &facts, DHT_TASKS_MAX.saturating_sub(tasks.len())) {
-                tasks.spawn(self.clone().do_in_dht(dht.clone(), task));
+            agenda.set_reachable(self.reachability().is_likely_reachable());
+            for task in agenda.next(current_moment(), &facts, DHT_TASKS_MAX.saturating_sub(tasks.len())) {
+                tasks.spawn(self.clone().execute_dht_task(dht.clone(), task));
             }
             sleep(DHT_LOOK_LEAST).await;
             tokio::select! {
                 () = self.dht.wake.notified() => {}
                 done = tasks.join_next(), if !tasks.is_empty() => {
                     let done = std::iter::successors(done, |_| tasks.try_join_next());
-                    done.flatten().flatten().for_each(|task| agenda.failed(task, moment()));
+                    done.flatten().flatten().for_each(|task| agenda.on_announce_failed(task, current_moment()));
                 }
-                () = sleep(agenda.wait(moment()).min(DHT_LOOK)) => {}
+                () = sleep(agenda.wait(current_moment()).min(DHT_LOOK)) => {}
             }
         }
     }
@@ -430,65 +430,65 @@ impl Shared {
             let now = clock::tick();
             let nodes = dht.nodes().await;
             let count = nodes.len();
-            let is_small = is_private(&nodes);
+            let is_small = is_private_dht(&nodes);
             let before = std::mem::replace(&mut permission, self.node.dht_memory().permission);
             if is_small && (now >= searches_at || before != permission) {
                 searches_at = now + DHT_REJOIN_EVERY;
-                self.join_by_known_nodes(settings, dht).await;
-                if is_private(&dht.nodes().await) {
-                    self.join_by_public_entries(settings, dht).await;
+                self.join_dht_via_known_nodes(settings, dht).await;
+                if is_private_dht(&dht.nodes().await) {
+                    self.join_dht_via_bootstrap_hosts(settings, dht).await;
                 }
                 lock(&self.dht.state).trouble = None;
                 if dht.nodes().await.len() > count {
                     saves_at = now;
                     self.dht.restart();
                 }
-                self.try_default_port(&dht.nodes().await);
+                self.try_dht_nodes_as_peers(&dht.nodes().await);
             }
             let mut nodes = dht.nodes().await;
             lock(&self.dht.state).nodes.clone_from(&nodes);
             if now >= saves_at && !nodes.is_empty() {
                 saves_at = now + DHT_SAVED_EVERY;
                 nodes.truncate(DHT_REMEMBERED_MAX);
-                self.remember_dht(|memory| memory.nodes = nodes);
+                self.update_stored_dht_state(|memory| memory.nodes = nodes);
             }
             sleep(if is_small { DHT_REST } else { DHT_LOOK }).await;
         }
     }
 
     /// Tries nodes of the DHT as peers if they have djdns' default port for it.
-    fn try_default_port(&self, nodes: &[SocketAddrV4]) {
+    fn try_dht_nodes_as_peers(&self, nodes: &[SocketAddrV4]) {
         for node in nodes.iter().filter(|node| node.port() == DHT_PORT).take(OUTBOUND_WANTED) {
-            self.try_address(SocketAddr::new((*node.ip()).into(), PEERS_PORT));
+            self.offer_address_to_engine(SocketAddr::new((*node.ip()).into(), PEERS_PORT));
         }
     }
 
-    pub(super) fn remember_dht(&self, change: impl FnOnce(&mut DhtMemory)) {
+    pub(super) fn update_stored_dht_state(&self, change: impl FnOnce(&mut DhtMemory)) {
         if let Err(error) = self.node.update_dht_memory(change) {
             tracing::warn!("cannot save the state of the DHT: {error}");
         }
     }
 
     /// Nodes of the DHT for an invitation.
-    pub(super) fn dht_nodes_to_hand_on(&self) -> Vec<SocketAddrV4> {
+    pub(super) fn dht_nodes_for_invitation(&self) -> Vec<SocketAddrV4> {
         let public = self.dht.state().nodes.into_iter().filter(|node| is_public(*node.ip()));
         public.take(INVITATION_DHT_NODES).collect()
     }
 }
 
 /// Whether the known nodes are few, or djdns nodes only.
-fn is_private(nodes: &[SocketAddrV4]) -> bool {
+fn is_private_dht(nodes: &[SocketAddrV4]) -> bool {
     nodes.len() < DHT_BUCKET || nodes.iter().all(|node| node.port() == DHT_PORT)
 }
 
 /// A node answers queries at an address that a person chose, or at a public address.
-fn role(settings: &DhtSettings) -> Role {
-    let is_public = || entry::own_addresses(settings.address).into_iter().any(is_public);
+fn choose_dht_role(settings: &DhtSettings) -> DhtRole {
+    let is_public = || entry::own_dht_addresses(settings.address).into_iter().any(is_public);
     match settings.address.ip().is_unspecified() {
-        true if !is_public() => Role::Client,
+        true if !is_public() => DhtRole::Client,
         true if !settings.is_chosen || settings.address == config::dht::USUAL => {
-            Role::ServerForDjdns
+            DhtRole::ServerForDjdns
         }
-        _ => Role::Server,
+        _ => DhtRole::Server,
     }
 }

@@ -17,14 +17,14 @@ use tokio::{
 };
 
 use super::{
-    Shared, lock,
-    reachability::{Reachability, RouterKind, is_global, public_v4},
+    PeersContext, lock,
+    reachability::{Reachability, RouterKind, is_global, as_public_ipv4},
 };
 use crate::{
     api::problem::PeerProblem,
     beacon::{Beacon, hints::ConnectionHints},
     clock,
-    discovery::dht::{Dht, Key, Priority, doorbell},
+    discovery::dht::{Dht, DhtKey, JobPriority, doorbell},
     id::Id,
     key::{PublicKey, SecretKey},
     limits::*,
@@ -39,15 +39,15 @@ const INTRODUCERS_SALT: &[u8] = b"djdns/1/via";
 
 /// A node that is to be met.
 #[derive(Clone, Debug)]
-pub(super) struct Callee {
+pub(super) struct DialTarget {
     pub addresses: Vec<SocketAddr>,
     pub key: Option<PublicKey>,
 }
 
 #[derive(Default)]
-pub(super) struct Doorbell {
+pub(super) struct DoorbellState {
     /// Meetings that are under way or have failed, by the callee's public address.
-    meetings: Mutex<BTreeMap<SocketAddrV4, Meeting>>,
+    meetings: Mutex<BTreeMap<SocketAddrV4, RendezvousAttempt>>,
     /// Until when the doorbell is polled more often.
     eager_until: Mutex<Tick>,
     wake: Notify,
@@ -62,7 +62,7 @@ pub(super) struct Doorbell {
 
 /// Times are ticks.
 #[derive(Clone, Copy)]
-struct Meeting {
+struct RendezvousAttempt {
     first_at: Tick,
     last_at: Tick,
     is_running: bool,
@@ -70,26 +70,26 @@ struct Meeting {
     has_key: bool,
 }
 
-impl Callee {
-    pub(crate) fn of(beacon: &Beacon) -> Callee {
-        Callee { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) }
+impl DialTarget {
+    pub(crate) fn from_beacon(beacon: &Beacon) -> DialTarget {
+        DialTarget { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) }
     }
 
-    pub(crate) fn at(address: SocketAddr) -> Callee {
-        Callee { addresses: vec![address], key: None }
+    pub(crate) fn from_address(address: SocketAddr) -> DialTarget {
+        DialTarget { addresses: vec![address], key: None }
     }
 
     /// The address whose doorbell is rung.
     pub(crate) fn public_address(&self) -> Option<SocketAddrV4> {
-        self.addresses.iter().copied().find_map(public_v4)
+        self.addresses.iter().copied().find_map(as_public_ipv4)
     }
 
-    pub(crate) fn is(&self, peer: &PeerLook) -> bool {
+    pub(crate) fn matches_peer(&self, peer: &PeerLook) -> bool {
         self.key.map_or_else(|| self.addresses.contains(&peer.address), |key| key == peer.key)
     }
 }
 
-impl Doorbell {
+impl DoorbellState {
     /// Polls more often for a while.
     pub(crate) fn expect_callers(&self) {
         *lock(&self.eager_until) = clock::tick() + DOORBELL_EAGER_TIME;
@@ -97,21 +97,21 @@ impl Doorbell {
     }
 
     /// Registers a meeting, and returns since when the address is tried. `None` if it is under way, or too many are.
-    fn begin(
+    fn begin_rendezvous(
         &self,
         address: SocketAddrV4,
         has_key: bool,
         is_urgent: bool,
         now: Tick,
     ) -> Option<Tick> {
-        if !is_urgent && self.rests(address, now) {
+        if !is_urgent && self.is_backing_off(address, now) {
             return None;
         }
         let mut meetings = lock(&self.meetings);
         // Anyone who knows a page can announce addresses for it. They take no capacity from nodes with a known key.
         let running = meetings.values().filter(|meeting| meeting.is_running && meeting.has_key == has_key);
         let before = meetings.get(&address).copied();
-        let is_covered = |before: Meeting| before.is_running && (before.is_urgent || !is_urgent);
+        let is_covered = |before: RendezvousAttempt| before.is_running && (before.is_urgent || !is_urgent);
         if running.count() >= MEETINGS_MAX || before.is_some_and(is_covered) {
             return None;
         }
@@ -120,11 +120,11 @@ impl Doorbell {
             let oldest = ended.min_by_key(|(_, meeting)| meeting.last_at).map(|(address, _)| *address);
             oldest.and_then(|oldest| meetings.remove(&oldest));
         }
-        let is_recent = |before: &Meeting| now < before.last_at + 2 * DHT_SLOT;
+        let is_recent = |before: &RendezvousAttempt| now < before.last_at + 2 * DHT_SLOT;
         let first_at = before.filter(is_recent).map_or(now, |before| before.first_at);
         meetings.insert(
             address,
-            Meeting { first_at, last_at: now, is_running: true, is_urgent, has_key },
+            RendezvousAttempt { first_at, last_at: now, is_running: true, is_urgent, has_key },
         );
         Some(first_at)
     }
@@ -148,7 +148,7 @@ impl Doorbell {
     }
 
     /// Whether an address has failed for longer than the announcements of a stopped node last, and was tried in this slot.
-    pub(crate) fn rests(&self, address: SocketAddrV4, now: Tick) -> bool {
+    pub(crate) fn is_backing_off(&self, address: SocketAddrV4, now: Tick) -> bool {
         lock(&self.meetings).get(&address).is_some_and(|meeting| {
             meeting.last_at >= meeting.first_at + MEETING_BACKOFF_AFTER
                 && now < meeting.last_at + DHT_SLOT
@@ -158,7 +158,7 @@ impl Doorbell {
     /// Counts a call back, and returns whether it is the first to this address. `None`: no call is made now.
     ///
     /// Addresses that keep ringing without answering are called less often, and leave half of the limit to new callers.
-    fn take_call_back(&self, caller: SocketAddrV4, own: &PublicKey, now: Tick) -> Option<bool> {
+    fn try_start_callback(&self, caller: SocketAddrV4, own: &PublicKey, now: Tick) -> Option<bool> {
         // A ring stays in the DHT for minutes. If its caller leaves meanwhile, this node rings, and the caller calls back.
         if lock(&self.served).iter().any(|(to, at)| *to == caller && now < *at + MEETING_TIME) {
             return None;
@@ -178,27 +178,27 @@ impl Doorbell {
         })
     }
 
-    fn note_served(&self, caller: SocketAddrV4, now: Tick) {
+    fn record_caller_served(&self, caller: SocketAddrV4, now: Tick) {
         let mut served = lock(&self.served);
         served.retain(|(to, at)| *to != caller && now < *at + MEETING_TIME);
         served.push((caller, now));
     }
 
     /// Forgets the calls back to a caller that is connected now.
-    pub(crate) fn note_answer(&self, caller: SocketAddrV4) {
+    pub(crate) fn on_caller_connected(&self, caller: SocketAddrV4) {
         lock(&self.unanswered).retain(|(to, _)| *to != caller);
     }
 
     /// The address of the latest meeting that has failed recently.
-    fn last_failed(&self, now: Tick) -> Option<SocketAddrV4> {
+    fn last_failed_address(&self, now: Tick) -> Option<SocketAddrV4> {
         let since = now - 2 * DHT_SLOT;
-        let has_failed = |meeting: &Meeting| !meeting.is_running || meeting.first_at < meeting.last_at;
+        let has_failed = |meeting: &RendezvousAttempt| !meeting.is_running || meeting.first_at < meeting.last_at;
         let meetings = lock(&self.meetings);
         let failed = meetings.iter().filter(|(_, meeting)| has_failed(meeting) && meeting.last_at >= since);
         failed.max_by_key(|(_, meeting)| meeting.last_at).map(|(address, _)| *address)
     }
 
-    fn end(&self, address: SocketAddrV4, has_met: bool) {
+    fn end_rendezvous(&self, address: SocketAddrV4, has_met: bool) {
         let mut meetings = lock(&self.meetings);
         match meetings.get_mut(&address) {
             Some(meeting) if !has_met => meeting.is_running = false,
@@ -207,26 +207,26 @@ impl Doorbell {
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Tries for a minute to meet a node, in the background. `is_urgent`: a person waits for it.
-    pub(super) fn meet(&self, callee: Callee, is_urgent: bool) {
+    pub(super) fn start_rendezvous(&self, callee: DialTarget, is_urgent: bool) {
         let Some((shared, address)) = self.me.upgrade().zip(callee.public_address()) else {
             return;
         };
-        let is_own = callee.key.map_or(self.seen_address() == Some(address.into()), |key| {
+        let is_own = callee.key.map_or(self.observed_public_address() == Some(address.into()), |key| {
             key == self.node.key() || lock(&self.liars).contains(&key)
         });
-        if is_own || address.port() < INTRODUCTION_PORT_MIN || self.has_met(&callee) {
+        if is_own || address.port() < INTRODUCTION_PORT_MIN || self.is_target_connected(&callee) {
             return;
         }
         let now = clock::tick();
         if !is_urgent && self.dht.is_findable() && self.doorbell.has_failed_lately(address, now) {
             return;
         }
-        let first_at = self.doorbell.begin(address, callee.key.is_some(), is_urgent, now);
+        let first_at = self.doorbell.begin_rendezvous(address, callee.key.is_some(), is_urgent, now);
         // The meeting that rings may have begun earlier, with an announced address and without the key.
         if let Some(key) = callee.key.filter(|_| self.doorbell.is_ringing(address)) {
-            let offer = shared.clone().offer_search(key);
+            let offer = shared.clone().offer_port_search(key);
             self.runtime.spawn(async move { timeout(MEETING_TIME, offer).await });
         }
         let Some(first_at) = first_at else { return };
@@ -239,17 +239,17 @@ impl Shared {
         let may_call = is_urgent || now >= first_at + MEETING_CALL_UNREACHED;
         self.runtime.spawn(async move {
             let has_met = tokio::select! {
-                () = shared.keep_calling(&callee, is_urgent) => true,
-                () = shared.ring_and_ask_around(&callee, address, may_call, lookup_pause) => false,
+                () = shared.dial_until_connected(&callee, is_urgent) => true,
+                () = shared.ring_and_request_introductions(&callee, address, may_call, lookup_pause) => false,
             };
             tracing::debug!(%address, has_met, "a meeting has ended");
-            shared.doorbell.end(address, has_met);
+            shared.doorbell.end_rendezvous(address, has_met);
         });
     }
 
     /// Whether a node is connected. Without its key, any peer behind the same router counts.
-    fn has_met(&self, callee: &Callee) -> bool {
-        let own = self.seen_address().map(|own| own.ip());
+    fn is_target_connected(&self, callee: &DialTarget) -> bool {
+        let own = self.observed_public_address().map(|own| own.ip());
         let is_in_same_home = |peer: &PeerLook| {
             let ip = peer.address.ip();
             callee.key.is_none()
@@ -257,14 +257,14 @@ impl Shared {
                 && own != Some(ip)
                 && callee.addresses.iter().any(|at| at.ip() == ip)
         };
-        self.connected_peers().iter().any(|peer| callee.is(peer) || is_in_same_home(peer))
+        self.connected_peers().iter().any(|peer| callee.matches_peer(peer) || is_in_same_home(peer))
             || callee.key.is_none() && callee.addresses.iter().any(|at| self.has_peer_at(at))
     }
 
     /// Returns when the node is connected. Each attempt keeps this node's router open for the call back.
-    async fn keep_calling(&self, callee: &Callee, is_urgent: bool) {
+    async fn dial_until_connected(&self, callee: &DialTarget, is_urgent: bool) {
         let kept = if is_urgent { 0 } else { INTRODUCTIONS_KEPT };
-        while !self.has_met(callee) {
+        while !self.is_target_connected(callee) {
             let pause = sleep(MEETING_PUNCH_EVERY);
             if self.dial(&callee.addresses, callee.key, kept).await.is_ok() {
                 return;
@@ -274,9 +274,9 @@ impl Shared {
     }
 
     /// Returns when the time for the meeting is over. `may_call`: ordinary packets are sent if no call comes back.
-    async fn ring_and_ask_around(
+    async fn ring_and_request_introductions(
         &self,
-        callee: &Callee,
+        callee: &DialTarget,
         address: SocketAddrV4,
         may_call: bool,
         lookup_pause: Duration,
@@ -287,16 +287,16 @@ impl Shared {
             loop {
                 // A reachable node has answered by then.
                 sleep(PROBE_TIMEOUT).await;
-                let Some(dht) = &self.dht.joined() else { continue };
-                let own = (self.seen_address(), self.public_port());
-                let mut keys = doorbell::keys_to_ring(*address.ip(), clock::now());
+                let Some(dht) = &self.dht.joined_dht() else { continue };
+                let own = (self.observed_public_address(), self.public_port());
+                let mut keys = doorbell::keys_to_announce(*address.ip(), clock::now());
                 keys.retain(|key| !rung.contains(&(*key, own)));
                 if keys.is_empty() {
                     continue;
                 }
-                self.open_router(address).await;
+                self.punch_hole(address).await;
                 let rings = keys.into_iter().map(|key| async move {
-                    let result = dht.announce_at(key, own.1, Priority::Urgent).await;
+                    let result = dht.announce_under_key(key, own.1, JobPriority::Urgent).await;
                     tracing::debug!(%address, ?result, "rang a doorbell");
                     result.map(|()| (key, own))
                 });
@@ -307,10 +307,10 @@ impl Shared {
         let ask_around = async {
             loop {
                 sleep(PROBE_TIMEOUT).await;
-                let Some(dht) = self.dht.joined() else { continue };
-                let signer = callee.key.unwrap_or_else(|| signer_at(address).public());
-                let item = dht.get(&signer, INTRODUCERS_SALT).await.unwrap_or_default();
-                self.meet_through(&ConnectionHints::decode(&item).introducers, callee).await;
+                let Some(dht) = self.dht.joined_dht() else { continue };
+                let signer = callee.key.unwrap_or_else(|| derive_introducer_item_key(address).public());
+                let item = dht.get_item(&signer, INTRODUCERS_SALT).await.unwrap_or_default();
+                self.connect_via_introducers(&ConnectionHints::decode(&item).introducers, callee).await;
                 sleep(lookup_pause).await;
             }
         };
@@ -326,8 +326,8 @@ impl Shared {
     }
 
     /// Connects to a reader through the peers that it has published. Two readers may have no peer in common (N19).
-    pub(super) async fn meet_by_introducers(&self, key: PublicKey) -> Option<Peer> {
-        let dht = self.dht.joined()?;
+    pub(super) async fn connect_via_published_introducers(&self, key: PublicKey) -> Option<Peer> {
+        let dht = self.dht.joined_dht()?;
         if !lock(&self.doorbell.calls_to_introducers).try_acquire(
             &self.node.key(),
             INTRODUCTIONS_KEPT,
@@ -336,17 +336,17 @@ impl Shared {
             return None;
         }
 
-        let item = dht.get(&key, INTRODUCERS_SALT).await?;
-        self.meet_through(
+        let item = dht.get_item(&key, INTRODUCERS_SALT).await?;
+        self.connect_via_introducers(
             &ConnectionHints::decode(&item).introducers,
-            &Callee { addresses: Vec::new(), key: Some(key) },
+            &DialTarget { addresses: Vec::new(), key: Some(key) },
         )
         .await;
-        self.connected_any_way(&IntroductionTarget::Key(key))
+        self.find_direct_or_relayed_peer(&IntroductionTarget::Key(key))
     }
 
     /// Connects to the reachable peers of a node, and asks them for an introduction.
-    pub(super) async fn meet_through(&self, introducers: &[SocketAddr], callee: &Callee) {
+    pub(super) async fn connect_via_introducers(&self, introducers: &[SocketAddr], callee: &DialTarget) {
         let connect = |address: SocketAddr| async move {
             let is_callable = is_global(&address) && address.port() >= INTRODUCTION_PORT_MIN;
             let is_connected =
@@ -354,14 +354,14 @@ impl Shared {
             let limits = &self.doorbell.calls_to_introducers;
             let may_call = || lock(limits).try_acquire(&self.node.key(), 0, clock::tick());
             if is_callable && is_connected().await.is_none() && may_call() {
-                self.try_address(address);
+                self.offer_address_to_engine(address);
                 let _ = self.dial(&[address], None, INTRODUCTIONS_PER_PEER).await;
             }
-            if is_connected().await.is_some() && !self.has_met(callee) {
+            if is_connected().await.is_some() && !self.is_target_connected(callee) {
                 let who =
                     callee.key.map(IntroductionTarget::Key).or(callee.addresses.first().copied().map(IntroductionTarget::At));
                 if let Some(who) = who {
-                    self.introduce(&who).await;
+                    self.connect_by_introduction(&who).await;
                 }
             }
         };
@@ -378,18 +378,18 @@ impl Shared {
         let introducers = spawn_blocking(move || shared.introducer_addresses()).await;
         let introducers = introducers.map_err(|error| error.to_string())?;
         let value = ConnectionHints { introducers, ..ConnectionHints::default() }.encode();
-        let by_address = reachability.address.and_then(public_v4).map(signer_at);
+        let by_address = reachability.address.and_then(as_public_ipv4).map(derive_introducer_item_key);
         for signer in [&self.node.key].into_iter().chain(&by_address) {
-            dht.put(signer, INTRODUCERS_SALT, &value, clock::now(), Priority::Routine).await?;
+            dht.put_item(signer, INTRODUCERS_SALT, &value, clock::now(), JobPriority::Routine).await?;
         }
         Ok(())
     }
 
     /// Polls this node's doorbell, and calls back. Never returns.
-    pub(super) async fn answer_doorbell(self: &Arc<Self>, dht: &Dht) {
+    pub(super) async fn poll_doorbell_and_call_back(self: &Arc<Self>, dht: &Dht) {
         self.doorbell.expect_callers();
         // The key of the last lookup, and when the lookup is repeated.
-        let mut looked_up: Option<(Key, Tick)> = None;
+        let mut looked_up: Option<(DhtKey, Tick)> = None;
         for turn in 0.. {
             let is_eager = clock::tick() < *lock(&self.doorbell.eager_until);
             let pause = if is_eager { DOORBELL_POLL_EAGER } else { DOORBELL_POLL };
@@ -399,47 +399,47 @@ impl Shared {
             }
 
             let reachability = self.reachability();
-            let Some(own) = reachability.address.and_then(public_v4) else { continue };
+            let Some(own) = reachability.address.and_then(as_public_ipv4) else { continue };
             // Routers that filter by IP address only pass the test too, so only a machine without a router relies on it.
             if reachability.router_kind == RouterKind::Open
                 && reachability.is_reachable == Some(true)
             {
                 continue;
             }
-            let key = doorbell::key(*own.ip(), clock::now());
+            let key = doorbell::key_to_poll(*own.ip(), clock::now());
             let now = clock::tick();
             let is_known =
                 looked_up.is_some_and(|(last, until)| last[..19] == key[..19] && now < until);
             let call_back = |caller| self.call_back(caller, own);
-            if !is_known || !dht.poll(key, turn, call_back).await {
+            if !is_known || !dht.poll_recent_nodes(key, turn, call_back).await {
                 looked_up = Some((key, now + DHT_SLOT));
-                let _ = timeout(DHT_TASK_TIME, dht.find_at(key, Priority::Urgent, call_back)).await;
+                let _ = timeout(DHT_TASK_TIME, dht.find_peers_under_key(key, JobPriority::Urgent, call_back)).await;
             }
         }
     }
 
     fn call_back(self: &Arc<Self>, address: SocketAddr, own: SocketAddrV4) {
         let Some(network) = self.network().cloned() else { return };
-        let Some(caller) = public_v4(address) else { return };
+        let Some(caller) = as_public_ipv4(address) else { return };
         if caller.port() < INTRODUCTION_PORT_MIN || caller == own {
             return;
         }
         if self.has_peer_at(&address) {
-            return self.doorbell.note_served(caller, clock::tick());
+            return self.doorbell.record_caller_served(caller, clock::tick());
         }
-        let taken = self.doorbell.take_call_back(caller, &self.node.key(), clock::tick());
+        let taken = self.doorbell.try_start_callback(caller, &self.node.key(), clock::tick());
         let Some(is_first) = taken else { return };
         tracing::debug!(%caller, "calling back");
         if is_first {
             // The sync engine learns that a stranger, and not the user, has named the address.
-            self.try_address(address);
+            self.offer_address_to_engine(address);
         }
         let shared = self.clone();
         self.runtime.spawn(async move {
             let call = async {
                 if network.connect(&[address], None).await.is_ok() {
-                    shared.doorbell.note_answer(caller);
-                    shared.doorbell.note_served(caller, clock::tick());
+                    shared.doorbell.on_caller_connected(caller);
+                    shared.doorbell.record_caller_served(caller, clock::tick());
                 }
             };
             // A symmetric router on either side keeps the call out (D10).
@@ -454,14 +454,14 @@ impl Shared {
     }
 
     /// A node that was found and not reached, while a page has no peer.
-    pub(super) fn unreached(&self) -> Option<PeerProblem> {
-        let failed = self.doorbell.last_failed(clock::tick()).filter(|_| self.dht.is_isolated());
-        failed.map(|address| advice(address, &self.reachability()))
+    pub(super) fn unreachable_node_problem(&self) -> Option<PeerProblem> {
+        let failed = self.doorbell.last_failed_address(clock::tick()).filter(|_| self.dht.has_page_without_peers());
+        failed.map(|address| diagnose_unreachable_node(address, &self.reachability()))
     }
 }
 
 /// Why the node at an address may not answer.
-fn advice(address: SocketAddrV4, own: &Reachability) -> PeerProblem {
+fn diagnose_unreachable_node(address: SocketAddrV4, own: &Reachability) -> PeerProblem {
     let ip = *address.ip();
     if own.is_reachable == Some(true) {
         return PeerProblem::NodeOff { ip };
@@ -471,7 +471,7 @@ fn advice(address: SocketAddrV4, own: &Reachability) -> PeerProblem {
 }
 
 /// The key that signs the introducers of the node at an address. Anyone can derive it, so the item is only a hint.
-fn signer_at(address: SocketAddrV4) -> SecretKey {
+fn derive_introducer_item_key(address: SocketAddrV4) -> SecretKey {
     let ip = address.ip().octets();
     let port = address.port().to_be_bytes();
     SecretKey::from_seed(Id::hash(&[b"djdns/1/dht/via/", &ip, &port]).as_bytes())
@@ -484,37 +484,37 @@ mod tests {
     /// D8 refuses: more meetings than the limit, and a second meeting with one address.
     #[test]
     fn announced_addresses_leave_capacity_for_friends() {
-        let doorbell = Doorbell::default();
+        let doorbell = DoorbellState::default();
         let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
-        let begun = (0..1000).filter(|n| doorbell.begin(at(*n), false, false, Tick(0)).is_some());
+        let begun = (0..1000).filter(|n| doorbell.begin_rendezvous(at(*n), false, false, Tick(0)).is_some());
         assert_eq!(begun.count(), MEETINGS_MAX);
-        assert_eq!(doorbell.begin(at(5000), true, false, Tick(7)), Some(Tick(7)));
-        assert_eq!(doorbell.begin(at(5000), true, false, Tick(8)), None);
-        doorbell.end(at(5000), false);
-        assert_eq!(doorbell.begin(at(5000), true, false, Tick(9)), Some(Tick(7)));
+        assert_eq!(doorbell.begin_rendezvous(at(5000), true, false, Tick(7)), Some(Tick(7)));
+        assert_eq!(doorbell.begin_rendezvous(at(5000), true, false, Tick(8)), None);
+        doorbell.end_rendezvous(at(5000), false);
+        assert_eq!(doorbell.begin_rendezvous(at(5000), true, false, Tick(9)), Some(Tick(7)));
         for n in 6000..7000 {
-            doorbell.begin(at(n), true, false, Tick(10));
-            doorbell.end(at(n), false);
+            doorbell.begin_rendezvous(at(n), true, false, Tick(10));
+            doorbell.end_rendezvous(at(n), false);
         }
         assert_eq!(lock(&doorbell.meetings).len(), MEETINGS_REMEMBERED_MAX);
     }
 
     #[test]
     fn advice_follows_a_failed_meeting() {
-        let doorbell = Doorbell::default();
+        let doorbell = DoorbellState::default();
         let at = "192.0.2.7:31415".parse().unwrap();
-        doorbell.begin(at, true, true, Tick(0));
-        assert_eq!(doorbell.last_failed(Tick(1)), None, "the first attempt is under way");
-        doorbell.end(at, false);
-        assert_eq!(doorbell.last_failed(Tick(2)), Some(at));
-        assert_eq!(doorbell.last_failed(Tick(3 * DHT_SLOT.as_millis() as u64)), None);
-        doorbell.begin(at, true, true, Tick(3));
-        assert_eq!(doorbell.last_failed(Tick(4)), Some(at), "a retry keeps the advice");
-        doorbell.end(at, true);
-        assert_eq!(doorbell.last_failed(Tick(5)), None);
+        doorbell.begin_rendezvous(at, true, true, Tick(0));
+        assert_eq!(doorbell.last_failed_address(Tick(1)), None, "the first attempt is under way");
+        doorbell.end_rendezvous(at, false);
+        assert_eq!(doorbell.last_failed_address(Tick(2)), Some(at));
+        assert_eq!(doorbell.last_failed_address(Tick(3 * DHT_SLOT.as_millis() as u64)), None);
+        doorbell.begin_rendezvous(at, true, true, Tick(3));
+        assert_eq!(doorbell.last_failed_address(Tick(4)), Some(at), "a retry keeps the advice");
+        doorbell.end_rendezvous(at, true);
+        assert_eq!(doorbell.last_failed_address(Tick(5)), None);
 
         let said = |is_reachable, router_kind| {
-            advice(at, &Reachability { address: None, is_reachable, router_kind, port: 4242 })
+            diagnose_unreachable_node(at, &Reachability { address: None, is_reachable, router_kind, port: 4242 })
                 .to_string()
         };
         for (router_kind, cause) in
@@ -532,23 +532,23 @@ mod tests {
     /// D8 refuses: calls back beyond the limits of N9, and meetings at a high rate after an hour of failures.
     #[test]
     fn addresses_that_never_answer_cost_little() {
-        let doorbell = Doorbell::default();
+        let doorbell = DoorbellState::default();
         let own = SecretKey::from_seed(&[1; 32]).public();
         let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
         let mut calls = 0;
         let mut meetings = 0;
         for now in (0..6 * 3_600_000).step_by(15_000) {
-            calls += usize::from(doorbell.take_call_back(at(0), &own, Tick(now)).is_some());
+            calls += usize::from(doorbell.try_start_callback(at(0), &own, Tick(now)).is_some());
             meetings += usize::from(
-                doorbell.begin(at(0), true, false, Tick(now)).is_some() && now > 3_600_000,
+                doorbell.begin_rendezvous(at(0), true, false, Tick(now)).is_some() && now > 3_600_000,
             );
-            doorbell.end(at(0), false);
+            doorbell.end_rendezvous(at(0), false);
         }
         assert!(calls <= 6 * (CALLS_BACK_QUICK + 4) && meetings <= 20, "{calls} {meetings}");
         let now = 6 * 3_600_000;
-        assert!(doorbell.begin(at(0), true, true, Tick(now)).is_some(), "a person does not wait");
+        assert!(doorbell.begin_rendezvous(at(0), true, true, Tick(now)).is_some(), "a person does not wait");
         let flood =
-            (1..1000).filter(|n| doorbell.take_call_back(at(*n), &own, Tick(now)).is_some());
+            (1..1000).filter(|n| doorbell.try_start_callback(at(*n), &own, Tick(now)).is_some());
         assert!((1..=INTRODUCTIONS_PER_PEER).contains(&(flood.count() as u64)));
     }
 }

@@ -13,14 +13,14 @@ use std::{
 };
 
 use super::{
-    Shared,
-    calls::{self, Observer},
+    PeersContext,
+    calls::{self, ConnectionObserver},
     engine_request::EngineRequest,
-    known_peers::remembered,
-    moment, page_beacons,
-    queue::Job,
+    known_peers::load_address_book,
+    current_moment, page_beacons,
+    queue::EngineJob,
     search_log::SearchLog,
-    wanted::Reason,
+    wanted::FetchReason,
 };
 use crate::{
     clock,
@@ -36,12 +36,12 @@ use crate::{
 };
 
 /// Starts the thread. The receiver disconnects when the thread has ended.
-pub(crate) fn start(
-    shared: &Arc<Shared>,
+pub(crate) fn spawn_engine_thread(
+    shared: &Arc<PeersContext>,
     known: Book,
 ) -> io::Result<(JoinHandle<()>, mpsc::Receiver<()>)> {
     let (ending, ended) = mpsc::channel::<()>();
-    let mut driver = Driver::new(shared, known);
+    let mut driver = SyncDriver::new(shared, known);
     let thread = thread::Builder::new().name("sync".to_owned()).spawn(move || {
         driver.run();
         drop(ending);
@@ -49,8 +49,8 @@ pub(crate) fn start(
     Ok((thread, ended))
 }
 
-struct Driver {
-    shared: Arc<Shared>,
+struct SyncDriver {
+    shared: Arc<PeersContext>,
     engine: SyncEngine,
     /// When the known peers were saved last.
     saved: Tick,
@@ -61,14 +61,14 @@ struct Driver {
     /// The pages whose answers are held back until their open statements have arrived (N2).
     arriving: BTreeSet<Id>,
     search_log: SearchLog,
-    observer: Observer,
+    observer: ConnectionObserver,
 }
 
-impl Driver {
-    fn new(shared: &Arc<Shared>, known: Book) -> Driver {
+impl SyncDriver {
+    fn new(shared: &Arc<PeersContext>, known: Book) -> SyncDriver {
         let engine = shared.new_engine(known);
         shared.handed.store(Arc::new(engine.handed()));
-        Driver {
+        SyncDriver {
             engine,
             shared: shared.clone(),
             saved: clock::tick(),
@@ -76,59 +76,59 @@ impl Driver {
             written: None,
             arriving: BTreeSet::new(),
             search_log: SearchLog::default(),
-            observer: Observer::default(),
+            observer: ConnectionObserver::default(),
         }
     }
 
     fn run(&mut self) {
-        self.push_policies();
-        self.shared.queue.add(Job::FindParents);
+        self.apply_all_policies();
+        self.shared.queue.push_unlimited(EngineJob::FindParents);
 
         loop {
-            let job = self.shared.queue.next(self.timeout());
-            if matches!(job, Some(Job::Stop)) {
-                self.save();
+            let job = self.shared.queue.pop_with_timeout(self.time_until_next_timer());
+            if matches!(job, Some(EngineJob::Stop)) {
+                self.save_address_book();
                 return;
             }
 
-            let done = catch_unwind(AssertUnwindSafe(|| self.work(job)));
+            let done = catch_unwind(AssertUnwindSafe(|| self.process_job(job)));
             if let Err(panic) = done {
                 tracing::error!("the sync engine failed and restarts: {}", panic_message(&*panic));
-                self.restart();
+                self.restart_engine();
             }
         }
     }
 
     /// The time until the next timer is due.
-    fn timeout(&self) -> Duration {
+    fn time_until_next_timer(&self) -> Duration {
         let now = clock::tick();
-        let missing = self.shared.wanted().step_at();
+        let missing = self.shared.lock_wanted_pages().next_step_at();
         let due = [self.engine.wake_at().map(Tick), missing, Some(self.observer.due_at)]
             .into_iter()
             .flatten()
             .min();
 
-        let is_idle = self.is_saved && self.shared.is_alone();
+        let is_idle = self.is_saved && self.shared.has_no_peers();
         let longest = if is_idle { IDLE_LOOK_INTERVAL } else { MACHINE_REST };
         due.map_or(longest, |due| due.since(now)).min(longest)
     }
 
-    fn work(&mut self, job: Option<Job>) {
+    fn process_job(&mut self, job: Option<EngineJob>) {
         self.is_saved = false;
-        if matches!(job, Some(Job::Changed(_) | Job::Input(Input::Joined { .. }))) {
-            self.observer.hurry();
+        if matches!(job, Some(EngineJob::Changed(_) | EngineJob::Input(Input::Joined { .. }))) {
+            self.observer.schedule_soon();
         }
 
         match job {
-            Some(Job::Report(peer, report, _)) => {
-                self.engine.set_now(moment());
+            Some(EngineJob::Report(peer, report, _)) => {
+                self.engine.set_now(current_moment());
                 self.engine.on_report(&peer, report);
             }
-            Some(Job::Input(input)) => self.handle(input),
-            Some(Job::Changed(page)) => {
+            Some(EngineJob::Input(input)) => self.handle_input(input),
+            Some(EngineJob::Changed(page)) => {
                 if self.shared.node.page(&page).is_some() {
-                    self.shared.wanted().on_stored(&page);
-                    self.shared.changed_pages.note(page);
+                    self.shared.lock_wanted_pages().on_stored(&page);
+                    self.shared.changed_pages.record_change(page);
                 }
                 self.shared.selection_due.notify_one();
                 self.shared.proof_tasks.on_page_changed();
@@ -136,71 +136,71 @@ impl Driver {
                 if self.shared.node.wishes.of(&page).pace != Pace::Live {
                     self.apply_policy(page);
                 }
-                self.handle(Input::Changed { page });
-                self.find_parent(&page);
+                self.handle_input(Input::Changed { page });
+                self.report_parent_to_engine(&page);
             }
-            Some(Job::PolicyChanged(page)) => self.apply_policy(page),
-            Some(Job::SmallPage(ask, response)) => {
-                self.engine.set_now(moment());
+            Some(EngineJob::PolicyChanged(page)) => self.apply_policy(page),
+            Some(EngineJob::SmallPage(ask, response)) => {
+                self.engine.set_now(current_moment());
                 self.engine.on_small_page(ask, &response, &*self.shared.node);
-                self.handle(Input::Wake);
+                self.handle_input(Input::Wake);
             }
-            Some(Job::Progress { ask, progress, goes_on }) => {
-                self.engine.set_now(moment());
+            Some(EngineJob::Progress { ask, progress, goes_on }) => {
+                self.engine.set_now(current_moment());
                 // The request may have ended meanwhile.
                 let _ = goes_on.send(self.engine.on_response_progress(ask, progress));
             }
-            Some(Job::FindParents) => self.find_parents(),
-            Some(Job::Bucket { page, key }) => {
-                self.engine.set_now(moment());
+            Some(EngineJob::FindParents) => self.report_parents_to_engine(),
+            Some(EngineJob::Bucket { page, key }) => {
+                self.engine.set_now(current_moment());
                 self.engine.want_bucket(page, key);
-                self.handle(Input::Wake);
+                self.handle_input(Input::Wake);
             }
-            Some(Job::Run(run)) => {
-                self.engine.set_now(moment());
+            Some(EngineJob::Run(run)) => {
+                self.engine.set_now(current_moment());
                 run(&mut self.engine);
             }
-            Some(Job::Stop) | None => {}
+            Some(EngineJob::Stop) | None => {}
         }
 
         let now = clock::tick();
         self.update_lookups(now);
         if self.observer.due_at <= now {
-            self.engine.set_now(moment());
-            self.observer.observe(&self.shared, &mut self.engine, now);
+            self.engine.set_now(current_moment());
+            self.observer.report_connections_to_engine(&self.shared, &mut self.engine, now);
         }
         if self.engine.has_outputs() || self.engine.wake_at().map(Tick).is_some_and(|at| at <= now)
         {
-            self.handle(Input::Wake);
+            self.handle_input(Input::Wake);
         }
         for call in self.engine.take_dial_actions() {
-            calls::carry_out(&self.shared, call);
+            calls::execute_call(&self.shared, call);
         }
 
-        self.release_arrived();
+        self.release_arrived_pages();
         self.shared.run_link_tasks();
-        self.note_synced();
+        self.mark_synced_pages();
 
         if now.since(self.saved) >= BOOK_SAVED_EVERY {
-            self.save();
+            self.save_address_book();
         }
     }
 
     /// Makes the engine's lookups follow the table of wanted pages.
     fn update_lookups(&mut self, now: Tick) {
-        let changes = self.shared.wanted().step(&|page| self.engine.fetched_bytes(page), now);
+        let changes = self.shared.lock_wanted_pages().take_lookup_changes(&|page| self.engine.fetched_bytes(page), now);
         for (page, terms) in changes {
             match terms {
-                Some(terms) => self.want(page, terms),
-                None => self.handle(Input::Unwant { page }),
+                Some(terms) => self.start_page_lookup(page, terms),
+                None => self.handle_input(Input::Unwant { page }),
             }
         }
     }
 
-    fn handle(&mut self, input: Input) {
-        let outputs = self.engine.handle(moment(), input, &*self.shared.node);
+    fn handle_input(&mut self, input: Input) {
+        let outputs = self.engine.handle(current_moment(), input, &*self.shared.node);
         let copies = self.shared.node.light_copy_ids();
-        self.shared.set_served_copies(self.engine.served_light_copies(copies));
+        self.shared.set_light_copies_with_peers(self.engine.served_light_copies(copies));
 
         for output in outputs {
             if let Output::Ask { peer, request, .. } = &output {
@@ -208,16 +208,16 @@ impl Driver {
             }
             if let Output::Event(Event::GaveUp { page, .. }) = &output
                 && let Some(bytes_max) = self.engine.take_exceeded_limit(page)
-                && self.shared.wanted().is_searching(page, Reason::Tree)
+                && self.shared.lock_wanted_pages().is_searching(page, FetchReason::Tree)
             {
                 self.shared.node.on_tree_download_too_large(*page, bytes_max);
             }
-            self.shared.clone().execute(output, &self.engine);
+            self.shared.clone().execute_engine_output(output, &self.engine);
         }
     }
 
     /// Allows sealing of pages that are in sync with a peer (S5).
-    fn note_synced(&self) {
+    fn mark_synced_pages(&self) {
         let node = &self.shared.node;
         let is_synced = |page: &Id| {
             let progress = self.engine.progress(page);
@@ -229,43 +229,43 @@ impl Driver {
         }
     }
 
-    fn want(&mut self, page: Id, mut terms: LookupTerms) {
+    fn start_page_lookup(&mut self, page: Id, mut terms: LookupTerms) {
         let name = terms.name.clone();
-        let beacons = page_beacons::beacons_towards(&self.shared.node, &name, &page);
+        let beacons = page_beacons::beacons_for_missing_page(&self.shared.node, &name, &page);
 
         // The user's choice of the whole page lifts the size limit of pages for queries.
         if terms.is_queried && self.shared.node.light_choice(&page) == Some(false) {
-            terms.merge(&Reason::Chosen.demand(Lacking { page, name: name.clone() }).terms);
+            terms.merge(&FetchReason::Chosen.demand_for_page(Lacking { page, name: name.clone() }).terms);
         }
         // The limit of a tree's page changes with each page that arrives.
         let is_new = !self.engine.is_page_arriving(&page);
         if terms.is_lasting && (is_new || terms.bytes_max.is_none()) {
-            self.shared.dht.hurry(page);
+            self.shared.dht.search_page_now(page);
         }
 
         let is_served = self.shared.view.load().page(&page).is_some();
         if !is_served && self.arriving.insert(page) {
             self.shared.node.set_awaiting_open_statements(&page, true);
-            self.search_log.begin(page);
+            self.search_log.begin_search(page);
         }
 
         let parent = self.shared.node.parent_of(&name, &page);
-        self.engine.set_now(moment());
+        self.engine.set_now(current_moment());
         self.engine.start_page_lookup(page, terms, beacons, &*self.shared.node);
         self.engine.set_parent_page(&page, parent);
         self.engine.start_host_search(page);
-        self.handle(Input::Wake);
+        self.handle_input(Input::Wake);
     }
 
     /// Tells a new engine which page links to each stored page (D11).
-    fn find_parents(&mut self) {
-        self.handle(Input::Wake);
+    fn report_parents_to_engine(&mut self) {
+        self.handle_input(Input::Wake);
         for (page, ..) in self.engine.sources() {
-            self.find_parent(&page);
+            self.report_parent_to_engine(&page);
         }
     }
 
-    fn find_parent(&mut self, page: &Id) {
+    fn report_parent_to_engine(&mut self, page: &Id) {
         let name = self.shared.node.lock_state().page_name(page).cloned();
         if let Some(name) = name {
             self.engine.set_parent_page(page, self.shared.node.parent_of(&name, page));
@@ -273,52 +273,52 @@ impl Driver {
     }
 
     /// Serves the pages that have their open statements now, and wakes the queries that wait for them.
-    fn release_arrived(&mut self) {
+    fn release_arrived_pages(&mut self) {
         for page in self.arriving.extract_if(.., |page| !self.engine.is_page_arriving(page)) {
             self.shared.node.set_awaiting_open_statements(&page, false);
-            self.search_log.end(&page, self.shared.view.load().page(&page).is_some());
+            self.search_log.end_search(&page, self.shared.view.load().page(&page).is_some());
             self.shared.arrived.notify_waiters();
         }
     }
 
-    fn save(&mut self) {
+    fn save_address_book(&mut self) {
         self.saved = clock::tick();
         self.is_saved = true;
 
-        self.written = self.shared.save_book(&self.engine, self.written);
+        self.written = self.shared.save_address_book(&self.engine, self.written);
         self.shared.save_link_hosts();
     }
 
     /// Passes the sync settings of each page to the engine (N8).
-    fn push_policies(&mut self) {
+    fn apply_all_policies(&mut self) {
         for (page, _) in self.shared.node.wishes.all() {
-            self.shared.queue.add(Job::PolicyChanged(page));
+            self.shared.queue.push_unlimited(EngineJob::PolicyChanged(page));
         }
     }
 
     fn apply_policy(&mut self, page: Id) {
-        self.handle(Input::Wish { page, wish: self.shared.policy_in_force(&page) });
+        self.handle_input(Input::Wish { page, wish: self.shared.effective_sync_policy(&page) });
     }
 
-    fn restart(&mut self) {
+    fn restart_engine(&mut self) {
         let arriving = std::mem::take(&mut self.arriving);
-        *self = Driver { arriving, ..Driver::new(&self.shared, remembered(&self.shared.node)) };
-        self.push_policies();
-        self.shared.queue.add(Job::FindParents);
+        *self = SyncDriver { arriving, ..SyncDriver::new(&self.shared, load_address_book(&self.shared.node)) };
+        self.apply_all_policies();
+        self.shared.queue.push_unlimited(EngineJob::FindParents);
 
         if let Some(network) = self.shared.network() {
             for peer in network.peers() {
                 network.close(&peer.key, "restarting");
             }
         }
-        self.shared.wanted().on_restart();
+        self.shared.lock_wanted_pages().on_restart();
         self.shared.selection_due.notify_one();
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// The sync settings of a page. A page that names this node is followed live, because its seals may wait for this node (N8).
-    pub(super) fn policy_in_force(&self, page: &Id) -> Wish {
+    pub(super) fn effective_sync_policy(&self, page: &Id) -> Wish {
         let chosen = self.node.wishes.of(page);
         let is_named = || self.node.page(page).is_some_and(|page| page.is_named(&self.node.key()));
 
@@ -329,14 +329,14 @@ impl Shared {
     }
 
     /// Carries out an output of the engine.
-    fn execute(self: Arc<Self>, output: Output, engine: &SyncEngine) {
+    fn execute_engine_output(self: Arc<Self>, output: Output, engine: &SyncEngine) {
         let Some(network) = self.network().cloned() else { return };
 
         match output {
             Output::Tell { peer, notice } => {
                 if !network.tell(&peer, notice) {
                     tracing::debug!(%peer, "a notification to a peer was dropped: its send queue is full");
-                    self.queue.push(Input::Untold { peer });
+                    self.queue.push_input(Input::Untold { peer });
                 }
             }
             Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
@@ -360,9 +360,9 @@ impl Shared {
                 let may_call_indirectly = engine.may_dial_indirectly(key.as_ref(), &addresses);
                 self.runtime.clone().spawn(async move {
                     let reached = if may_call_indirectly {
-                        self.dial_within(&addresses, key, kept, direct_timeout).await
+                        self.dial_with_direct_timeout(&addresses, key, kept, direct_timeout).await
                     } else {
-                        self.clone().call_directly(addresses.clone(), key).await
+                        self.clone().dial_directly(addresses.clone(), key).await
                     };
                     let why = match reached {
                         // The address itself did not answer, so it is retried with backoff.
@@ -374,11 +374,11 @@ impl Shared {
                     };
 
                     tracing::debug!(why, "cannot connect");
-                    self.queue.push(Input::ConnectFailed { key, addresses, why });
+                    self.queue.push_input(Input::ConnectFailed { key, addresses, why });
                 });
             }
             Output::Close { peer, why } => network.close(&peer, &why),
-            Output::Event(event) => self.record(event),
+            Output::Event(event) => self.record_engine_event(event),
         }
     }
 }

@@ -23,20 +23,20 @@ use crate::{
 
 /// Evidence of duplicate keys.
 #[derive(Debug, Default)]
-pub(crate) struct DuplicateKeys {
+pub(crate) struct DuplicateKeyDetector {
     /// The latest expiry of this node's beacons since its start, in seconds since 1970. Then the
     /// addresses in them.
     latest: u64,
     addresses: BTreeSet<SocketAddr>,
-    own: Option<Duplicate>,
+    own: Option<DuplicateNode>,
     /// When peers replaced this node's connection by another with its key.
     replacements: VecDeque<Tick>,
-    others: BTreeMap<PublicKey, Origins>,
+    others: BTreeMap<PublicKey, ConnectionOrigins>,
 }
 
 /// Another node with this node's key.
 #[derive(Debug)]
-struct Duplicate {
+struct DuplicateNode {
     at: Option<SocketAddr>,
     /// When it was noticed last.
     received: Tick,
@@ -44,7 +44,7 @@ struct Duplicate {
 
 /// The addresses from which a key connected, the newest last.
 #[derive(Debug, Default)]
-struct Origins {
+struct ConnectionOrigins {
     addresses: VecDeque<SocketAddr>,
     /// Whether its last connection was replaced by another.
     is_replaced: bool,
@@ -54,9 +54,9 @@ struct Origins {
     connected: Tick,
 }
 
-impl DuplicateKeys {
+impl DuplicateKeyDetector {
     /// Records a beacon that this node signed.
-    pub(crate) fn signed(&mut self, beacon: &Beacon) {
+    pub(crate) fn on_own_beacon_signed(&mut self, beacon: &Beacon) {
         self.latest = self.latest.max(beacon.expires());
         if self.addresses.len() + beacon.addresses().len() > DOUBLE_ADDRESSES_MAX {
             self.addresses.clear();
@@ -66,7 +66,7 @@ impl DuplicateKeys {
 
     /// Checks a received beacon with this node's key. Returns a warning at the first sign of a
     /// duplicate. `now` is in seconds since 1970.
-    pub(crate) fn received(
+    pub(crate) fn on_own_key_beacon_received(
         &mut self,
         beacon: &Beacon,
         now: Timestamp,
@@ -79,32 +79,32 @@ impl DuplicateKeys {
         if !is_newer && !is_known {
             return None;
         }
-        self.own = Some(Duplicate { at: Some(elsewhere), received: ticks });
+        self.own = Some(DuplicateNode { at: Some(elsewhere), received: ticks });
         (!is_known).then(|| self.own_warning(ticks)).flatten()
     }
 
     /// Records that a peer replaced this node's connection by another with the same key. Returns a
     /// warning at the first sign of a duplicate.
-    pub(crate) fn replaced(&mut self, ticks: Tick) -> Option<PeerProblem> {
+    pub(crate) fn on_connection_replaced(&mut self, ticks: Tick) -> Option<PeerProblem> {
         let is_known = self.own_duplicate(ticks).is_some();
-        count(&mut self.replacements, DOUBLE_PUSHES, ticks);
+        push_recent_time(&mut self.replacements, DOUBLE_PUSHES, ticks);
         if self.replacements.len() < DOUBLE_PUSHES {
             return None;
         }
         let at = self.own_duplicate(ticks).and_then(|duplicate| duplicate.at);
-        self.own = Some(Duplicate { at, received: ticks });
+        self.own = Some(DuplicateNode { at, received: ticks });
         (!is_known).then(|| self.own_warning(ticks)).flatten()
     }
 
     /// Records that a peer's connection ended, and whether another replaced it.
-    pub(crate) fn disconnected(&mut self, key: &PublicKey, is_replaced: bool) {
+    pub(crate) fn on_peer_disconnected(&mut self, key: &PublicKey, is_replaced: bool) {
         if let Some(origins) = self.others.get_mut(key) {
             origins.is_replaced = is_replaced;
         }
     }
 
     /// Records a connection. Returns a warning at the first sign that two nodes have the key.
-    pub(crate) fn connected(
+    pub(crate) fn on_peer_connected(
         &mut self,
         key: &PublicKey,
         at: SocketAddr,
@@ -116,18 +116,18 @@ impl DuplicateKeys {
             oldest.and_then(|oldest| self.others.remove(&oldest));
         }
         let origins = self.others.entry(*key).or_default();
-        let before = origins.are_several(ticks);
-        origins.record(at, ticks);
-        (!before).then(|| origins.warnings(key, ticks)).flatten()
+        let before = origins.suggests_several_nodes(ticks);
+        origins.record_connection(at, ticks);
+        (!before).then(|| origins.duplicate_warning(key, ticks)).flatten()
     }
 
     /// All current warnings.
     pub(crate) fn warnings(&self, ticks: Tick) -> Vec<PeerProblem> {
-        let others = self.others.iter().filter_map(|(key, origins)| origins.warnings(key, ticks));
+        let others = self.others.iter().filter_map(|(key, origins)| origins.duplicate_warning(key, ticks));
         self.own_warning(ticks).into_iter().chain(others.take(DOUBLES_TOLD)).collect()
     }
 
-    fn own_duplicate(&self, ticks: Tick) -> Option<&Duplicate> {
+    fn own_duplicate(&self, ticks: Tick) -> Option<&DuplicateNode> {
         self.own.as_ref().filter(|duplicate| is_recent(duplicate.received, ticks))
     }
 
@@ -136,15 +136,15 @@ impl DuplicateKeys {
     }
 }
 
-impl Origins {
-    fn record(&mut self, at: SocketAddr, ticks: Tick) {
+impl ConnectionOrigins {
+    fn record_connection(&mut self, at: SocketAddr, ticks: Tick) {
         self.connected = ticks;
         let is_replacing = std::mem::take(&mut self.is_replaced);
         if self.addresses.back() == Some(&at) {
             return;
         }
         if is_replacing && self.addresses.contains(&at) {
-            count(&mut self.returns, DOUBLE_RETURNS, ticks);
+            push_recent_time(&mut self.returns, DOUBLE_RETURNS, ticks);
         }
         self.addresses.retain(|address| *address != at);
         self.addresses.push_back(at);
@@ -153,22 +153,22 @@ impl Origins {
         }
     }
 
-    fn are_several(&self, ticks: Tick) -> bool {
+    fn suggests_several_nodes(&self, ticks: Tick) -> bool {
         self.returns.len() >= DOUBLE_RETURNS
             && self.returns.back().is_some_and(|last| is_recent(*last, ticks))
     }
 
-    fn warnings(&self, key: &PublicKey, ticks: Tick) -> Option<PeerProblem> {
+    fn duplicate_warning(&self, key: &PublicKey, ticks: Tick) -> Option<PeerProblem> {
         let mut newest = self.addresses.iter().rev();
         let one = newest.next()?;
         let other = newest.next()?;
-        self.are_several(ticks)
+        self.suggests_several_nodes(ticks)
             .then_some(PeerProblem::KeyUsedTwice { key: *key, at: [*one, *other] })
     }
 }
 
 /// Adds a time, and keeps at most `most` recent ones.
-fn count(times: &mut VecDeque<Tick>, most: usize, ticks: Tick) {
+fn push_recent_time(times: &mut VecDeque<Tick>, most: usize, ticks: Tick) {
     times.push_back(ticks);
     times.retain(|time| is_recent(*time, ticks));
     while times.len() > most {
@@ -202,9 +202,9 @@ mod tests {
     #[test]
     fn a_foreign_beacon_with_the_own_key_is_a_duplicate() {
         let check = |n, expires, expect: bool| {
-            let mut keys = DuplicateKeys::default();
-            keys.signed(&beacon(1, NOW + 1000));
-            let warning = keys.received(&beacon(n, expires), Timestamp(NOW), Tick(0));
+            let mut keys = DuplicateKeyDetector::default();
+            keys.on_own_beacon_signed(&beacon(1, NOW + 1000));
+            let warning = keys.on_own_key_beacon_received(&beacon(n, expires), Timestamp(NOW), Tick(0));
             assert_eq!(warning.is_some(), expect, "{n} {expires}");
             assert_eq!(keys.warnings(Tick(0)).len(), usize::from(expect));
         };
@@ -219,40 +219,40 @@ mod tests {
 
     #[test]
     fn a_duplicate_is_logged_once_and_shown_until_gone() {
-        let mut keys = DuplicateKeys::default();
-        keys.signed(&beacon(1, NOW));
-        let warning = keys.received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(0)).unwrap();
+        let mut keys = DuplicateKeyDetector::default();
+        keys.on_own_beacon_signed(&beacon(1, NOW));
+        let warning = keys.on_own_key_beacon_received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(0)).unwrap();
         assert_eq!(warning, PeerProblem::OwnKeyUsedTwice { at: Some(at(2)) });
         // The duplicate is still noticed after this node has signed a newer beacon.
-        keys.signed(&beacon(1, NOW + 2));
+        keys.on_own_beacon_signed(&beacon(1, NOW + 2));
         let almost = later() - 1;
-        assert_eq!(keys.received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost)), None);
+        assert_eq!(keys.on_own_key_beacon_received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost)), None);
         assert_eq!(keys.warnings(Tick(almost + almost)).len(), 1);
         assert!(keys.warnings(Tick(almost + later())).is_empty(), "it was stopped");
         assert_eq!(
-            keys.received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost + later())),
+            keys.on_own_key_beacon_received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost + later())),
             None
         );
     }
 
     #[test]
     fn repeatedly_replaced_connections_are_a_duplicate() {
-        let mut keys = DuplicateKeys::default();
-        let warnings = (0..4).filter_map(|n| keys.replaced(Tick(n * 30_000))).collect::<Vec<_>>();
+        let mut keys = DuplicateKeyDetector::default();
+        let warnings = (0..4).filter_map(|n| keys.on_connection_replaced(Tick(n * 30_000))).collect::<Vec<_>>();
         assert_eq!(warnings.len(), 1, "{warnings:?}");
-        let mut rarely = DuplicateKeys::default();
-        assert!((0..4).all(|n| rarely.replaced(Tick(n * later())).is_none()));
+        let mut rarely = DuplicateKeyDetector::default();
+        assert!((0..4).all(|n| rarely.on_connection_replaced(Tick(n * later())).is_none()));
     }
 
     #[test]
     fn alternating_addresses_are_two_nodes() {
         let key = SecretKey::from_seed(&[2; 32]).public();
         let check = |addresses: &[u8], is_replaced, step: u64, expect: usize| {
-            let mut keys = DuplicateKeys::default();
+            let mut keys = DuplicateKeyDetector::default();
             let mut warnings = Vec::new();
             for (n, address) in addresses.iter().enumerate() {
-                warnings.extend(keys.connected(&key, at(*address), Tick(n as u64 * step)));
-                keys.disconnected(&key, is_replaced);
+                warnings.extend(keys.on_peer_connected(&key, at(*address), Tick(n as u64 * step)));
+                keys.on_peer_disconnected(&key, is_replaced);
             }
             assert_eq!(warnings.len(), expect, "{addresses:?} {warnings:?}");
             assert_eq!(keys.warnings(Tick(addresses.len() as u64 * step)).len(), expect);
@@ -269,10 +269,10 @@ mod tests {
 
     #[test]
     fn the_number_of_watched_keys_is_limited() {
-        let mut keys = DuplicateKeys::default();
+        let mut keys = DuplicateKeyDetector::default();
         for n in 0..=DOUBLES_WATCHED_MAX {
             let key = SecretKey::from_seed(&[n as u8; 32]).public();
-            keys.connected(&key, at(1), Tick(n as u64));
+            keys.on_peer_connected(&key, at(1), Tick(n as u64));
             assert!(keys.others.len() <= DOUBLES_WATCHED_MAX);
         }
     }

@@ -9,7 +9,7 @@ use std::{
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
-use super::{Peers, Shared, ability::Family, lock};
+use super::{PeersService, PeersContext, ability::RequestFamily, lock};
 use crate::{
     clock,
     dns::{Fetch as _, Lacking},
@@ -22,32 +22,32 @@ use crate::{
 };
 
 /// The pause between two rounds of requests that commands cause (choice: one command asks several times).
-const PAUSE: Duration = Duration::from_secs(5);
+const COMMAND_ROUND_INTERVAL: Duration = Duration::from_secs(5);
 /// The pause for `status` once an endorsement is known (choice: monitoring calls it all day, and a report can have megabytes).
-const REPORT_PAUSE: Duration = Duration::from_secs(600);
+const STATUS_ROUND_INTERVAL: Duration = Duration::from_secs(600);
 /// The pause between two rounds of requests for last attestations (choice).
-const HEARD_PAUSE: Duration = Duration::from_secs(60);
+const LAST_SEEN_ROUND_INTERVAL: Duration = Duration::from_secs(60);
 /// The peers that one round asks (choice: one honest peer is enough).
-const PEERS_MAX: usize = 4;
+const PEERS_PER_ROUND_MAX: usize = 4;
 /// For how long a search waits for its slowest peer (choice: 1 MB at 64 kbit/s).
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(150);
 /// The peers that a search asks (choice: some of them may have version 0.4, or withhold attestations).
 const SEARCHED_PEERS_MAX: usize = 16;
 /// How long a person waits for a page or a response (choice: a few round trips).
-const WAIT_MAX: Duration = Duration::from_secs(2);
+const USER_WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
-pub(super) struct EndorsementRounds {
+pub(super) struct EndorsementRequestRounds {
     /// When commands last caused requests, by page and by whether the requests were unconditional.
     started: Mutex<BTreeMap<(Id, bool), Tick>>,
     /// The pages with a running search.
     searching: Mutex<BTreeSet<Id>>,
 }
 
-impl EndorsementRounds {
-    fn start(&self, round: (Id, bool), pause: Duration, now: Tick) -> bool {
+impl EndorsementRequestRounds {
+    fn try_start_round(&self, round: (Id, bool), pause: Duration, now: Tick) -> bool {
         let mut rounds = lock(&self.started);
-        rounds.retain(|_, started| now.since(*started) < REPORT_PAUSE);
+        rounds.retain(|_, started| now.since(*started) < STATUS_ROUND_INTERVAL);
 
         let is_due = rounds.get(&round).is_none_or(|started| now.since(*started) >= pause);
         if is_due {
@@ -57,38 +57,38 @@ impl EndorsementRounds {
     }
 }
 
-impl Peers {
+impl PeersService {
     /// Asks for the endorsements on the trusted light copies, without waiting for the responses.
     pub(crate) fn refresh_endorsements(&self) {
         for page in self.shared.node.anchored_light_copies() {
             let request = self.shared.node.endorsements_request(page);
-            let pause = if request.is_unconditional { REPORT_PAUSE } else { PAUSE };
-            self.start_round(request, pause);
+            let pause = if request.is_unconditional { STATUS_ROUND_INTERVAL } else { COMMAND_ROUND_INTERVAL };
+            self.start_request_round(request, pause);
         }
     }
 
     /// Asks for all endorsements on a light copy, and waits a moment for the responses.
     pub(crate) fn fetch_endorsements(&self, page: Id) {
-        let ended = self.start_round(EndorsementsRequest { page, is_unconditional: true }, PAUSE);
-        let _ = ended.recv_timeout(WAIT_MAX);
+        let ended = self.start_request_round(EndorsementsRequest { page, is_unconditional: true }, COMMAND_ROUND_INTERVAL);
+        let _ = ended.recv_timeout(USER_WAIT_TIMEOUT);
     }
 
     /// Asks when the silent nodes of a whole page were last online, without waiting. The page may have arrived after its peers.
-    pub(crate) fn refresh_last_heard(&self, page: Id) {
-        for peer in self.peers_for_round((page, true), HEARD_PAUSE) {
+    pub(crate) fn refresh_last_seen(&self, page: Id) {
+        for peer in self.peers_for_round((page, true), LAST_SEEN_ROUND_INTERVAL) {
             let shared = self.shared.clone();
-            self.shared.runtime.spawn(async move { shared.ask_last_heard(peer).await });
+            self.shared.runtime.spawn(async move { shared.request_last_seen(peer).await });
         }
     }
 
     /// The channel closes when the last request ends.
-    fn start_round(&self, request: EndorsementsRequest, pause: Duration) -> mpsc::Receiver<()> {
+    fn start_request_round(&self, request: EndorsementsRequest, pause: Duration) -> mpsc::Receiver<()> {
         let (running, ended) = mpsc::channel();
         for peer in self.peers_for_round((request.page, request.is_unconditional), pause) {
             let shared = self.shared.clone();
             let running = running.clone();
             self.shared.runtime.spawn(async move {
-                shared.ask_endorsements(peer, request).await;
+                shared.request_and_fan_out(peer, request).await;
                 drop(running);
             });
         }
@@ -97,7 +97,7 @@ impl Peers {
 
     /// Some peers of a page, for a light copy first its signers. Empty if the last round is too recent.
     fn peers_for_round(&self, round: (Id, bool), pause: Duration) -> Vec<PublicKey> {
-        if !self.shared.endorsement_rounds.start(round, pause, clock::tick()) {
+        if !self.shared.endorsement_rounds.try_start_round(round, pause, clock::tick()) {
             return Vec::new();
         }
 
@@ -108,12 +108,12 @@ impl Peers {
 
         let mut peers: Vec<PublicKey> = progress.flat_map(|progress| progress.peers).map(|peer| peer.key).collect();
         peers.sort_by_key(|peer| !signers.contains(peer));
-        peers.truncate(PEERS_MAX);
+        peers.truncate(PEERS_PER_ROUND_MAX);
         peers
     }
 
     /// Fetches a page as a query does, and waits a moment for it and for its open statements.
-    pub(crate) fn fetch_for_review(&self, lacking: &Lacking) {
+    pub(crate) fn fetch_page_for_review(&self, lacking: &Lacking) {
         let is_here = || {
             let view = self.shared.view.load();
             view.page(&lacking.page).is_some() && !view.is_page_held_back(&lacking.page)
@@ -122,25 +122,25 @@ impl Peers {
             return;
         }
 
-        let deadline = clock::tick() + WAIT_MAX;
+        let deadline = clock::tick() + USER_WAIT_TIMEOUT;
         while !is_here() && clock::tick() < deadline {
             self.shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Asks a peer about each trusted light copy whose page it has.
-    pub(super) async fn ask_for_light_endorsements(self: &Arc<Self>, peer: PublicKey) {
+    pub(super) async fn request_light_copy_endorsements(self: &Arc<Self>, peer: PublicKey) {
         let shared = self.clone();
-        let requests = spawn_blocking(move || shared.endorsement_requests(peer)).await;
+        let requests = spawn_blocking(move || shared.build_endorsement_requests(peer)).await;
 
         for request in requests.unwrap_or_default() {
-            self.ask_endorsements(peer, request).await;
+            self.request_and_fan_out(peer, request).await;
         }
     }
 
-    fn endorsement_requests(&self, peer: PublicKey) -> Vec<EndorsementsRequest> {
+    fn build_endorsement_requests(&self, peer: PublicKey) -> Vec<EndorsementsRequest> {
         let mut pages = self.node.anchored_light_copies();
         if pages.is_empty() {
             return Vec::new();
@@ -156,7 +156,7 @@ impl Shared {
     }
 
     /// Asks one peer. If it is the first to report an endorsement, the other peers are asked too.
-    async fn ask_endorsements(self: &Arc<Self>, peer: PublicKey, request: EndorsementsRequest) {
+    async fn request_and_fan_out(self: &Arc<Self>, peer: PublicKey, request: EndorsementsRequest) {
         self.request_endorsements(peer, request).await;
 
         let page = request.page;
@@ -171,7 +171,7 @@ impl Shared {
     /// Asks the peers of a light copy unconditionally, and waits for their responses.
     async fn search_endorsements(self: &Arc<Self>, page: Id) {
         let shared = self.clone();
-        let peers = spawn_blocking(move || shared.searched_peers(page)).await.unwrap_or_default();
+        let peers = spawn_blocking(move || shared.peers_to_search(page)).await.unwrap_or_default();
         if peers.is_empty() {
             return;
         }
@@ -190,7 +190,7 @@ impl Shared {
     }
 
     /// The peers of a light copy, first its signers.
-    fn searched_peers(&self, page: Id) -> Vec<PublicKey> {
+    fn peers_to_search(&self, page: Id) -> Vec<PublicKey> {
         let copy = self.node.light_copy(&page);
         let signers: Vec<PublicKey> = copy.iter().flat_map(|copy| copy.seal.signing_nodes()).collect();
         let peers = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
@@ -205,9 +205,9 @@ impl Shared {
     }
 
     async fn request_endorsements(&self, peer: PublicKey, request: EndorsementsRequest) {
-        let family = Family::Endorsements;
+        let family = RequestFamily::Endorsements;
         let asked =
-            self.ask_newer(&peer, family, request.encode(), RESPONSE_BYTES_MAX, ASK_PATIENCE);
+            self.request_if_supported(&peer, family, request.encode(), RESPONSE_BYTES_MAX, ASK_PATIENCE);
         let Some(response) = asked.await else { return };
 
         let node = self.node.clone();

@@ -4,13 +4,13 @@ use std::{sync::Mutex, time::Duration};
 
 use tokio::{sync::oneshot, time::sleep};
 
-use super::{Shared, ability::Family, queue::Job};
+use super::{PeersContext, ability::RequestFamily, queue::EngineJob};
 use crate::{
     clock,
     id::Id,
     key::PublicKey,
     limits::{ASK_PATIENCE, ASK_PROGRESS_EVERY},
-    network::{AskError, Network, OnProgress},
+    network::{AskError, Network, ProgressCallback},
     sync::{
         AskFailed, AskId, Input, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX,
         small_page_request,
@@ -33,7 +33,7 @@ pub(super) struct EngineRequest {
 
 impl EngineRequest {
     /// Runs until the request has a result, or the engine cancels it.
-    pub(crate) async fn run(self, shared: &Shared, network: &Network) {
+    pub(crate) async fn run(self, shared: &PeersContext, network: &Network) {
         let ask = self.ask;
         let progress = Mutex::new(ResponseProgress::default());
         let on_progress = |newest| *lock(&progress) = newest;
@@ -41,18 +41,18 @@ impl EngineRequest {
         let job = tokio::select! {
             job = self.send(shared, network, &on_progress) => job,
             () = report_progress(shared, ask, &progress) => {
-                Job::Input(Input::Answered { ask, answer: Err(AskFailed::Unreachable) })
+                EngineJob::Input(Input::Answered { ask, answer: Err(AskFailed::Unreachable) })
             }
         };
-        shared.queue.add(job);
+        shared.queue.push_unlimited(job);
     }
 
     async fn send(
         mut self,
-        shared: &Shared,
+        shared: &PeersContext,
         network: &Network,
-        on_progress: OnProgress<'_>,
-    ) -> Job {
+        on_progress: ProgressCallback<'_>,
+    ) -> EngineJob {
         if let Some(job) = self.request_small_page(shared, on_progress).await {
             return job;
         }
@@ -64,9 +64,9 @@ impl EngineRequest {
 
         let answer = if let Some(first) = with_proof
             && let Some(response) = shared
-                .ask_newer_with_progress(
+                .request_if_supported_with_progress(
                     &peer,
-                    Family::Proofs,
+                    RequestFamily::Proofs,
                     first,
                     answer_bytes_max,
                     patience,
@@ -76,7 +76,7 @@ impl EngineRequest {
         {
             Ok(response)
         } else {
-            network.ask_with_progress(&peer, bytes, answer_bytes_max, patience, on_progress).await
+            network.request_with_progress(&peer, bytes, answer_bytes_max, patience, on_progress).await
         };
         if let Ok(response) = &answer {
             // benches/light.py counts round trips by this line.
@@ -85,20 +85,20 @@ impl EngineRequest {
             tracing::trace!(%peer, tag, sent, received, asked, answered, "response");
         }
 
-        Job::Input(Input::Answered { ask, answer: answer.map_err(request_failure) })
+        EngineJob::Input(Input::Answered { ask, answer: answer.map_err(to_engine_failure) })
     }
 
     /// `None` if the peer has to be asked for the genesis.
     async fn request_small_page(
         &mut self,
-        shared: &Shared,
-        on_progress: OnProgress<'_>,
-    ) -> Option<Job> {
+        shared: &PeersContext,
+        on_progress: ProgressCallback<'_>,
+    ) -> Option<EngineJob> {
         let page = self.small_page?;
         let peer = self.peer;
         let send = |family, request| {
             let bytes_max = SMALL_PAGE_RESPONSE_BYTES_MAX;
-            shared.ask_newer_with_progress(
+            shared.request_if_supported_with_progress(
                 &peer,
                 family,
                 request,
@@ -109,33 +109,33 @@ impl EngineRequest {
         };
 
         let response = if let Some(request) = self.with_proof.take()
-            && let Some(response) = send(Family::Proofs, request).await
+            && let Some(response) = send(RequestFamily::Proofs, request).await
         {
             response
         } else {
-            send(Family::SmallPages, small_page_request(page)).await?
+            send(RequestFamily::SmallPages, small_page_request(page)).await?
         };
 
         tracing::debug!(%peer, page = %page.short(), bytes = response.len(), "received a page in one response");
-        (!response.is_empty()).then_some(Job::SmallPage(self.ask, response))
+        (!response.is_empty()).then_some(EngineJob::SmallPage(self.ask, response))
     }
 }
 
 /// Reports to the engine until it cancels the request. Each report waits for its verdict, so a busy engine gets no pile of them.
-async fn report_progress(shared: &Shared, ask: AskId, progress: &Mutex<ResponseProgress>) {
+async fn report_progress(shared: &PeersContext, ask: AskId, progress: &Mutex<ResponseProgress>) {
     loop {
         sleep(ASK_PROGRESS_EVERY).await;
 
         let progress = *lock(progress);
         let (sender, goes_on) = oneshot::channel();
-        shared.queue.add(Job::Progress { ask, progress, goes_on: sender });
+        shared.queue.push_unlimited(EngineJob::Progress { ask, progress, goes_on: sender });
         if goes_on.await != Ok(true) {
             return;
         }
     }
 }
 
-fn request_failure(error: AskError) -> AskFailed {
+fn to_engine_failure(error: AskError) -> AskFailed {
     match error {
         AskError::TimedOut(_) => AskFailed::TimedOut,
         AskError::Oversize(_) => AskFailed::Oversize,

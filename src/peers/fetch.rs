@@ -5,8 +5,8 @@ use std::{pin::pin, time::Duration};
 use tokio::time::timeout;
 
 use super::{
-    Peers, Shared, lock,
-    wanted::{Reason, selection},
+    PeersService, PeersContext, lock,
+    wanted::{FetchReason, selection},
 };
 use crate::{
     api::{page::JoinProgress, problem::FetchProgress, report::peers::JoinState},
@@ -23,16 +23,16 @@ use crate::{
     time::Tick,
 };
 
-impl Fetch for Peers {
+impl Fetch for PeersService {
     fn is_worth_waiting(&self, lacking: &Lacking) -> bool {
         if self.shared.view.load().is_light_copy(&lacking.page) {
-            return self.shared.want_bucket(lacking);
+            return self.shared.request_bucket(lacking);
         }
         // A stored page lacks at most its open statements. Under another name it is not fetched (P6).
         if let Some(stored) = self.shared.view.load().page(&lacking.page) {
             return stored.meta().name == lacking.name;
         }
-        self.shared.want_page(lacking)
+        self.shared.request_missing_page(lacking)
     }
 
     fn wait(&self, lacking: Lacking) -> Waiting<'_> {
@@ -44,21 +44,21 @@ impl Fetch for Peers {
 }
 
 /// One waiter for a page, removed when dropped.
-struct WaitGuard<'s>(&'s Shared, Id);
+struct PageWaiterGuard<'s>(&'s PeersContext, Id);
 
-impl Drop for WaitGuard<'_> {
+impl Drop for PageWaiterGuard<'_> {
     fn drop(&mut self) {
-        self.0.wanted().leave(&self.1);
+        self.0.lock_wanted_pages().remove_waiter(&self.1);
     }
 }
 
-impl Peers {
+impl PeersService {
     /// Waits for a page as a query does. Must not be called on a thread of a runtime.
     pub fn fetch_now(&self, lacking: &Lacking) -> bool {
-        self.fetch_within(lacking, MISS_PATIENCE)
+        self.fetch_page_with_timeout(lacking, MISS_PATIENCE)
     }
 
-    fn fetch_within(&self, lacking: &Lacking, limit: Duration) -> bool {
+    fn fetch_page_with_timeout(&self, lacking: &Lacking, limit: Duration) -> bool {
         if !self.is_worth_waiting(lacking) {
             return false;
         }
@@ -68,7 +68,7 @@ impl Peers {
 
     /// Fetches the pages that `next` names, one after the other, for a person who waits. Returns the page that is still missing
     /// after `limit`. Must not be called on a thread of a runtime.
-    pub(crate) fn fetch_in_turn(
+    pub(crate) fn fetch_pages_sequentially(
         &self,
         limit: Duration,
         next: &dyn Fn(&View) -> Option<Lacking>,
@@ -77,11 +77,11 @@ impl Peers {
         for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
             let lacking = next(&self.shared.view.load())?;
             if self.shared.view.load().page(&lacking.page).is_none() {
-                self.shared.forget_failure(&lacking.page);
-                self.shared.urge(Reason::Query, lacking.clone());
+                self.shared.clear_fetch_failure(&lacking.page);
+                self.shared.request_page_urgently(FetchReason::Query, lacking.clone());
             }
 
-            if !self.fetch_within(&lacking, deadline.since(clock::tick())) {
+            if !self.fetch_page_with_timeout(&lacking, deadline.since(clock::tick())) {
                 break;
             }
         }
@@ -93,7 +93,7 @@ impl Peers {
     /// # Errors
     /// Why the page cannot be fetched.
     pub fn join(&self, lacking: &Lacking, progress: Progress) -> Result<JoinProgress, String> {
-        self.fetch_for(Reason::Chosen, lacking, progress)
+        self.fetch_page_for_reason(FetchReason::Chosen, lacking, progress)
     }
 
     /// Fetches a page without trusting it, to compare it with the page that it would replace (T2).
@@ -105,7 +105,7 @@ impl Peers {
         page: &Lacking,
         progress: Progress,
     ) -> Result<JoinProgress, String> {
-        let joining = self.fetch_for(Reason::Comparison, page, progress)?;
+        let joining = self.fetch_page_for_reason(FetchReason::Comparison, page, progress)?;
 
         // A candidate is not trusted, so there is no trust to withdraw after a delay.
         let delay = self.fetch_delay(&page.page).filter(|_| joining.state() == JoinState::Wanted);
@@ -114,15 +114,15 @@ impl Peers {
 
     /// Whether a page was fetched for a comparison, and has not expired.
     pub fn is_candidate(&self, page: &Id) -> bool {
-        self.shared.wanted().compared().contains(page)
+        self.shared.lock_wanted_pages().pages_under_comparison().contains(page)
     }
 
     /// Fetches a successor for a person who waits. Returns whether it is stored after some seconds.
     pub(crate) fn fetch_successor(&self, old: &Page, successor: Id) -> bool {
         let shared = &self.shared;
         let demand =
-            selection::successor(old, successor).within(successor_size_limit(old).max(ASKED_PAGE_BYTES_MAX));
-        shared.change_wanted(|wanted| wanted.urge(Reason::Comparison, demand, clock::tick()));
+            selection::successor_demand(old, successor).with_size_limit(successor_size_limit(old).max(ASKED_PAGE_BYTES_MAX));
+        shared.update_wanted_pages(|wanted| wanted.request_urgently(FetchReason::Comparison, demand, clock::tick()));
 
         let deadline = clock::tick() + JOIN_PATIENCE;
         let is_stored = || shared.node.page(&successor).is_some();
@@ -138,27 +138,27 @@ impl Peers {
         self.shared.selection_due.notify_one();
     }
 
-    fn fetch_for(
+    fn fetch_page_for_reason(
         &self,
-        reason: Reason,
+        reason: FetchReason,
         lacking: &Lacking,
         progress: Progress,
     ) -> Result<JoinProgress, String> {
         let shared = &self.shared;
-        shared.forget_failure(&lacking.page);
-        shared.urge(reason, lacking.clone());
+        shared.clear_fetch_failure(&lacking.page);
+        shared.request_page_urgently(reason, lacking.clone());
 
         let begun = clock::tick();
         while clock::tick().since(begun) < JOIN_PATIENCE {
             if shared.node.page(&lacking.page).is_some() {
-                return Ok(self.finish_join(lacking, begun));
+                return Ok(self.wait_for_open_proposals(lacking, begun));
             }
             if shared.node.has_light_copy(&lacking.page)
                 && shared.node.light_choice(&lacking.page) == Some(true)
             {
                 return Ok(JoinProgress::LightCopy);
             }
-            if let Some(why) = shared.facts().given_up.get(&lacking.page) {
+            if let Some(why) = shared.engine_status().given_up.get(&lacking.page) {
                 return Err(why.clone());
             }
             if let Some(cause) = self.fetch_delay(&lacking.page) {
@@ -169,15 +169,15 @@ impl Peers {
             progress("fetching", done.into(), total);
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
-        Ok(match self.arrival(&lacking.page) {
+        Ok(match self.running_fetch_progress(&lacking.page) {
             running @ FetchProgress::Running { .. } => JoinProgress::Running(running),
-            progress => JoinProgress::Wanted { progress, unreached: shared.obstacles().pop() },
+            progress => JoinProgress::Wanted { progress, unreached: shared.connectivity_problems().pop() },
         })
     }
 
     /// Waits for the open proposals of a page, which arrive a moment after it. Commands that follow
     /// need them.
-    fn finish_join(&self, lacking: &Lacking, begun: Tick) -> JoinProgress {
+    fn wait_for_open_proposals(&self, lacking: &Lacking, begun: Tick) -> JoinProgress {
         let is_in_step =
             || self.progress(&lacking.page).is_some_and(|progress| progress.is_in_step);
         while !is_in_step() {
@@ -191,9 +191,9 @@ impl Peers {
 
     /// Ends the user's reasons to fetch a page. Unless another page needs it, no fetch is running when this returns.
     pub fn cancel_fetch(&self, page: &Id) {
-        self.shared.wanted().end(page, &[Reason::Chosen, Reason::Comparison, Reason::Query]);
-        self.shared.queue.push(Input::Wake);
-        self.shared.forget_failure(page);
+        self.shared.lock_wanted_pages().remove_reasons(page, &[FetchReason::Chosen, FetchReason::Comparison, FetchReason::Query]);
+        self.shared.queue.push_input(Input::Wake);
+        self.shared.clear_fetch_failure(page);
 
         // The queue is in order, so the input above is handled first.
         let _ = self.shared.query_engine(PEERS_LOOK_PATIENCE, |_| ());
@@ -202,19 +202,19 @@ impl Peers {
 
     /// Why a trusted page has not arrived, or how much of it has.
     pub fn fetch_progress(&self, page: &Id) -> FetchProgress {
-        let given_up = self.shared.facts().given_up.get(page).cloned();
+        let given_up = self.shared.engine_status().given_up.get(page).cloned();
         let given_up = given_up.map(|cause| FetchProgress::Failed { cause, is_retried: false });
-        given_up.or_else(|| self.fetch_delay(page)).unwrap_or_else(|| self.arrival(page))
+        given_up.or_else(|| self.fetch_delay(page)).unwrap_or_else(|| self.running_fetch_progress(page))
     }
 
     /// Why a wanted page is not stored yet, although peers have it.
     pub fn fetch_delay(&self, page: &Id) -> Option<FetchProgress> {
-        let cause = self.shared.facts().stuck.get(page).cloned()?;
+        let cause = self.shared.engine_status().stuck.get(page).cloned()?;
         Some(FetchProgress::Failed { cause, is_retried: true })
     }
 
     /// How far a page is whose fetch has not failed.
-    fn arrival(&self, page: &Id) -> FetchProgress {
+    fn running_fetch_progress(&self, page: &Id) -> FetchProgress {
         let unproved = known_seals::unproved_seal_problem(&self.shared.node.lock_state(), page);
         match self.progress(page) {
             Some(sync::Progress {
@@ -225,8 +225,8 @@ impl Peers {
             _ if let Some(problem) = unproved => {
                 FetchProgress::Failed { cause: problem.to_string(), is_retried: false }
             }
-            _ if self.shared.refused_sends(|_| true).is_some() => FetchProgress::SendsRefused,
-            _ if self.lacks_ipv4() => FetchProgress::NoIpv4,
+            _ if self.shared.refused_send_problem(|_| true).is_some() => FetchProgress::SendsRefused,
+            _ if self.is_ipv6_only_without_peers() => FetchProgress::NoIpv4,
             _ => FetchProgress::NoSource {
                 connected: self.stats().connected,
                 is_in_dht: self.shared.dht.is_joined(),
@@ -236,11 +236,11 @@ impl Peers {
 
     /// Requests every trusted page that is not stored here.
     pub fn fetch_anchors(&self) {
-        self.shared.fetch_anchors();
+        self.shared.fetch_missing_trusted_pages();
     }
 
     /// The pages among these that no connected peer has. Empty if the sync engine is too busy to say.
-    pub(crate) fn without_peer(&self, mut pages: Vec<Id>) -> Vec<Id> {
+    pub(crate) fn pages_without_peer(&self, mut pages: Vec<Id>) -> Vec<Id> {
         if pages.is_empty() {
             return pages;
         }
@@ -260,33 +260,33 @@ impl Peers {
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Requests a missing page as a query does. Returns whether it can be expected soon.
-    pub(super) fn want_page(&self, lacking: &Lacking) -> bool {
+    pub(super) fn request_missing_page(&self, lacking: &Lacking) -> bool {
         let now = clock::tick();
-        let demand = Reason::Query.demand(lacking.clone());
-        let (is_new, may_wait) = self.change_wanted(|wanted| {
-            (wanted.query(demand, now), wanted.may_wait(&lacking.page, now))
+        let demand = FetchReason::Query.demand_for_page(lacking.clone());
+        let (is_new, may_wait) = self.update_wanted_pages(|wanted| {
+            (wanted.request_for_query(demand, now), wanted.may_query_wait(&lacking.page, now))
         });
         if is_new {
-            self.update_facts(|facts| _ = facts.given_up.remove(&lacking.page));
+            self.update_engine_status(|facts| _ = facts.given_up.remove(&lacking.page));
         }
         may_wait
     }
 
     /// Waits until a page is stored with its open statements. False if its search has failed, or too many queries wait.
     async fn wait_for_page(&self, page: Id) -> bool {
-        if !self.wanted().enter(page) {
+        if !self.lock_wanted_pages().try_add_waiter(page) {
             return false;
         }
-        let _guard = WaitGuard(self, page);
+        let _guard = PageWaiterGuard(self, page);
 
         loop {
             let mut arrived = pin!(self.arrived.notified());
             arrived.as_mut().enable();
 
             // A page is stored before its search ends.
-            let is_searching = self.wanted().is_searching(&page, Reason::Query);
+            let is_searching = self.lock_wanted_pages().is_searching(&page, FetchReason::Query);
             let is_stored = self.view.load().page(&page).is_some();
             let is_pending =
                 if is_stored { self.view.load().is_page_held_back(&page) } else { is_searching };

@@ -10,7 +10,7 @@ use std::{
 
 use tokio::{task::JoinSet, time::timeout};
 
-use super::{Peers, Shared, lock};
+use super::{PeersService, PeersContext, lock};
 use crate::{
     beacon::{Beacon, beacons_of_link},
     clock,
@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The longest lookup (choice: a person waits).
-const TIMEOUT: Duration = Duration::from_secs(5);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a list waits for new lookups (choice: a few round trips).
 const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause before a list looks for the same page again (choice).
@@ -35,7 +35,7 @@ const PEERS_MAX: usize = 32;
 /// The largest genesis that is read (choice: about 6,000 founders).
 const GENESIS_BYTES_MAX: usize = 256 * 1024;
 /// The lookups that are remembered (choice).
-const CAPACITY: usize = 1024;
+const REMEMBERED_LOOKUPS_MAX: usize = 1024;
 
 /// Why a page is looked up.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,21 +50,21 @@ pub(crate) enum LookupPurpose {
 
 /// The recent lookups, oldest first.
 #[derive(Default)]
-pub(super) struct GenesisLookups(VecDeque<Lookup>);
+pub(super) struct GenesisLookups(VecDeque<GenesisLookup>);
 
-struct Lookup {
+struct GenesisLookup {
     page: Id,
     started: Tick,
     name: Option<Name>,
 }
 
 impl GenesisLookups {
-    fn find(&mut self, page: &Id) -> Option<&mut Lookup> {
+    fn find(&mut self, page: &Id) -> Option<&mut GenesisLookup> {
         self.0.iter_mut().find(|lookup| lookup.page == *page)
     }
 
     /// Records a new lookup, unless the name is known or the last lookup is too recent.
-    fn start(&mut self, page: Id, purpose: LookupPurpose, now: Tick) -> bool {
+    fn try_start_lookup(&mut self, page: Id, purpose: LookupPurpose, now: Tick) -> bool {
         if let Some(last) = self.find(&page) {
             let is_due =
                 purpose == LookupPurpose::Signing || now.since(last.started) >= RETRY_INTERVAL;
@@ -76,52 +76,52 @@ impl GenesisLookups {
             return true;
         }
 
-        if self.0.len() == CAPACITY {
+        if self.0.len() == REMEMBERED_LOOKUPS_MAX {
             self.0.pop_front();
         }
-        self.0.push_back(Lookup { page, started: now, name: None });
+        self.0.push_back(GenesisLookup { page, started: now, name: None });
         true
     }
 }
 
-impl Peers {
-    /// The name of a real page, if [`Peers::look_up_names`] has found it.
-    pub(crate) fn looked_up_name(&self, page: &Id) -> Option<Name> {
+impl PeersService {
+    /// The name of a real page, if [`PeersService::look_up_page_names`] has found it.
+    pub(crate) fn cached_page_name(&self, page: &Id) -> Option<Name> {
         lock(&self.shared.genesis_lookups).find(page)?.name.clone()
     }
 
     /// Looks up the names of the first linked pages, and waits a moment for the results.
-    pub(crate) fn look_up_names(&self, links: Vec<PageLink>, purpose: LookupPurpose) {
+    pub(crate) fn look_up_page_names(&self, links: Vec<PageLink>, purpose: LookupPurpose) {
         let now = clock::tick();
         let is_due =
-            |link: &PageLink| lock(&self.shared.genesis_lookups).start(link.page, purpose, now);
+            |link: &PageLink| lock(&self.shared.genesis_lookups).try_start_lookup(link.page, purpose, now);
         // The channel closes when the last lookup ends.
         let (running, ended) = mpsc::channel::<()>();
 
         for link in links.into_iter().filter(is_due).take(LOOKUPS_MAX) {
             let hosts = beacons_of_link(&link, &mut self.shared.node.verified_beacons());
-            let lookup = self.shared.clone().look_up_name(link.page, hosts, purpose);
+            let lookup = self.shared.clone().look_up_page_name(link.page, hosts, purpose);
             let running = running.clone();
             self.shared.runtime.spawn(async move {
-                let _ = timeout(TIMEOUT, lookup).await;
+                let _ = timeout(LOOKUP_TIMEOUT, lookup).await;
                 drop(running);
             });
         }
 
         drop(running);
-        let wait = if purpose == LookupPurpose::Signing { TIMEOUT } else { LIST_TIMEOUT };
+        let wait = if purpose == LookupPurpose::Signing { LOOKUP_TIMEOUT } else { LIST_TIMEOUT };
         let _ = ended.recv_timeout(wait);
     }
 }
 
-impl Shared {
-    async fn look_up_name(self: Arc<Self>, page: Id, hosts: Vec<Beacon>, purpose: LookupPurpose) {
+impl PeersContext {
+    async fn look_up_page_name(self: Arc<Self>, page: Id, hosts: Vec<Beacon>, purpose: LookupPurpose) {
         let mut requests = JoinSet::new();
 
         let connected = self.connected_peers().into_iter();
         let others = connected.filter(|peer| hosts.iter().all(|host| host.key() != peer.key));
         for peer in others.take(PEERS_MAX) {
-            requests.spawn(self.clone().request_name(peer.key, page));
+            requests.spawn(self.clone().request_page_name(peer.key, page));
         }
 
         for host in hosts {
@@ -131,11 +131,11 @@ impl Shared {
                 if purpose != LookupPurpose::Request {
                     // A host behind a router may call back instead.
                     tokio::select! {
-                        true = shared.clone().can_connect(key, Some(host)) => {}
-                        _ = shared.wait_for_peer(|peer: &PeerLook| peer.key == key, TIMEOUT) => {}
+                        true = shared.clone().try_connect_in_background(key, Some(host)) => {}
+                        _ = shared.wait_for_peer(|peer: &PeerLook| peer.key == key, LOOKUP_TIMEOUT) => {}
                     }
                 }
-                shared.request_name(key, page).await
+                shared.request_page_name(key, page).await
             });
         }
 
@@ -149,9 +149,9 @@ impl Shared {
         }
     }
 
-    async fn request_name(self: Arc<Self>, peer: PublicKey, page: Id) -> Option<Name> {
+    async fn request_page_name(self: Arc<Self>, peer: PublicKey, page: Id) -> Option<Name> {
         let request = Request::Genesis(page);
-        let answer = self.network()?.ask(&peer, request.encode(), GENESIS_BYTES_MAX, TIMEOUT).await;
+        let answer = self.network()?.ask(&peer, request.encode(), GENESIS_BYTES_MAX, LOOKUP_TIMEOUT).await;
 
         let item = request.read_items(&answer.ok()?).ok()?.pop()?;
         let genesis = Genesis::decode(&item.0).ok()?;
@@ -171,19 +171,19 @@ mod tests {
     fn lists_repeat_a_lookup_once_a_minute() {
         let mut lookups = GenesisLookups::default();
 
-        assert!(lookups.start(Id::ZERO, Request, Tick(0)));
-        assert!(!lookups.start(Id::ZERO, Proposal, Tick(1)));
-        assert!(lookups.start(Id::ZERO, Signing, Tick(2)));
-        assert!(lookups.start(Id::ZERO, Request, Tick(2) + RETRY_INTERVAL));
+        assert!(lookups.try_start_lookup(Id::ZERO, Request, Tick(0)));
+        assert!(!lookups.try_start_lookup(Id::ZERO, Proposal, Tick(1)));
+        assert!(lookups.try_start_lookup(Id::ZERO, Signing, Tick(2)));
+        assert!(lookups.try_start_lookup(Id::ZERO, Request, Tick(2) + RETRY_INTERVAL));
     }
 
     #[test]
     fn old_lookups_are_forgotten() {
         let mut lookups = GenesisLookups::default();
-        for number in 0..=CAPACITY {
-            lookups.start(Id::hash(&[number.to_string().as_bytes()]), Request, Tick(0));
+        for number in 0..=REMEMBERED_LOOKUPS_MAX {
+            lookups.try_start_lookup(Id::hash(&[number.to_string().as_bytes()]), Request, Tick(0));
         }
 
-        assert_eq!(lookups.0.len(), CAPACITY);
+        assert_eq!(lookups.0.len(), REMEMBERED_LOOKUPS_MAX);
     }
 }

@@ -7,14 +7,14 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use tokio::sync::watch;
 
-use super::{Peers, dht::Upstreams};
+use super::{PeersService, dht::BootstrapResolver};
 use crate::dns::{Fetch, Lacking, fetch::Waiting};
 
 /// A handle to the peers, which is empty until they have started or are known to be off.
 pub struct PeersHandle {
-    peers: OnceLock<Option<Arc<Peers>>>,
+    peers: OnceLock<Option<Arc<PeersService>>>,
     is_set: watch::Sender<bool>,
-    upstreams: Mutex<Option<Upstreams>>,
+    upstreams: Mutex<Option<BootstrapResolver>>,
 }
 
 impl Default for PeersHandle {
@@ -29,22 +29,22 @@ impl Default for PeersHandle {
 
 impl PeersHandle {
     /// Sets the peers, or `None` if there are none. Only the first call counts.
-    pub fn set(&self, peers: Option<Arc<Peers>>) {
+    pub fn set(&self, peers: Option<Arc<PeersService>>) {
         let _ = self.peers.set(peers);
         self.is_set.send_replace(true);
-        self.pass_on_upstreams();
+        self.apply_bootstrap_resolver();
     }
 
     /// Sets the upstream resolvers, before or after the peers have started.
-    pub(crate) fn set_upstreams(&self, upstreams: Upstreams) {
+    pub(crate) fn set_bootstrap_resolver(&self, upstreams: BootstrapResolver) {
         *super::lock(&self.upstreams) = Some(upstreams);
-        self.pass_on_upstreams();
+        self.apply_bootstrap_resolver();
     }
 
-    fn pass_on_upstreams(&self) {
+    fn apply_bootstrap_resolver(&self) {
         let upstreams = super::lock(&self.upstreams).clone();
         if let Some((peers, upstreams)) = self.get().zip(upstreams) {
-            peers.set_upstreams(upstreams);
+            peers.set_bootstrap_resolver(upstreams);
         }
     }
 
@@ -54,7 +54,7 @@ impl PeersHandle {
     }
 
     /// The peers, once they have started.
-    pub fn get(&self) -> Option<&Peers> {
+    pub fn get(&self) -> Option<&PeersService> {
         self.peers.get()?.as_deref()
     }
 }

@@ -11,7 +11,7 @@ use std::{
 
 use tokio::{task::JoinSet, time::sleep};
 
-use super::{Shared, hooks::PeerHooks, lock};
+use super::{PeersContext, hooks::PeerHooks, lock};
 use crate::{
     beacon::Beacon,
     clock,
@@ -26,11 +26,11 @@ use crate::{
 };
 
 /// Nodes that may have a content, with their beacons.
-type Holders = Vec<(PublicKey, Option<Beacon>)>;
+type ContentHolders = Vec<(PublicKey, Option<Beacon>)>;
 
-impl Shared {
+impl PeersContext {
     /// Calls more nodes whenever a transfer has not advanced. `advance`: the pieces that are here, once a peer has the content.
-    pub(crate) async fn seek_holders(
+    pub(crate) async fn dial_holders_while_stalled(
         self: &Arc<Self>,
         content: Id,
         advance: impl Fn() -> Option<u32>,
@@ -43,7 +43,7 @@ impl Shared {
             let now = advance();
             if now != std::mem::replace(&mut before, now) {
                 pause = Duration::ZERO;
-            } else if !self.call_holders(content, &mut called).await {
+            } else if !self.dial_more_holders(content, &mut called).await {
                 // All have been called. The next round begins later.
                 called.clear();
                 pause = Backoff::new(CONTENT_ASKED_EVERY, HOLDERS_PAUSE_MAX).after(pause);
@@ -54,11 +54,11 @@ impl Shared {
     }
 
     /// Calls some nodes that were not `called` yet. False: there are none.
-    async fn call_holders(self: &Arc<Self>, content: Id, called: &mut BTreeSet<PublicKey>) -> bool {
+    async fn dial_more_holders(self: &Arc<Self>, content: Id, called: &mut BTreeSet<PublicKey>) -> bool {
         let shared = self.clone();
         let (mut holders, sources) =
-            spawn_blocking(move || shared.hosts_of(&content)).await.unwrap_or_default();
-        holders.extend(self.followers(sources).await);
+            spawn_blocking(move || shared.hosts_for_content(&content)).await.unwrap_or_default();
+        holders.extend(self.request_page_followers(sources).await);
         let connected = self.connected_peers();
         let is_worth = |key: &PublicKey| {
             *key != self.node.key()
@@ -68,14 +68,14 @@ impl Shared {
         let count = called.len();
         let new = holders.into_iter().filter(|(key, _)| is_worth(key) && called.insert(*key));
         for (key, beacon) in new.take(HOLDERS_CALLED) {
-            self.runtime.spawn(self.clone().reach(key, beacon, 0));
+            self.runtime.spawn(self.clone().connect_by_key(key, beacon, 0));
         }
         called.len() > count && called.len() < BOOK_HEARD_MAX
     }
 
     /// The hosts of the pages that list a content or the manifest of a site, and some peers that follow each of these pages.
-    fn hosts_of(&self, content: &Id) -> (Holders, Vec<(PublicKey, Id)>) {
-        let pages = Features::pages_listing(&self.node, content);
+    fn hosts_for_content(&self, content: &Id) -> (ContentHolders, Vec<(PublicKey, Id)>) {
+        let pages = Features::pages_listing_content(&self.node, content);
         let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let mut holders = Vec::new();
         let mut sources = Vec::new();
@@ -91,7 +91,7 @@ impl Shared {
     }
 
     /// Asks each of these peers for the nodes that follow a page (D5).
-    async fn followers(&self, sources: Vec<(PublicKey, Id)>) -> Holders {
+    async fn request_page_followers(&self, sources: Vec<(PublicKey, Id)>) -> ContentHolders {
         let Some(network) = self.network() else { return Vec::new() };
         let mut asking = JoinSet::new();
         for (peer, page) in sources {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::Shared;
+use super::PeersContext;
 use crate::{
     beacon::web_address::WebAddress,
     content::claims::StorageOffer,
@@ -19,19 +19,19 @@ pub(crate) trait PeerHooks {
     fn accept_streams(node: &Arc<Node>, network: &Network);
 
     /// Answers a request with a feature's tag. `None` if the request is not understood.
-    fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Vec<u8>>;
+    fn answer_peer_request(node: &Node, peer: &Peer, request: &[u8]) -> Option<Vec<u8>>;
 
     /// Starts the tasks of the features that talk to peers.
-    fn start_peer_tasks(peers: &Arc<Shared>);
+    fn start_peer_tasks(peers: &Arc<PeersContext>);
 
     /// Notifies the features that a peer has connected. It may wait for the disk.
-    fn peer_connected(peers: &Shared, peer: &PublicKey);
+    fn on_peer_connected(peers: &PeersContext, peer: &PublicKey);
 
     /// The address at which a feature accepts streams for this node (N17).
     fn web_address(node: &Node) -> Option<WebAddress>;
 
     /// The pages that list a content, so that their hosts may have it.
-    fn pages_listing(node: &Node, content: &Id) -> Vec<Governance>;
+    fn pages_listing_content(node: &Node, content: &Id) -> Vec<Governance>;
 
     /// The size of a content of one piece that a feature stores outside the content store.
     fn piece_size(node: &Node, root: &Id) -> Option<u32>;

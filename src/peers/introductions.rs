@@ -14,7 +14,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Shared, ability::Family, lock, reachability::public_v4};
+use super::{PeersContext, ability::RequestFamily, lock, reachability::as_public_ipv4};
 use crate::{
     beacon::Beacon,
     clock,
@@ -32,7 +32,7 @@ const BEACONS_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The introductions in which this node takes part.
 #[derive(Default)]
-pub(crate) struct Introductions {
+pub(crate) struct IntroductionState {
     /// Those that it asks for. It counts them for itself.
     wanted: Mutex<IntroductionLimiter>,
     /// Those that it makes, by the peer that asks.
@@ -43,20 +43,20 @@ pub(crate) struct Introductions {
     joined: watch::Sender<()>,
 }
 
-impl Introductions {
+impl IntroductionState {
     /// Waits until a node connects.
-    pub(crate) async fn next_joined(&self) {
+    pub(crate) async fn wait_for_next_connection(&self) {
         // The sender is part of `self`.
         let _ = self.joined.subscribe().changed().await;
     }
 
     /// Wakes those that wait for a node to connect.
-    pub(crate) fn note_joined(&self) {
+    pub(crate) fn on_peer_connected(&self) {
         self.joined.send_replace(());
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Connects to a node, directly, by an introduction, or else through a relay (N11). `kept`: the introductions that are not used for it.
     pub(super) async fn dial(
         &self,
@@ -64,11 +64,11 @@ impl Shared {
         key: Option<PublicKey>,
         kept: u64,
     ) -> Result<Peer, ConnectError> {
-        self.dial_within(addresses, key, kept, INTRODUCTION_AFTER).await
+        self.dial_with_direct_timeout(addresses, key, kept, INTRODUCTION_AFTER).await
     }
 
-    /// [`Shared::dial`], which asks for the introduction after `direct_timeout`.
-    pub(super) async fn dial_within(
+    /// [`PeersContext::dial`], which asks for the introduction after `direct_timeout`.
+    pub(super) async fn dial_with_direct_timeout(
         &self,
         addresses: &[SocketAddr],
         key: Option<PublicKey>,
@@ -76,14 +76,14 @@ impl Shared {
         direct_timeout: Duration,
     ) -> Result<Peer, ConnectError> {
         let shared = self.me.upgrade().ok_or(ConnectError::Closed)?;
-        if let Some(peer) = key.and_then(|key| self.connected_any_way(&IntroductionTarget::Key(key))) {
+        if let Some(peer) = key.and_then(|key| self.find_direct_or_relayed_peer(&IntroductionTarget::Key(key))) {
             return Ok(peer);
         }
         if kept < INTRODUCTIONS_KEPT {
-            lock(&self.call_pauses).hurry(addresses);
+            lock(&self.call_pauses).clear_backoffs(addresses);
         }
         // A task of its own: the peer may have chosen this connection already when another one is found.
-        let mut direct = self.runtime.spawn(shared.call_directly(addresses.to_vec(), key));
+        let mut direct = self.runtime.spawn(shared.dial_directly(addresses.to_vec(), key));
         let early = timeout(direct_timeout, &mut direct).await.ok();
         let is_settled = match &early {
             Some(Ok(Ok(_) | Err(ConnectError::Refused { .. } | ConnectError::Full(_)))) => true,
@@ -92,7 +92,7 @@ impl Shared {
         };
         let who = key.map(IntroductionTarget::Key).or_else(|| addresses.first().copied().map(IntroductionTarget::At));
         if let Some(who) = who.filter(|_| !is_settled)
-            && let Some(peer) = self.introduce_keeping(&who, kept).await
+            && let Some(peer) = self.introduce_with_reserve(&who, kept).await
         {
             return Ok(peer);
         }
@@ -104,19 +104,19 @@ impl Shared {
     }
 
     /// Asks the connected peers to introduce a node, and connects to it.
-    pub(super) async fn introduce(&self, who: &IntroductionTarget) -> Option<Peer> {
-        self.introduce_keeping(who, 0).await
+    pub(super) async fn connect_by_introduction(&self, who: &IntroductionTarget) -> Option<Peer> {
+        self.introduce_with_reserve(who, 0).await
     }
 
-    async fn introduce_keeping(&self, who: &IntroductionTarget, kept: u64) -> Option<Peer> {
-        if let Some(peer) = self.connected_any_way(who) {
+    async fn introduce_with_reserve(&self, who: &IntroductionTarget, kept: u64) -> Option<Peer> {
+        if let Some(peer) = self.find_direct_or_relayed_peer(who) {
             return Some(peer);
         }
-        if self.neighbours().is_empty() {
+        if self.directly_connected_peers().is_empty() {
             return None;
         }
-        if self.may_ask_to_meet(kept) {
-            return self.meet_by_neighbours(who, true).await;
+        if self.take_introduction_permit(kept) {
+            return self.connect_via_neighbours(who, true).await;
         }
         // Calls to strangers may have used up the introductions. A relay needs none.
         let (IntroductionTarget::Key(key), network) = (who, self.network()?) else { return None };
@@ -125,42 +125,42 @@ impl Shared {
     }
 
     /// Tries to replace a relay or a stream by UDP: at these addresses, and for a relay also by an introduction (N11).
-    pub(super) async fn try_udp(self: Arc<Self>, key: PublicKey, addresses: Vec<SocketAddr>) {
+    pub(super) async fn try_upgrade_to_udp(self: Arc<Self>, key: PublicKey, addresses: Vec<SocketAddr>) {
         if !self.settings.has_udp() {
             return;
         }
 
         let who = IntroductionTarget::Key(key);
-        let is_relayed = || self.connected_any_way(&who).is_some_and(|peer| peer.is_relayed());
-        while is_relayed() && !self.may_ask_to_meet(INTRODUCTIONS_KEPT) {
+        let is_relayed = || self.find_direct_or_relayed_peer(&who).is_some_and(|peer| peer.is_relayed());
+        while is_relayed() && !self.take_introduction_permit(INTRODUCTIONS_KEPT) {
             sleep(INTRODUCTIONS_PER_PEER_EVERY).await;
         }
-        if self.connected_any_way(&who).is_none() {
+        if self.find_direct_or_relayed_peer(&who).is_none() {
             return;
         }
 
-        let direct = self.runtime.spawn(self.clone().call_directly(addresses, Some(key)));
+        let direct = self.runtime.spawn(self.clone().dial_directly(addresses, Some(key)));
         if !matches!(timeout(INTRODUCTION_AFTER, direct).await, Ok(Ok(Ok(_)))) && is_relayed() {
-            self.meet_by_neighbours(&who, false).await;
+            self.connect_via_neighbours(&who, false).await;
         }
     }
 
     /// Counts an introduction that this node asks for.
-    fn may_ask_to_meet(&self, kept: u64) -> bool {
+    fn take_introduction_permit(&self, kept: u64) -> bool {
         lock(&self.introductions.wanted).try_acquire(&self.node.key(), kept, clock::tick())
     }
 
     /// The peers that may make introductions. A relayed peer does not see the address of this node.
-    fn neighbours(&self) -> Vec<PublicKey> {
+    fn directly_connected_peers(&self) -> Vec<PublicKey> {
         let peers = self.connected_peers();
-        let mut able = self.able_peers(Family::Meeting);
+        let mut able = self.peers_supporting(RequestFamily::Meeting);
         able.retain(|key| peers.iter().any(|look| look.key == *key && !look.is_relayed()));
         able
     }
 
     /// Asks the neighbours for a node, and calls it. `may_relay`: a relay is tried after the first failure.
-    async fn meet_by_neighbours(&self, who: &IntroductionTarget, mut may_relay: bool) -> Option<Peer> {
-        let mut neighbours = self.neighbours().into_iter();
+    async fn connect_via_neighbours(&self, who: &IntroductionTarget, mut may_relay: bool) -> Option<Peer> {
+        let mut neighbours = self.directly_connected_peers().into_iter();
         let request = IntroductionRequest::Meet(*who).encode();
         let mut asking = JoinSet::new();
         let mut called = Vec::new();
@@ -173,7 +173,7 @@ impl Shared {
                 // A task of its own: a peer that does not understand the request must be able to say so.
                 let asked = self
                     .runtime
-                    .spawn(async move { shared.ask_to_meet(&neighbour, request).await });
+                    .spawn(async move { shared.request_introduction(&neighbour, request).await });
                 asking.spawn_on(asked, &self.runtime);
             }
             let Ok(Ok(Some((neighbour, found)))) = asking.join_next().await? else { continue };
@@ -182,10 +182,10 @@ impl Shared {
             if !is_meant || !self.may_connect(&key) {
                 continue;
             }
-            if !called.contains(&found.address) && self.may_call(&neighbour, &found) {
+            if !called.contains(&found.address) && self.may_dial_introduced_node(&neighbour, &found) {
                 tracing::debug!(node = %found.key, by = %neighbour.key, "introduced");
                 called.push(found.address);
-                if let Some(peer) = self.call(&neighbour.key, found).await {
+                if let Some(peer) = self.dial_introduced_node(&neighbour.key, found).await {
                     return Some(peer);
                 }
             }
@@ -198,28 +198,28 @@ impl Shared {
         None
     }
 
-    async fn ask_to_meet(
+    async fn request_introduction(
         &self,
         neighbour: &PublicKey,
         request: Vec<u8>,
     ) -> Option<(PeerLook, IntroducedNode)> {
-        let family = Family::Meeting;
+        let family = RequestFamily::Meeting;
         let patience = INTRODUCTION_PATIENCE;
-        let answer = self.ask_newer(neighbour, family, request, ANSWER_BYTES_MAX, patience).await?;
+        let answer = self.request_if_supported(neighbour, family, request, ANSWER_BYTES_MAX, patience).await?;
         let found = IntroducedNode::decode_response(&answer)?;
-        Some((self.look(|look| look.key == *neighbour)?, found))
+        Some((self.find_direct_peer_matching(|look| look.key == *neighbour)?, found))
     }
 
     /// Calls an introduced node until it is connected, by a call of this side or of the other.
-    async fn call(&self, neighbour: &PublicKey, node: IntroducedNode) -> Option<Peer> {
+    async fn dial_introduced_node(&self, neighbour: &PublicKey, node: IntroducedNode) -> Option<Peer> {
         let IntroducedNode { key, beacon, address } = node;
         if let Some(beacon) = beacon {
             let introducer = Some(*neighbour);
-            self.queue.run(move |engine| engine.add_beacon_to_book(&beacon, How::Exchange, introducer));
+            self.queue.try_push_closure(move |engine| engine.add_beacon_to_book(&beacon, How::Exchange, introducer));
         }
         // Both sides open their routers before an ordinary packet of the other side arrives (D8).
-        if let Some(public) = public_v4(address)
-            && self.open_router(public).await
+        if let Some(public) = as_public_ipv4(address)
+            && self.punch_hole(public).await
         {
             sleep(INTRODUCTION_HEAD_START).await;
         }
@@ -228,12 +228,12 @@ impl Shared {
         let mut calls = lock(&self.introductions.wanted).start_dialling(&key, clock::tick());
         loop {
             joined.borrow_and_update();
-            if let Some(peer) = self.connected(&IntroductionTarget::Key(key)) {
+            if let Some(peer) = self.find_direct_peer(&IntroductionTarget::Key(key)) {
                 return Some(peer);
             }
             match calls.next_step(clock::tick()) {
                 // A relayed peer is in no hurry, and QUIC repeats the first call's packets.
-                DialStep::Call if has_called && self.connected_any_way(&IntroductionTarget::Key(key)).is_some() => {}
+                DialStep::Call if has_called && self.find_direct_or_relayed_peer(&IntroductionTarget::Key(key)).is_some() => {}
                 DialStep::Call => {
                     has_called = true;
                     let network = self.network()?.clone();
@@ -252,7 +252,7 @@ impl Shared {
     }
 
     /// Whether this node calls one that a neighbour has introduced.
-    fn may_call(&self, neighbour: &PeerLook, node: &IntroducedNode) -> bool {
+    fn may_dial_introduced_node(&self, neighbour: &PeerLook, node: &IntroducedNode) -> bool {
         ConnectionPath::from_address(neighbour.address) == ConnectionPath::Udp
             && self.may_connect(&node.key)
             && node.may_be_dialled(neighbour.address)
@@ -263,7 +263,7 @@ impl Shared {
     }
 
     /// Answers a request for an introduction. `None` if it is malformed.
-    pub(super) fn serve_introduction(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn answer_introduction_request(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
         let introduced = match IntroductionRequest::decode(request)? {
             IntroductionRequest::Meet(who) => self.make_introduction(peer, &who),
             IntroductionRequest::Call(node) => {
@@ -279,29 +279,29 @@ impl Shared {
         if !lock(&self.introductions.made).try_acquire(asking, 0, clock::tick()) {
             return None;
         }
-        let able = self.able_peers(Family::Meeting);
-        let exact = self.look(|look| who.matches(&look.key, look.address) && look.key != *asking);
-        let wanted = exact.or_else(|| self.only_peer_behind(who));
+        let able = self.peers_supporting(RequestFamily::Meeting);
+        let exact = self.find_direct_peer_matching(|look| who.matches(&look.key, look.address) && look.key != *asking);
+        let wanted = exact.or_else(|| self.only_peer_at_public_ip(who));
         let wanted = wanted.filter(|look| look.key != *asking && able.contains(&look.key))?;
-        let asking = self.look(|look| look.key == *asking)?;
+        let asking = self.find_direct_peer_matching(|look| look.key == *asking)?;
         let is_liar = |look: &PeerLook| lock(&self.liars).contains(&look.key);
         if is_liar(&wanted) || is_liar(&asking) {
             return None;
         }
-        let [wanted, asking] = self.with_beacons([wanted, asking]);
+        let [wanted, asking] = self.attach_beacons([wanted, asking]);
         let shared = self.me.upgrade()?;
         let to = wanted.key;
         let call = IntroductionRequest::Call(asking).encode();
         self.runtime.spawn(async move {
-            let family = Family::Meeting;
+            let family = RequestFamily::Meeting;
             let patience = INTRODUCTION_PATIENCE;
-            shared.ask_newer(&to, family, call, ANSWER_BYTES_MAX, patience).await
+            shared.request_if_supported(&to, family, call, ANSWER_BYTES_MAX, patience).await
         });
         Some(wanted)
     }
 
     /// The directly connected peer at the public IP address of `who`, unless there are several.
-    fn only_peer_behind(&self, who: &IntroductionTarget) -> Option<PeerLook> {
+    fn only_peer_at_public_ip(&self, who: &IntroductionTarget) -> Option<PeerLook> {
         let mut peers = self.network()?.peers();
         peers.retain(|look| !look.is_relayed() && who.shares_router(look.address));
         peers.pop().filter(|_| peers.is_empty())
@@ -309,18 +309,18 @@ impl Shared {
 
     /// Calls a node that a neighbour has introduced, at the same time as that node calls this one.
     fn receive_introduction(&self, neighbour: &PublicKey, node: IntroducedNode) {
-        let Some(neighbour) = self.look(|look| look.key == *neighbour) else { return };
+        let Some(neighbour) = self.find_direct_peer_matching(|look| look.key == *neighbour) else { return };
         let may_take = || lock(&self.introductions.received).try_acquire(&neighbour.key, 0, clock::tick());
         if let Some(shared) = self.me.upgrade()
-            && self.may_call(&neighbour, &node)
+            && self.may_dial_introduced_node(&neighbour, &node)
             && may_take()
         {
-            self.runtime.spawn(async move { shared.call(&neighbour.key, node).await });
+            self.runtime.spawn(async move { shared.dial_introduced_node(&neighbour.key, node).await });
         }
     }
 
     /// Adds the beacons of peers, unless the sync engine is busy.
-    fn with_beacons(&self, peers: [PeerLook; 2]) -> [IntroducedNode; 2] {
+    fn attach_beacons(&self, peers: [PeerLook; 2]) -> [IntroducedNode; 2] {
         let keys = peers.each_ref().map(|peer| peer.key);
         let known = self.query_engine(BEACONS_TIMEOUT, move |engine| {
             keys.map(|key| engine.book().get(&key)?.beacon.clone())
@@ -344,7 +344,7 @@ impl Shared {
         let mut joined = self.introductions.joined.subscribe();
         let mut found = None;
         let is_there = joined.wait_for(|()| {
-            found = self.look(&is_meant);
+            found = self.find_direct_peer_matching(&is_meant);
             found.is_some()
         });
         drop(timeout(patience, is_there).await);
@@ -352,18 +352,18 @@ impl Shared {
     }
 
     /// A directly connected node.
-    fn connected(&self, who: &IntroductionTarget) -> Option<Peer> {
-        self.connected_any_way(who).filter(|peer| !peer.is_relayed())
+    fn find_direct_peer(&self, who: &IntroductionTarget) -> Option<Peer> {
+        self.find_direct_or_relayed_peer(who).filter(|peer| !peer.is_relayed())
     }
 
-    pub(super) fn connected_any_way(&self, who: &IntroductionTarget) -> Option<Peer> {
+    pub(super) fn find_direct_or_relayed_peer(&self, who: &IntroductionTarget) -> Option<Peer> {
         let look =
             self.network()?.peers().into_iter().find(|look| who.matches(&look.key, look.address))?;
         Some(Peer { key: look.key, address: look.address, outbound: look.outbound })
     }
 
     /// A directly connected peer. Relayed peers take no part in introductions.
-    fn look(&self, is_meant: impl Fn(&PeerLook) -> bool) -> Option<PeerLook> {
+    fn find_direct_peer_matching(&self, is_meant: impl Fn(&PeerLook) -> bool) -> Option<PeerLook> {
         self.network()?.peers().into_iter().find(|look| !look.is_relayed() && is_meant(look))
     }
 }

@@ -1,6 +1,6 @@
 //! The part of invitations that concerns the network: hints for a new invitation, and meeting the node that invited (D8).
 
-use super::{Peers, doorbell::Callee};
+use super::{PeersService, doorbell::DialTarget};
 use crate::{
     beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket},
     clock,
@@ -11,7 +11,7 @@ use crate::{
     time::Timestamp,
 };
 
-impl Peers {
+impl PeersService {
     /// The hints for an invitation. Waits a few seconds for the public address if the node is just entering the DHT.
     pub(crate) fn invitation_hints(&self, page: &Id) -> ConnectionHints {
         let shared = &self.shared;
@@ -19,7 +19,7 @@ impl Peers {
         // Introducers are found a moment after the DHT is joined, if there are any.
         let patience =
             || if shared.dht.is_joined() { INTRODUCERS_PATIENCE } else { INVITATION_PATIENCE };
-        let is_waiting = || shared.dht.is_entering(patience()) || shared.is_entering_ipv6();
+        let is_waiting = || shared.dht.is_bootstrapping(patience()) || shared.is_bootstrapping_ipv6();
         while is_waiting() && !is_reachable() && shared.introducers().is_empty() {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
@@ -27,7 +27,7 @@ impl Peers {
         // Even a reachable node may be behind another router when the invitation is used.
         let issue = || InvitationTicket::issue(&shared.node.key, page, Timestamp(clock::now()));
         let ticket = shared.dht.is_usable().then(issue);
-        ConnectionHints { introducers, dht_nodes: shared.dht_nodes_to_hand_on(), ticket }
+        ConnectionHints { introducers, dht_nodes: shared.dht_nodes_for_invitation(), ticket }
     }
 
     /// Polls the doorbell more often for a while, because an invitation was handed out.
@@ -41,10 +41,10 @@ impl Peers {
         let shared = self.shared.clone();
         let beacon = invitation.beacon.clone().filter(|beacon| beacon.key() != shared.node.key());
         let inviter = beacon.as_ref().map(Beacon::key);
-        shared.dht.note_invitation(invitation.page, inviter, hints.dht_nodes);
+        shared.dht.record_invitation(invitation.page, inviter, hints.dht_nodes);
         if let Some((inviter, ticket)) = inviter.zip(hints.ticket) {
             let page = invitation.page;
-            shared.remember_dht(|memory| {
+            shared.update_stored_dht_state(|memory| {
                 memory.invitations.retain(|known| (known.page, known.inviter) != (page, inviter));
                 memory.invitations.insert(0, AcceptedInvitation { page, inviter, ticket });
                 memory.invitations.truncate(MEETINGS_MAX);
@@ -55,12 +55,12 @@ impl Peers {
         let is_usable = shared.dht.is_usable();
         // An expired beacon still names the key by which the DHT finds the present addresses.
         let Some(beacon) = beacon else { return is_usable };
-        let callee = Callee::of(&beacon);
-        shared.queue.push(Input::Found { beacon, how: How::Told });
+        let callee = DialTarget::from_beacon(&beacon);
+        shared.queue.push_input(Input::Found { beacon, how: How::Told });
         if is_usable {
-            shared.meet(callee.clone(), true);
+            shared.start_rendezvous(callee.clone(), true);
         }
-        let meet = async move { shared.meet_through(&hints.introducers, &callee).await };
+        let meet = async move { shared.connect_via_introducers(&hints.introducers, &callee).await };
         self.shared.runtime.spawn(meet);
         is_usable
     }

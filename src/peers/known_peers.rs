@@ -1,6 +1,6 @@
 //! Stores the address book between runs: known peers, and those that lied (N7).
 
-use super::Shared;
+use super::PeersContext;
 use crate::{
     id::Id,
     node::Node,
@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Loads the address book. It is empty if it cannot be read.
-pub(crate) fn remembered(node: &Node) -> Book {
+pub(crate) fn load_address_book(node: &Node) -> Book {
     let [seed, ..] = random::words();
     let me = node.key();
     let bytes = node.store.load(files::PEERS);
@@ -22,7 +22,7 @@ pub(crate) fn remembered(node: &Node) -> Book {
     })
 }
 
-impl Shared {
+impl PeersContext {
     /// Creates a sync engine with this address book.
     pub(crate) fn new_engine(&self, known: Book) -> SyncEngine {
         let [seed, ..] = random::words();
@@ -33,7 +33,7 @@ impl Shared {
         engine.set_inbound_capacity(self.settings.places());
 
         *engine.web_addresses_mut() = WebAddressBook::decode(&self.node.store.load(files::WEB_ADDRESSES));
-        for address in self.web.contacts() {
+        for address in self.web.configured_addresses() {
             engine.web_addresses_mut().add(address, WebAddressSource::User);
         }
 
@@ -42,7 +42,7 @@ impl Shared {
     }
 
     /// Saves the address book if it changed. Returns the hash of what is stored.
-    pub(crate) fn save_book(&self, engine: &SyncEngine, before: Option<Id>) -> Option<Id> {
+    pub(crate) fn save_address_book(&self, engine: &SyncEngine, before: Option<Id>) -> Option<Id> {
         let book = engine.book().write();
         let web = engine.book().web.encode();
         let digest = Some(Id::hash(&[&book, &web]));

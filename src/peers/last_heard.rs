@@ -4,7 +4,7 @@ use std::sync::{Arc, Weak};
 
 use tokio::time::sleep;
 
-use super::{Shared, ability::Family};
+use super::{PeersContext, ability::RequestFamily};
 use crate::{
     key::PublicKey,
     limits::*,
@@ -13,33 +13,33 @@ use crate::{
 };
 
 /// Asks the connected peers at long intervals. New peers are asked when they connect.
-pub(super) async fn keep_asking(shared: Weak<Shared>) {
+pub(super) async fn poll_last_seen_periodically(shared: Weak<PeersContext>) {
     loop {
         sleep(HEARD_ASKED_EVERY).await;
         let Some(shared) = shared.upgrade() else { return };
-        for peer in shared.able_peers(Family::LastHeard) {
-            shared.ask_last_heard(peer).await;
-            shared.ask_for_light_endorsements(peer).await;
+        for peer in shared.peers_supporting(RequestFamily::LastHeard) {
+            shared.request_last_seen(peer).await;
+            shared.request_light_copy_endorsements(peer).await;
         }
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Asks a peer that has just connected, once it has said which pages it holds.
-    pub(super) async fn ask_new_peer_last_heard(self: Arc<Self>, peer: PublicKey) {
+    pub(super) async fn request_last_seen_from_new_peer(self: Arc<Self>, peer: PublicKey) {
         sleep(HEARD_ASKED_AFTER).await;
-        self.ask_last_heard(peer).await;
-        self.ask_for_light_endorsements(peer).await;
+        self.request_last_seen(peer).await;
+        self.request_light_copy_endorsements(peer).await;
     }
 
-    pub(super) async fn ask_last_heard(self: &Arc<Self>, peer: PublicKey) {
+    pub(super) async fn request_last_seen(self: &Arc<Self>, peer: PublicKey) {
         let shared = self.clone();
-        let requests = spawn_blocking(move || shared.heard_requests(peer)).await;
+        let requests = spawn_blocking(move || shared.build_last_seen_requests(peer)).await;
         for request in requests.unwrap_or_default() {
-            let family = Family::LastHeard;
+            let family = RequestFamily::LastHeard;
             let bytes = request.encode();
             let asked =
-                self.ask_newer(&peer, family, bytes, RESPONSE_BYTES_MAX, INTRODUCTION_PATIENCE);
+                self.request_if_supported(&peer, family, bytes, RESPONSE_BYTES_MAX, INTRODUCTION_PATIENCE);
             let Some(response) = asked.await else { return };
             let node = self.node.clone();
             // Fails only while the daemon stops.
@@ -47,7 +47,7 @@ impl Shared {
         }
     }
 
-    fn heard_requests(&self, peer: PublicKey) -> Vec<LastSeenRequest> {
+    fn build_last_seen_requests(&self, peer: PublicKey) -> Vec<LastSeenRequest> {
         let pages = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             engine.peers().into_iter().find(|report| report.key == peer).map(|report| report.pages)
         });

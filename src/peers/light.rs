@@ -9,7 +9,7 @@ use std::{
 
 use tokio::{sync::Semaphore, time::timeout};
 
-use super::{Peers, Shared, lock};
+use super::{PeersService, PeersContext, lock};
 use crate::{
     clock,
     dns::{Lacking, PageView, View},
@@ -25,7 +25,7 @@ use crate::{
 /// The buckets that queries need.
 pub(super) struct WantedBuckets {
     /// By page and key.
-    requested: Mutex<BTreeMap<(Id, Id), Requested>>,
+    requested: Mutex<BTreeMap<(Id, Id), BucketRequestTimes>>,
     /// The places of the queries that wait for a bucket, or for the open statements of a page.
     pub waiting: Semaphore,
     /// The light copies whose page a connected peer has.
@@ -33,7 +33,7 @@ pub(super) struct WantedBuckets {
 }
 
 /// When a bucket was first requested from the engine, and when a query requests it again.
-struct Requested {
+struct BucketRequestTimes {
     first: Tick,
     again_at: Tick,
 }
@@ -47,50 +47,50 @@ impl Default for WantedBuckets {
 }
 
 /// The key of the entry that a light copy is missing. None if no light copy is missing this name.
-fn missing_key(view: &View, lacking: &Lacking) -> Option<Id> {
+fn missing_entry_key(view: &View, lacking: &Lacking) -> Option<Id> {
     let page = view.page(&lacking.page)?;
     let key = entry_key(&lacking.name.relative_to(&page.meta().name).ok()?);
-    is_missing(view, &lacking.page, &key).then_some(key)
+    is_bucket_missing(view, &lacking.page, &key).then_some(key)
 }
 
-fn is_missing(view: &View, page: &Id, key: &Id) -> bool {
+fn is_bucket_missing(view: &View, page: &Id, key: &Id) -> bool {
     view.page(page).and_then(PageView::buckets).is_some_and(|buckets| !buckets.covers(key))
 }
 
-impl Peers {
+impl PeersService {
     /// Fetches the buckets of these keys, and waits some seconds for them. Must not be called on a thread of a runtime.
     pub(crate) fn fetch_buckets(&self, page: &Id, keys: &[Id]) {
         let shared = &self.shared;
-        let missing = keys.iter().filter(|key| is_missing(&shared.view.load(), page, key));
-        missing.for_each(|key| shared.queue.want_bucket(*page, *key));
+        let missing = keys.iter().filter(|key| is_bucket_missing(&shared.view.load(), page, key));
+        missing.for_each(|key| shared.queue.push_bucket_request(*page, *key));
         let arrival = async {
             for key in keys {
-                shared.bucket_arrival(page, key).await;
+                shared.wait_for_bucket_of_key(page, key).await;
             }
         };
-        if shared.may_get_buckets(page) {
+        if shared.can_fetch_buckets(page) {
             // The caller sees which buckets are missing.
             let _ = shared.runtime.block_on(async { timeout(JOIN_PATIENCE, arrival).await });
         }
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Notes for which light copies a connected peer has the page.
-    pub(super) fn set_served_copies(&self, pages: BTreeSet<Id>) {
+    pub(super) fn set_light_copies_with_peers(&self, pages: BTreeSet<Id>) {
         *lock(&self.buckets.served) = pages;
     }
 
     /// Whether a peer can send buckets of a page. A node that has just started is still finding its peers.
-    fn may_get_buckets(&self, page: &Id) -> bool {
+    fn can_fetch_buckets(&self, page: &Id) -> bool {
         lock(&self.buckets.served).contains(page) || clock::tick() < self.node.opened_at + MISS_HOPE
     }
 
-    async fn bucket_arrival(&self, page: &Id, key: &Id) {
+    async fn wait_for_bucket_of_key(&self, page: &Id, key: &Id) {
         loop {
             let mut changed = pin!(self.node.light.changed.notified());
             changed.as_mut().enable();
-            if !is_missing(&self.view.load(), page, key) {
+            if !is_bucket_missing(&self.view.load(), page, key) {
                 lock(&self.buckets.requested).remove(&(*page, *key));
                 return;
             }
@@ -99,11 +99,11 @@ impl Shared {
     }
 
     /// Requests the bucket of a name. Returns whether it can be expected soon.
-    pub(super) fn want_bucket(&self, lacking: &Lacking) -> bool {
+    pub(super) fn request_bucket(&self, lacking: &Lacking) -> bool {
         let view = self.view.load();
         let now = clock::tick();
         let page = lacking.page;
-        let Some(key) = missing_key(&view, lacking) else {
+        let Some(key) = missing_entry_key(&view, lacking) else {
             // The bucket may have arrived since the query was looked up.
             let meta = view.page(&page).filter(|page| page.is_light_copy()).map(PageView::meta);
             return meta.is_some_and(|meta| lacking.name.is_at_or_below(&meta.name));
@@ -115,29 +115,29 @@ impl Shared {
         let mut requested = lock(&self.buckets.requested);
         if !requested.get(&(page, key)).is_some_and(|request| is_within(request.first, MISS_SOUGHT)) {
             requested.retain(|(page, key), request| {
-                is_within(request.first, MISS_SOUGHT) && is_missing(&view, page, key)
+                is_within(request.first, MISS_SOUGHT) && is_bucket_missing(&view, page, key)
             });
             if requested.len() >= LIGHT_WANTED_MAX {
                 return false;
             }
         }
         let request =
-            requested.entry((page, key)).or_insert(Requested { first: now, again_at: Tick::START });
+            requested.entry((page, key)).or_insert(BucketRequestTimes { first: now, again_at: Tick::START });
         // The engine forgets the request if the copy is deleted and fetched again.
         if request.again_at <= now {
             request.again_at = now + MISS_PATIENCE;
-            self.queue.want_bucket(page, key);
+            self.queue.push_bucket_request(page, key);
         }
         let is_young = is_within(request.first, MISS_HOPE);
         drop(requested);
-        is_young && self.may_get_buckets(&page)
+        is_young && self.can_fetch_buckets(&page)
     }
 
     /// Waits until the bucket of a name is no longer missing. False if that takes too long, or too many queries wait.
     pub(super) async fn wait_for_bucket(&self, lacking: &Lacking) -> bool {
         let Ok(_permit) = self.buckets.waiting.try_acquire() else { return false };
-        let Some(key) = missing_key(&self.view.load(), lacking) else { return true };
-        let arrival = self.bucket_arrival(&lacking.page, &key);
+        let Some(key) = missing_entry_key(&self.view.load(), lacking) else { return true };
+        let arrival = self.wait_for_bucket_of_key(&lacking.page, &key);
         timeout(MISS_PATIENCE, arrival).await.is_ok()
     }
 }

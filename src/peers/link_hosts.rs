@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tokio::time::sleep;
 
-use super::{Shared, ability::Family};
+use super::{PeersContext, ability::RequestFamily};
 use crate::{
     clock,
     governance::chain::ChainProof,
@@ -23,24 +23,24 @@ use crate::{
     },
 };
 
-impl Shared {
+impl PeersContext {
     /// Starts the checks and searches that are due.
     pub(super) fn run_link_tasks(self: &Arc<Self>) {
         let handed = self.handed.load();
 
         let unchecked = handed.link_hosts().take_unchecked_peers();
         for peer in unchecked {
-            self.runtime.spawn(self.clone().check_claims(peer));
+            self.runtime.spawn(self.clone().check_hosting_claims(peer));
         }
 
         let lost = handed.link_hosts().take_hostless_pages();
         for page in lost {
-            self.search_lost(page);
+            self.search_for_lost_page(page);
         }
     }
 
     /// Searches for a linked page if a peer requests its hosts, and none is connected.
-    pub(super) fn note_request(self: &Arc<Self>, request: &[u8]) {
+    pub(super) fn on_hosts_request(self: &Arc<Self>, request: &[u8]) {
         if let Some(page) = Request::peek_peers_request_page(request) {
             self.handed.load().link_hosts().on_page_wanted(&page, clock::tick());
             self.run_link_tasks();
@@ -58,11 +58,11 @@ impl Shared {
         }
     }
 
-    async fn check_claims(self: Arc<Self>, peer: PublicKey) {
+    async fn check_hosting_claims(self: Arc<Self>, peer: PublicKey) {
         let handed = self.handed.load_full();
         loop {
             let Some(page) = handed.link_hosts().next_check(&peer, clock::tick()) else { return };
-            let seal = self.check_claim(peer, page).await;
+            let seal = self.check_hosting_claim(peer, page).await;
             tracing::debug!(%peer, page = %page.short(), has_served = seal.is_some(), "checked a claim to hold a linked page");
 
             handed.link_hosts().on_checked(&peer, &page, seal, self.node.timestamp());
@@ -70,7 +70,7 @@ impl Shared {
         }
     }
 
-    async fn check_claim(&self, peer: PublicKey, page: Id) -> Option<SealSigners> {
+    async fn check_hosting_claim(&self, peer: PublicKey, page: Id) -> Option<SealSigners> {
         let proofs = self.request_ladder(&peer, page).await?;
 
         // A request for the genesis tells the peer that this node lacks the page (S5).
@@ -87,7 +87,7 @@ impl Shared {
     /// The ladder of a page. It is empty if it is too large for a check, and the peer then counts as a host without a seat.
     async fn request_ladder(&self, peer: &PublicKey, page: Id) -> Option<Vec<ChainProof>> {
         let ask = |request| {
-            self.ask_newer(peer, Family::Ladders, request, CLAIM_CHECK_BYTES_MAX, ASK_PATIENCE)
+            self.request_if_supported(peer, RequestFamily::Ladders, request, CLAIM_CHECK_BYTES_MAX, ASK_PATIENCE)
         };
 
         let heads = HeadsRequest { page, above: 0, through: Vec::new(), has_seats: false };
@@ -122,10 +122,10 @@ impl Shared {
     }
 
     /// Connects to the hosts of a page, so that readers get their new addresses and can be introduced to them (N9).
-    fn search_lost(self: &Arc<Self>, HostlessPage { page, beacons }: HostlessPage) {
+    fn search_for_lost_page(self: &Arc<Self>, HostlessPage { page, beacons }: HostlessPage) {
         tracing::debug!(page = %page.short(), remembered = beacons.len(), "searching for the hosts of a linked page");
-        self.find_in_dht(page, &beacons);
+        self.search_dht_for_page(page, &beacons);
 
-        self.queue.run(move |engine| engine.on_lost_hosts(&beacons));
+        self.queue.try_push_closure(move |engine| engine.on_lost_hosts(&beacons));
     }
 }

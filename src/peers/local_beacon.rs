@@ -11,7 +11,7 @@ use std::{
 
 use tokio::time::sleep;
 
-use super::{Peers, Shared, lock, port_mapping, sightings::Seen};
+use super::{PeersService, PeersContext, lock, port_mapping, sightings::DiscoveredNode};
 use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
@@ -29,30 +29,30 @@ use crate::{
 };
 
 /// Notices that this machine is in another network.
-pub(super) struct NetworkWatch {
+pub(super) struct NetworkChangeWatcher {
     changes: NetworkChanges,
-    last: Attachment,
+    last: AddressesAndRoutes,
 }
 
 /// The useful addresses of this machine and its default routes. A container that starts changes neither.
 #[derive(PartialEq)]
-struct Attachment(Vec<SocketAddr>, [Option<Route>; 2]);
+struct AddressesAndRoutes(Vec<SocketAddr>, [Option<Route>; 2]);
 
-impl Peers {
+impl PeersService {
     /// Checks the beacon's dates and addresses now.
     pub(crate) fn check_beacon(&self) {
         self.shared.beacon_due.notify_one();
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// The current beacon, if there is one.
     pub(crate) fn own_beacon(&self) -> Option<Beacon> {
         self.beacon.load_full().map(|beacon| Beacon::clone(&beacon))
     }
 
     /// Starts discovery on the local network, which also announces this node.
-    pub(super) fn discover(self: Arc<Self>, lan: Lan, network: &NetworkWatch) {
+    pub(super) fn start_lan_discovery(self: Arc<Self>, lan: Lan, network: &NetworkChangeWatcher) {
         let Some(beacon) = self.own_beacon().filter(|_| lan != Lan::Off) else { return };
         let [seed, ..] = random::words();
         let options = discovery::Options {
@@ -67,13 +67,13 @@ impl Shared {
         let found = self.clone();
         let (discovery, errors) = {
             let _inside = self.runtime.enter();
-            let found = Arc::new(move |sighting| found.discovered(sighting));
-            Discovery::start_with(options, found, &network.changes)
+            let found = Arc::new(move |sighting| found.on_beacon_discovered(sighting));
+            Discovery::start_with_subscription(options, found, &network.changes)
         };
         for error in errors {
             let error = format!("{:#}", anyhow::Error::from(error));
             tracing::warn!("{error}");
-            self.update_facts(|facts| {
+            self.update_engine_status(|facts| {
                 facts.problems.push(PeerProblem::DiscoveryFailed { cause: error });
             });
         }
@@ -81,25 +81,25 @@ impl Shared {
     }
 
     /// Handles a beacon found by discovery.
-    fn discovered(&self, sighting: Sighting) {
+    fn on_beacon_discovered(&self, sighting: Sighting) {
         let Sighting { beacon, how, hints } = sighting;
         if beacon.key() == self.node.key() {
-            return self.check_duplicate(&beacon);
+            return self.check_for_duplicate_key(&beacon);
         }
-        lock(&self.call_pauses).hurry(beacon.addresses());
+        lock(&self.call_pauses).clear_backoffs(beacon.addresses());
         let key = beacon.key();
         let addresses = hints.clone();
-        lock(&self.sightings).add(Seen { beacon: beacon.clone(), hints });
+        lock(&self.sightings).add(DiscoveredNode { beacon: beacon.clone(), hints });
         self.reported.changed.notify_all();
-        self.queue.push(Input::Found { beacon, how });
-        self.queue.push(Input::HeardAt { key, addresses });
+        self.queue.push_input(Input::Found { beacon, how });
+        self.queue.push_input(Input::HeardAt { key, addresses });
     }
 
     /// Handles a beacon with this node's own key. If another node made it, this node signs a newer
     /// beacon, once, so that the other node notices the duplicate too.
-    fn check_duplicate(&self, beacon: &Beacon) {
+    fn check_for_duplicate_key(&self, beacon: &Beacon) {
         let now = clock::now();
-        let warning = lock(&self.duplicates).received(beacon, Timestamp(now), clock::tick());
+        let warning = lock(&self.duplicates).on_own_key_beacon_received(beacon, Timestamp(now), clock::tick());
         let Some(warning) = warning else { return };
         tracing::warn!("{warning}");
         let expires = (now + BEACON_LIFE.as_secs()).max(beacon.expires() + 1);
@@ -110,18 +110,18 @@ impl Shared {
         }
     }
 
-    pub(super) fn watch_network(&self, changes: NetworkChanges) -> NetworkWatch {
-        NetworkWatch { changes, last: self.attachment() }
+    pub(super) fn watch_network(&self, changes: NetworkChanges) -> NetworkChangeWatcher {
+        NetworkChangeWatcher { changes, last: self.current_network_attachment() }
     }
 
-    fn attachment(&self) -> Attachment {
+    fn current_network_attachment(&self) -> AddressesAndRoutes {
         let listening = self.listen_addresses();
-        Attachment(discovery::own_addresses(&listening), discovery::default_routes())
+        AddressesAndRoutes(discovery::own_addresses(&listening), discovery::default_routes())
     }
 
     /// Renews the beacon at intervals, and when the network, the port mapping or `public-address` changes.
-    pub(super) async fn maintain_beacon(self: Arc<Self>, mut network: NetworkWatch, lan: Lan) {
-        let mut router = self.watch_router();
+    pub(super) async fn maintain_beacon(self: Arc<Self>, mut network: NetworkChangeWatcher, lan: Lan) {
+        let mut router = self.subscribe_to_mapping();
         // Discovery needs a beacon, and a machine without any address has none.
         let mut is_discovering = lock(&self.discovery).is_some();
         // The network may have changed since the first beacon.
@@ -129,18 +129,18 @@ impl Shared {
         loop {
             let before = clock::now();
             tokio::select! {
-                () = port_mapping::changed(&mut router) => self.public_address.due.notify_one(),
+                () = port_mapping::wait_for_mapping_change(&mut router) => self.public_address.due.notify_one(),
                 () = network.changes.next() => {}
                 () = self.beacon_due.notified() => {}
                 () = sleep(clock::until_next(BEACON_LOOKED_EVERY)) => {}
             }
             // The timer stands still while the machine sleeps, and the router's lease does not.
             let has_slept = clock::now().saturating_sub(before) > 2 * BEACON_LOOKED_EVERY.as_secs();
-            let attachment = self.attachment();
+            let attachment = self.current_network_attachment();
             if attachment != network.last || has_slept {
                 network.last = attachment;
-                self.call_again();
-                self.ask_router_again();
+                self.reset_backoffs_and_redial();
+                self.refresh_port_mapping();
                 self.public_address.due.notify_one();
                 self.dht.wake();
                 self.outside.wake();
@@ -148,13 +148,13 @@ impl Shared {
             let shared = self.clone();
             // This waits for the sync engine and the disk.
             let renew = move || {
-                shared.remember_port();
+                shared.save_external_port();
                 shared.renew_beacon();
             };
             let _ = spawn_blocking(renew).await;
             if !is_discovering && self.own_beacon().is_some() {
                 is_discovering = true;
-                self.clone().discover(lan, &network);
+                self.clone().start_lan_discovery(lan, &network);
             }
         }
     }
@@ -170,7 +170,7 @@ impl Shared {
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()).unwrap_or_default();
         let reported = peers.iter().filter_map(|peer| peer.seen_as);
         let before = self.own_beacon();
-        self.renew_beacon_at(&self.own_addresses(&observed(reported)));
+        self.renew_beacon_with_addresses(&self.addresses_for_beacon(&corroborated_addresses(reported)));
         // A pass of the follower wakes three threads, so it is skipped if it can change nothing.
         if !peers.is_empty() || self.own_beacon() != before || !self.node.follower.is_idle() {
             self.node.follower.due.notify_one();
@@ -179,15 +179,15 @@ impl Shared {
 
     /// Signs the first beacon, before any peer has reported an address of this node.
     pub(crate) fn init_beacon(&self) {
-        self.renew_beacon_at(&self.own_addresses(&[]));
+        self.renew_beacon_with_addresses(&self.addresses_for_beacon(&[]));
     }
 
-    fn renew_beacon_at(&self, addresses: &[SocketAddr]) {
+    fn renew_beacon_with_addresses(&self, addresses: &[SocketAddr]) {
         let now = clock::now();
         let life = BEACON_LIFE.as_secs();
         // Not all addresses may fit, so the old beacon is compared with a signed one.
         let last = self.node.store.load(files::BEACON).try_into().ok().map(u64::from_be_bytes);
-        let expires = next_expiry(last, now);
+        let expires = next_beacon_expiry(last, now);
         let Some(new) = self.sign_beacon(addresses, expires) else { return };
         let is_good = |old: &Beacon| {
             let lasts = old.expires().saturating_sub(now) >= life / 2;
@@ -196,7 +196,7 @@ impl Shared {
         if self.own_beacon().is_some_and(|old| is_good(&old)) {
             return;
         }
-        self.check_mapping(&new);
+        self.remap_if_address_changed(&new);
         self.set_beacon(new);
         if let Err(error) = self.node.store.save(files::BEACON, &expires.to_be_bytes()) {
             tracing::debug!("cannot save the beacon's expiry: {:#}", anyhow::Error::from(error));
@@ -205,14 +205,14 @@ impl Shared {
 
     /// Asks the router again if a new beacon has a public address that the old one lacked. The provider may have
     /// changed the router's address, which UPnP does not announce.
-    fn check_mapping(&self, new: &Beacon) {
+    fn remap_if_address_changed(&self, new: &Beacon) {
         let (Some(mapped), Some(old)) = (self.mapped_address(), self.own_beacon()) else { return };
         let is_news = |address: &SocketAddr| {
             matches!(address.ip(), IpAddr::V4(ip) if is_public(ip) && ip != mapped.ip())
                 && !old.addresses().contains(address)
         };
         if new.addresses().iter().any(is_news) {
-            self.ask_router_again();
+            self.refresh_port_mapping();
         }
     }
 
@@ -224,26 +224,26 @@ impl Shared {
 
     /// The addresses for the beacon: `public-address`, the router's mapping, the addresses that other machines
     /// observed, and this machine's interface addresses.
-    fn own_addresses(&self, observed: &[SocketAddr]) -> Vec<SocketAddr> {
+    fn addresses_for_beacon(&self, observed: &[SocketAddr]) -> Vec<SocketAddr> {
         let listening = self.listen_addresses();
         let mut stated = self.configured_addresses();
         stated.extend(self.mapped_address());
-        let observed = [self.seen_address().as_slice(), observed].concat();
+        let observed = [self.observed_public_address().as_slice(), observed].concat();
         discovery::beacon_addresses(&stated, &observed, &listening)
     }
 
     /// Warnings about duplicate keys.
-    pub(crate) fn duplicate_warnings(&self) -> Vec<PeerProblem> {
+    pub(crate) fn duplicate_key_warnings(&self) -> Vec<PeerProblem> {
         lock(&self.duplicates).warnings(clock::tick())
     }
 
     fn set_beacon(&self, beacon: Beacon) {
-        lock(&self.duplicates).signed(&beacon);
+        lock(&self.duplicates).on_own_beacon_signed(&beacon);
         self.beacon.store(Some(Arc::new(beacon.clone())));
         if let Some(discovery) = &*lock(&self.discovery) {
             discovery.set_beacon(beacon.clone());
         }
-        self.queue.run(move |engine| engine.set_beacon(beacon));
+        self.queue.try_push_closure(move |engine| engine.set_beacon(beacon));
         Features::on_beacon_changed(&self.node);
         // The machine may be in another network.
         self.dht.wake();
@@ -253,24 +253,24 @@ impl Shared {
 
 /// The expiry of a new beacon. Peers keep the valid beacon with the latest expiry, so it has to be later than that of
 /// the `last` beacon, even if the clock was some days ahead then.
-fn next_expiry(last: Option<u64>, now: u64) -> u64 {
+fn next_beacon_expiry(last: Option<u64>, now: u64) -> u64 {
     let valid = last.filter(|last| *last < now + BEACON_LIFE_MAX.as_secs());
     valid.map_or(0, |last| last + 1).max(now + BEACON_LIFE.as_secs())
 }
 
 /// The addresses that at least two peers report, most frequent first. A single peer may be wrong or
 /// lie.
-fn observed(seen: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
+fn corroborated_addresses(seen: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
     let mut counts: BTreeMap<SocketAddr, usize> = BTreeMap::new();
     seen.for_each(|address| *counts.entry(address).or_default() += 1);
     let mut agreed: Vec<(usize, SocketAddr)> =
         counts.into_iter().filter(|(_, n)| *n >= 2).map(|(address, n)| (n, address)).collect();
     agreed.sort_by_key(|(n, address)| (std::cmp::Reverse(*n), *address));
-    agreed.into_iter().take(OBSERVED_MAX).map(|(_, address)| address).collect()
+    agreed.into_iter().take(OBSERVED_ADDRESSES_MAX).map(|(_, address)| address).collect()
 }
 
 /// The number of addresses in a beacon that only peers reported (choice: one per family).
-const OBSERVED_MAX: usize = 2;
+const OBSERVED_ADDRESSES_MAX: usize = 2;
 
 #[cfg(test)]
 mod tests {
@@ -281,10 +281,10 @@ mod tests {
         let now = 1_800_000_000;
         let day = 86_400;
         let due = now + BEACON_LIFE.as_secs();
-        assert_eq!(next_expiry(None, now), due);
-        assert_eq!(next_expiry(Some(due - day), now), due);
-        assert_eq!(next_expiry(Some(due + 20 * day), now), due + 20 * day + 1);
-        assert_eq!(next_expiry(Some(due + 400 * day), now), due, "peers rank that one last");
+        assert_eq!(next_beacon_expiry(None, now), due);
+        assert_eq!(next_beacon_expiry(Some(due - day), now), due);
+        assert_eq!(next_beacon_expiry(Some(due + 20 * day), now), due + 20 * day + 1);
+        assert_eq!(next_beacon_expiry(Some(due + 400 * day), now), due, "peers rank that one last");
     }
 
     #[test]
@@ -292,7 +292,7 @@ mod tests {
         let [a, b, c] =
             ["192.0.2.1:1", "192.0.2.2:1", "[2001:db8::1]:1"].map(|text| text.parse().unwrap());
         let check = |seen: &[SocketAddr], expect: &[SocketAddr]| {
-            assert_eq!(observed(seen.iter().copied()), expect, "{seen:?}");
+            assert_eq!(corroborated_addresses(seen.iter().copied()), expect, "{seen:?}");
         };
         check(&[], &[]);
         check(&[a], &[]);

@@ -6,7 +6,7 @@ use std::{cmp::Reverse, collections::BTreeMap, sync::Mutex};
 
 use tokio::{task::JoinSet, time::timeout};
 
-use super::{Peers, Shared, ability::Family, lock};
+use super::{PeersService, PeersContext, ability::RequestFamily, lock};
 use crate::{
     api::report::peers::OfferedPage,
     clock,
@@ -23,22 +23,22 @@ use crate::{
 };
 
 /// Counts the questions of peers.
-pub(crate) struct Memberships(Mutex<PeerRateLimiter>);
+pub(crate) struct MembershipQueryLimiter(Mutex<PeerRateLimiter>);
 
-impl Default for Memberships {
-    fn default() -> Memberships {
-        Memberships(Mutex::new(membership::new_rate_limiter()))
+impl Default for MembershipQueryLimiter {
+    fn default() -> MembershipQueryLimiter {
+        MembershipQueryLimiter(Mutex::new(membership::new_rate_limiter()))
     }
 }
 
 /// A key, a page in which it participates, and the name of the page.
 type ReportedMembership = (PublicKey, Id, Name);
 
-impl Peers {
+impl PeersService {
     /// Pages in which these keys take part, and that peers have and this node lacks. Takes [`MEMBERSHIP_PATIENCE`] at
     /// most. Must not be called on a thread of a runtime.
     pub fn offered_pages(&self, keys: &[PublicKey]) -> Vec<OfferedPage> {
-        let found = self.shared.runtime.block_on(self.shared.ask_for_memberships(keys));
+        let found = self.shared.runtime.block_on(self.shared.query_all_for_memberships(keys));
         let anchors = self.shared.node.anchors();
         let damaged = self.shared.node.damaged();
         let is_here = |page: &Id| {
@@ -47,7 +47,7 @@ impl Peers {
                 || anchors.values().any(|trusted| trusted == page)
         };
         let offered =
-            most_peers_first(found).into_iter().filter(|((_, page, _), _)| !is_here(page));
+            rank_by_peer_count(found).into_iter().filter(|((_, page, _), _)| !is_here(page));
         let report = |((key, page, name), peers): (ReportedMembership, usize)| OfferedPage {
             page: name.to_string(),
             page_id: page.to_string(),
@@ -60,7 +60,7 @@ impl Peers {
 }
 
 /// Each membership once, with the number of peers that know it.
-fn most_peers_first(found: Vec<ReportedMembership>) -> Vec<(ReportedMembership, usize)> {
+fn rank_by_peer_count(found: Vec<ReportedMembership>) -> Vec<(ReportedMembership, usize)> {
     let mut peers: BTreeMap<ReportedMembership, usize> = BTreeMap::new();
     found.into_iter().for_each(|membership| *peers.entry(membership).or_default() += 1);
     let mut found: Vec<(ReportedMembership, usize)> = peers.into_iter().collect();
@@ -68,20 +68,20 @@ fn most_peers_first(found: Vec<ReportedMembership>) -> Vec<(ReportedMembership, 
     found
 }
 
-impl Shared {
+impl PeersContext {
     /// Asks all peers at the same time. Each membership is there once for each peer that knows it.
-    async fn ask_for_memberships(&self, keys: &[PublicKey]) -> Vec<ReportedMembership> {
+    async fn query_all_for_memberships(&self, keys: &[PublicKey]) -> Vec<ReportedMembership> {
         let mut asking = JoinSet::new();
         for keys in keys.chunks(MEMBERSHIP_KEYS_MAX) {
             let question = MembershipQuery::new(keys, random::bytes());
-            for peer in self.able_peers(Family::Membership) {
+            for peer in self.peers_supporting(RequestFamily::Membership) {
                 let Some(shared) = self.me.upgrade() else { return Vec::new() };
                 let question = question.clone();
                 let keys = keys.to_vec();
                 // A task of its own: a late answer still shows whether the peer understands the question.
                 let asked = self
                     .runtime
-                    .spawn(async move { shared.ask_peer(&peer, &question, &keys).await });
+                    .spawn(async move { shared.query_peer_for_memberships(&peer, &question, &keys).await });
                 asking.spawn(asked);
             }
         }
@@ -96,16 +96,16 @@ impl Shared {
         found
     }
 
-    async fn ask_peer(
+    async fn query_peer_for_memberships(
         &self,
         peer: &PublicKey,
         question: &MembershipQuery,
         keys: &[PublicKey],
     ) -> Vec<ReportedMembership> {
-        let family = Family::Membership;
+        let family = RequestFamily::Membership;
         let patience = MEMBERSHIP_ANSWER_PATIENCE;
         let bytes = question.encode();
-        let answer = self.ask_newer(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, patience);
+        let answer = self.request_if_supported(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, patience);
         let found = answer.await.and_then(|answer| question.decode_response(&answer));
         let named = |membership: Membership| Some((*keys.get(usize::from(membership.key))?, membership.page, membership.name));
         let mut found: Vec<ReportedMembership> =
@@ -117,7 +117,7 @@ impl Shared {
     }
 
     /// Answers a question. `None` if it is malformed.
-    pub(super) fn serve_membership(&self, peer: &PublicKey, question: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn answer_membership_query(&self, peer: &PublicKey, question: &[u8]) -> Option<Vec<u8>> {
         let question = MembershipQuery::decode(question)?;
         if !lock(&self.memberships.0).try_acquire(peer, 0, clock::tick()) {
             return Some(membership::encode_response(&[]));
@@ -137,7 +137,7 @@ mod tests {
     fn pages_of_most_peers_are_offered_first() {
         let key = SecretKey::from_seed(&[1; 32]).public();
         let page = |text: &str| (key, Id::hash(&[text.as_bytes()]), Name::parse("club").unwrap());
-        let found = most_peers_first(vec![page("a"), page("b"), page("c"), page("b")]);
+        let found = rank_by_peer_count(vec![page("a"), page("b"), page("c"), page("b")]);
         assert_eq!(found.len(), 3, "two pages of one name are two");
         assert_eq!(found[0], (page("b"), 2));
     }

@@ -16,7 +16,7 @@ use crate::{
 
 /// The peers that may have a missing page: the peers that its link names, then the peers of the
 /// parent page.
-pub(super) fn beacons_towards(node: &Node, name: &Name, page: &Id) -> Vec<Beacon> {
+pub(super) fn beacons_for_missing_page(node: &Node, name: &Name, page: &Id) -> Vec<Beacon> {
     let view = node.view().load_full();
     let above = view.walk(name).last().and_then(|above| node.page(&above.meta().id));
     let Some(above) = above else { return node.beacons_for_light_copy(name, page) };

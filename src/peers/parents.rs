@@ -10,7 +10,7 @@ use std::{
 
 use tokio::{task::AbortHandle, time::sleep};
 
-use super::{Shared, ability::Family, lock};
+use super::{PeersContext, ability::RequestFamily, lock};
 use crate::{
     api::links::ParentPage,
     dns::Lacking,
@@ -32,9 +32,9 @@ pub(super) struct ParentReports {
     has_parent: AtomicBool,
 }
 
-impl Shared {
+impl PeersContext {
     /// Reports the stored parents of the hosted pages, and returns the missing pages above them.
-    pub(super) fn follow_parents(self: &Arc<Self>) -> Vec<Lacking> {
+    pub(super) fn report_parents_and_list_missing(self: &Arc<Self>) -> Vec<Lacking> {
         let mut missing = Vec::new();
         let mut reports = Vec::new();
 
@@ -54,9 +54,9 @@ impl Shared {
         }
 
         self.parent_reports.has_parent.store(!reports.is_empty(), Ordering::Relaxed);
-        let peers = self.able_peers(Family::Parents);
+        let peers = self.peers_supporting(RequestFamily::Parents);
         for report in reports {
-            self.watch_link(report);
+            self.request_parent_link_bucket(report);
             self.report_parent(report, &peers);
         }
 
@@ -66,18 +66,18 @@ impl Shared {
 
     fn missing_reported_parent(&self, page: &Id, name: &Name) -> Option<Lacking> {
         let parent = self.node.reported_parent(page)?;
-        self.watch_link(ParentReport { page: *page, parent });
+        self.request_parent_link_bucket(ParentReport { page: *page, parent });
 
         Some(Lacking { page: parent, name: name.clone() })
             .filter(|_| stored_name(&self.node, &parent).is_none())
     }
 
     /// A light copy of the parent shows the link only with its bucket (N12).
-    fn watch_link(&self, ParentReport { page, parent }: ParentReport) {
+    fn request_parent_link_bucket(&self, ParentReport { page, parent }: ParentReport) {
         if self.view.load().is_light_copy(&parent)
             && let Some(name) = stored_name(&self.node, &page)
         {
-            self.want_bucket(&Lacking { page: parent, name });
+            self.request_bucket(&Lacking { page: parent, name });
         }
     }
 
@@ -93,7 +93,7 @@ impl Shared {
                 continue;
             }
 
-            let task = self.runtime.spawn(self.clone().send_report(*peer, report)).abort_handle();
+            let task = self.runtime.spawn(self.clone().send_parent_report(*peer, report)).abort_handle();
             if let Some((_, earlier)) = sent.insert(key, (report.parent, task)) {
                 earlier.abort();
             }
@@ -101,12 +101,12 @@ impl Shared {
     }
 
     /// Repeats a report until the peer takes it.
-    async fn send_report(self: Arc<Self>, peer: PublicKey, report: ParentReport) {
+    async fn send_parent_report(self: Arc<Self>, peer: PublicKey, report: ParentReport) {
         let mut pause = PARENT_REPORT_RETRY;
-        while self.able_peers(Family::Parents).contains(&peer) {
-            let response = self.ask_newer(
+        while self.peers_supporting(RequestFamily::Parents).contains(&peer) {
+            let response = self.request_if_supported(
                 &peer,
-                Family::Parents,
+                RequestFamily::Parents,
                 report.encode(),
                 RESPONSE_BYTES_MAX,
                 ASK_PATIENCE,
@@ -133,7 +133,7 @@ impl Shared {
         }
     }
 
-    pub(super) fn serve_parent_report(&self, peer: &PublicKey, report: ParentReport) -> Vec<u8> {
+    pub(super) fn answer_parent_report(&self, peer: &PublicKey, report: ParentReport) -> Vec<u8> {
         let is_taken = self.node.accept_parent_report(peer, report);
         if is_taken {
             self.selection_due.notify_one();

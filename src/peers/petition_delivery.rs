@@ -17,7 +17,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Shared, lock};
+use super::{PeersContext, lock};
 use crate::{
     beacon::Beacon,
     clock,
@@ -49,7 +49,7 @@ pub(super) struct ChangedPages {
 }
 
 impl ChangedPages {
-    pub(super) fn note(&self, page: Id) {
+    pub(super) fn record_change(&self, page: Id) {
         lock(&self.pages).insert(page);
         self.wake.notify_one();
     }
@@ -70,7 +70,7 @@ impl HostTasks {
     }
 
     /// Starts a task for a host, unless one is running. Returns whether it did.
-    pub(crate) fn begin(
+    pub(crate) fn spawn_unless_running(
         &mut self,
         host: PublicKey,
         asking: impl Future<Output = ()> + Send + 'static,
@@ -88,7 +88,7 @@ impl HostTasks {
     }
 
     /// Waits until a task ends. Never returns while none is running.
-    pub(crate) async fn ended(&mut self) {
+    pub(crate) async fn wait_for_any_task(&mut self) {
         match self.tasks.join_next_with_id().await {
             Some(Ok((id, ()))) => drop(self.hosts.remove(&id)),
             Some(Err(failed)) => drop(self.hosts.remove(&failed.id())),
@@ -97,38 +97,38 @@ impl HostTasks {
     }
 
     /// The hosts with a running task.
-    pub(crate) fn busy(&self) -> Vec<PublicKey> {
+    pub(crate) fn busy_hosts(&self) -> Vec<PublicKey> {
         self.hosts.values().copied().collect()
     }
 
     /// The shortest pause before the outbox is checked again. Requests to a busy host stay due, and
     /// must not cause a busy loop.
-    fn rest(&self) -> Duration {
+    fn min_poll_delay(&self) -> Duration {
         if self.hosts.is_empty() { Duration::ZERO } else { PETITIONS_ASKING_REST }
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Sends due petitions and requests at intervals. A slow host does not delay others.
     pub(crate) async fn deliver_petitions(self: Arc<Self>) {
         let mut tasks = HostTasks::new(PETITION_HOSTS_MAX);
         loop {
             let looking = self.clone();
-            let busy = tasks.busy();
+            let busy = tasks.busy_hosts();
             let due = move || {
                 early::move_ready_to_outboxes(&looking.node, looking.node.timestamp());
                 outbox::due(&looking.node, &busy, looking.node.now())
             };
             let due = spawn_blocking(due).await.unwrap_or_default();
-            self.start_tasks(due, &mut tasks);
+            self.start_delivery_tasks(due, &mut tasks);
             let looking = self.clone();
-            let pause = spawn_blocking(move || looking.until_due()).await;
-            let pause = pause.unwrap_or(PETITIONS_LOOKED_EVERY).max(tasks.rest());
+            let pause = spawn_blocking(move || looking.time_until_next_delivery()).await;
+            let pause = pause.unwrap_or(PETITIONS_LOOKED_EVERY).max(tasks.min_poll_delay());
             // New petitions and questions about them wake this task at once.
             let woken = timeout(pause, self.node.outboxes.woken());
             tokio::select! {
                 _ = woken => {}
-                () = tasks.ended() => {}
+                () = tasks.wait_for_any_task() => {}
                 () = self.wait_for_new_hosts() => {}
             }
         }
@@ -165,7 +165,7 @@ impl Shared {
     }
 
     /// The time until the next request is due.
-    fn until_due(&self) -> Duration {
+    fn time_until_next_delivery(&self) -> Duration {
         let now = self.node.now();
         let due = outbox::next(&self.node, now).map(|due| due.saturating_sub(now));
         let due = due.map_or(clock::until_next(PETITIONS_LOOKED_EVERY), Duration::from_secs);
@@ -173,20 +173,20 @@ impl Shared {
     }
 
     /// Starts a task for each host that has none.
-    fn start_tasks(self: &Arc<Self>, deliveries: Vec<Delivery>, tasks: &mut HostTasks) {
-        for (host, requests) in by_host(deliveries) {
-            tasks.begin(host, self.clone().ask_host(host, requests));
+    fn start_delivery_tasks(self: &Arc<Self>, deliveries: Vec<Delivery>, tasks: &mut HostTasks) {
+        for (host, requests) in group_by_host(deliveries) {
+            tasks.spawn_unless_running(host, self.clone().deliver_to_host(host, requests));
         }
     }
 
-    async fn ask_host(self: Arc<Self>, host: PublicKey, requests: HostRequests) {
-        if self.clone().can_connect(host, requests.beacon).await {
-            self.send_petition_errands(requests.errands).await;
+    async fn deliver_to_host(self: Arc<Self>, host: PublicKey, requests: HostRequests) {
+        if self.clone().try_connect_in_background(host, requests.beacon).await {
+            self.send_petition_requests(requests.errands).await;
         }
     }
 
     /// Sends requests to a connected host, one after the other. Returns whether it could be reached throughout.
-    pub(super) async fn send_petition_errands(self: &Arc<Self>, errands: Vec<Errand>) -> bool {
+    pub(super) async fn send_petition_requests(self: &Arc<Self>, errands: Vec<Errand>) -> bool {
         let Some(network) = self.network().cloned() else { return false };
         for errand in errands {
             let bytes = errand.request.encode();
@@ -194,7 +194,7 @@ impl Shared {
             let answer = network.ask(&errand.host, bytes, most, PETITION_ANSWER_PATIENCE).await;
             let is_there = !is_unreachable(&answer);
             let shared = self.clone();
-            let handle = move || shared.handle_answer(&errand, answer.ok().as_deref());
+            let handle = move || shared.handle_petition_response(&errand, answer.ok().as_deref());
             if spawn_blocking(handle).await.is_err() || !is_there {
                 return false;
             }
@@ -203,14 +203,14 @@ impl Shared {
     }
 
     /// Passes an answer to the outbox. An invalid one counts as misbehaviour of the host.
-    fn handle_answer(&self, errand: &Errand, answer: Option<&[u8]>) {
+    fn handle_petition_response(&self, errand: &Errand, answer: Option<&[u8]>) {
         if let Err(what) = outbox::told(&self.node, errand, answer, self.node.now()) {
-            self.queue.push(Input::Misbehaved { peer: errand.host, what });
+            self.queue.push_input(Input::Misbehaved { peer: errand.host, what });
         }
     }
 }
 
-fn by_host(deliveries: Vec<Delivery>) -> BTreeMap<PublicKey, HostRequests> {
+fn group_by_host(deliveries: Vec<Delivery>) -> BTreeMap<PublicKey, HostRequests> {
     let mut hosts: BTreeMap<PublicKey, HostRequests> = BTreeMap::new();
     for Delivery { errand, beacon } in deliveries {
         let requests = hosts.entry(errand.host).or_default();
@@ -237,17 +237,17 @@ mod tests {
     async fn a_slow_host_does_not_delay_others() {
         let [slow, quick] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
         let mut tasks = HostTasks::new(PETITION_HOSTS_MAX);
-        assert_eq!(tasks.rest(), Duration::ZERO);
-        assert!(tasks.begin(slow, pending()));
+        assert_eq!(tasks.min_poll_delay(), Duration::ZERO);
+        assert!(tasks.spawn_unless_running(slow, pending()));
         for _ in 0..3 {
-            assert!(tasks.begin(quick, async {}));
-            assert!(!tasks.begin(slow, pending()), "it is being asked");
-            assert!(tasks.busy().contains(&slow));
-            assert_eq!(tasks.rest(), PETITIONS_ASKING_REST);
-            tasks.ended().await;
+            assert!(tasks.spawn_unless_running(quick, async {}));
+            assert!(!tasks.spawn_unless_running(slow, pending()), "it is being asked");
+            assert!(tasks.busy_hosts().contains(&slow));
+            assert_eq!(tasks.min_poll_delay(), PETITIONS_ASKING_REST);
+            tasks.wait_for_any_task().await;
         }
-        assert!(tasks.begin(quick, async { panic!("a fault of this program") }));
-        tasks.ended().await;
-        assert!(tasks.begin(quick, async {}));
+        assert!(tasks.spawn_unless_running(quick, async { panic!("a fault of this program") }));
+        tasks.wait_for_any_task().await;
+        assert!(tasks.spawn_unless_running(quick, async {}));
     }
 }

@@ -10,7 +10,7 @@ use std::{
 
 use tokio::time::timeout;
 
-use super::{Shared, ability::Family, lock, petition_delivery::HostTasks};
+use super::{PeersContext, ability::RequestFamily, lock, petition_delivery::HostTasks};
 use crate::{
     governance::petition::Refusal,
     id::Id,
@@ -30,26 +30,26 @@ use crate::{
 };
 
 /// The interval of the questions (choice: a person is waiting, and a question has about 70 bytes).
-const POLLED_EVERY: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// A requester without a connection to a host tries to connect in one of so many rounds (choice: twice a minute).
-const CONNECT_ROUNDS: u64 = 3;
+const ROUNDS_PER_CONNECT_ATTEMPT: u64 = 3;
 /// The sent and the received petitions about which a host of version 0.3 is asked (choice: as many as it takes from one
 /// address, and from one key).
-const OLDER_SENT_MAX: usize = 16;
-const OLDER_RECEIVED_MAX: usize = 4;
+const OLD_HOST_SENT_PETITIONS_MAX: usize = 16;
+const OLD_HOST_RECEIVED_PETITIONS_MAX: usize = 4;
 
 /// For each host and page, a digest of the host's mark and of the received petitions that it was last asked about.
-type Marks = Arc<Mutex<BTreeMap<(PublicKey, Id), Id>>>;
+type LastPollDigests = Arc<Mutex<BTreeMap<(PublicKey, Id), Id>>>;
 
 /// The objections that each host has got.
-type Delivered = Arc<Mutex<BTreeSet<(PublicKey, Id)>>>;
+type DeliveredObjections = Arc<Mutex<BTreeSet<(PublicKey, Id)>>>;
 
-impl Shared {
+impl PeersContext {
     /// Asks at intervals while any petition is undecided, and sleeps otherwise.
     pub(crate) async fn poll_petitions(self: Arc<Self>) {
         let mut tasks = HostTasks::new(PETITION_HOSTS_MAX);
-        let marks = Marks::default();
-        let delivered = Delivered::default();
+        let marks = LastPollDigests::default();
+        let delivered = DeliveredObjections::default();
         for round in 0_u64.. {
             let node = self.node.clone();
             let due = spawn_blocking(move || polls::list_due_polls(&node, node.timestamp())).await;
@@ -69,7 +69,7 @@ impl Shared {
             let is_connected = |host: &PublicKey| peers.iter().any(|peer| peer.key == *host);
             for poll in &due {
                 let connects =
-                    round.is_multiple_of(CONNECT_ROUNDS) && !poll.holders.iter().any(is_connected);
+                    round.is_multiple_of(ROUNDS_PER_CONNECT_ATTEMPT) && !poll.holders.iter().any(is_connected);
                 for host in &poll.hosts {
                     if is_connected(host) || connects && poll.holders.contains(host) {
                         by_host.entry(*host).or_default().push(poll.clone());
@@ -77,17 +77,17 @@ impl Shared {
                 }
             }
             for (host, polls) in by_host {
-                tasks.begin(
+                tasks.spawn_unless_running(
                     host,
                     self.clone().poll_host(host, polls, marks.clone(), delivered.clone()),
                 );
             }
             let ending = async {
                 loop {
-                    tasks.ended().await;
+                    tasks.wait_for_any_task().await;
                 }
             };
-            let _: Result<(), _> = timeout(POLLED_EVERY, ending).await;
+            let _: Result<(), _> = timeout(POLL_INTERVAL, ending).await;
         }
     }
 
@@ -95,8 +95,8 @@ impl Shared {
         self: Arc<Self>,
         host: PublicKey,
         polls: Vec<PetitionPoll>,
-        marks: Marks,
-        delivered: Delivered,
+        marks: LastPollDigests,
+        delivered: DeliveredObjections,
     ) {
         for poll in polls {
             let is_connected = self.connected_peers().iter().any(|peer| peer.key == host);
@@ -105,15 +105,15 @@ impl Shared {
                 let page = poll.page.clone();
                 let beacons = spawn_blocking(move || page.beacons(&node)).await;
                 let beacon = beacons.into_iter().flatten().find(|beacon| beacon.key() == host);
-                if !self.clone().can_connect(host, beacon).await {
+                if !self.clone().try_connect_in_background(host, beacon).await {
                     return;
                 }
             }
             self.send_objections(host, &poll.objections, &delivered).await;
             if self.poll_page(host, &poll, &marks).await.is_none() {
-                let sent = poll.sent.iter().take(OLDER_SENT_MAX);
-                let newest = sent.chain(poll.received.iter().take(OLDER_RECEIVED_MAX));
-                self.ask_fates(host, poll.page.id(), newest.copied().collect()).await;
+                let sent = poll.sent.iter().take(OLD_HOST_SENT_PETITIONS_MAX);
+                let newest = sent.chain(poll.received.iter().take(OLD_HOST_RECEIVED_PETITIONS_MAX));
+                self.request_petition_outcomes(host, poll.page.id(), newest.copied().collect()).await;
             }
         }
     }
@@ -123,7 +123,7 @@ impl Shared {
         &self,
         host: PublicKey,
         objections: &[Refusal],
-        delivered: &Delivered,
+        delivered: &DeliveredObjections,
     ) {
         let Some(network) = self.network() else { return };
 
@@ -149,14 +149,14 @@ impl Shared {
         self: &Arc<Self>,
         host: PublicKey,
         poll: &PetitionPoll,
-        marks: &Marks,
+        marks: &LastPollDigests,
     ) -> Option<()> {
         let page = poll.page.id();
-        let StagesResponse { mark, stages } = self.ask_stages(host, page, &poll.sent).await?;
+        let StagesResponse { mark, stages } = self.request_petition_stages(host, page, &poll.sent).await?;
         let node = self.node.clone();
         let stages: Vec<(Id, PetitionStage)> = poll.sent.iter().copied().zip(stages).collect();
         let changed = spawn_blocking(move || outbox::record_host_stages(&node, &page, &host, &stages)).await;
-        self.ask_fates(host, page, changed.unwrap_or_default()).await;
+        self.request_petition_outcomes(host, page, changed.unwrap_or_default()).await;
 
         let ids = poll.received.iter().chain([&mark]);
         let digest = Id::hash(&ids.map(|id| &id.as_bytes()[..]).collect::<Vec<&[u8]>>());
@@ -164,25 +164,25 @@ impl Shared {
         if is_known || poll.received.is_empty() {
             return Some(());
         }
-        let stages = self.ask_stages(host, page, &poll.received).await?.stages;
+        let stages = self.request_petition_stages(host, page, &poll.received).await?.stages;
         let decided = poll.received.iter().zip(stages);
         let decided = decided.filter(|(_, stage)| *stage == PetitionStage::Refused || stage.is_proposed());
         let decided: Vec<Id> = decided.map(|(id, _)| *id).collect();
-        if self.ask_fates(host, page, decided).await {
+        if self.request_petition_outcomes(host, page, decided).await {
             lock(marks).insert((host, page), digest);
         }
         Some(())
     }
 
     /// Sends one request even without petitions, for the host's mark.
-    async fn ask_stages(&self, host: PublicKey, page: Id, petitions: &[Id]) -> Option<StagesResponse> {
+    async fn request_petition_stages(&self, host: PublicKey, page: Id, petitions: &[Id]) -> Option<StagesResponse> {
         let mut all = StagesResponse { mark: Id::ZERO, stages: Vec::new() };
         for first in (0..petitions.len().max(1)).step_by(IDS_MAX) {
             let some = petitions.iter().skip(first).take(IDS_MAX).copied().collect();
             let request = StagesRequest { page, petitions: some };
             let bytes = request.encode();
             let patience = PETITION_ANSWER_PATIENCE;
-            let asked = self.ask_newer(&host, Family::Stages, bytes, RESPONSE_BYTES_MAX, patience);
+            let asked = self.request_if_supported(&host, RequestFamily::Stages, bytes, RESPONSE_BYTES_MAX, patience);
             let response = request.decode_response(&asked.await?)?;
             all.mark = response.mark;
             all.stages.extend(response.stages);
@@ -191,12 +191,12 @@ impl Shared {
     }
 
     /// Sends request 12 for each petition. Returns whether the host could be reached throughout.
-    async fn ask_fates(self: &Arc<Self>, host: PublicKey, page: Id, petitions: Vec<Id>) -> bool {
+    async fn request_petition_outcomes(self: &Arc<Self>, host: PublicKey, page: Id, petitions: Vec<Id>) -> bool {
         let errand = |petition| {
             let request = message::Request::Fate(PetitionStateRequest { page, petition });
             Errand { page, petition, host, request }
         };
         let errands: Vec<Errand> = petitions.into_iter().map(errand).collect();
-        self.send_petition_errands(errands).await
+        self.send_petition_requests(errands).await
     }
 }

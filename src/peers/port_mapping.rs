@@ -9,13 +9,13 @@ use std::{
 
 use tokio::sync::watch;
 
-use super::{Shared, lock};
+use super::{PeersContext, lock};
 use crate::{
     api::peers,
     clock,
     discovery::{self, Route, dht::is_public},
     id::Id,
-    network::upnp::{Mapping, Routers, SERVER_PORT, Settings, State, Target, Targets},
+    network::upnp::{Mapping, Routers, SERVER_PORT, MappingSettings, State, MappingTarget, MappingTargets},
     store::files,
 };
 
@@ -26,44 +26,44 @@ pub(super) struct PortMapping {
     routers: Routers,
 }
 
-impl Shared {
+impl PeersContext {
     /// Requests a port mapping, if one is wanted and a socket can use it.
-    pub(crate) fn ask_router(self: &Arc<Self>, routers: Option<Routers>) {
+    pub(crate) fn start_port_mapping(self: &Arc<Self>, routers: Option<Routers>) {
         let Some(routers) = routers else { return };
         let listening = self.listen_addresses();
-        let socket = ipv4_socket(&listening, &routers);
+        let socket = find_mappable_ipv4_socket(&listening, &routers);
         let has_ipv6 = listening.iter().any(|at| at.is_ipv6() && !at.ip().is_loopback());
         if socket.is_none() && !has_ipv6 {
             return;
         }
         let secret = *Id::hash(&[b"djdns/1/pcp/", &self.node.key.seed()]).as_bytes();
-        let port = socket.and_then(|socket| self.remembered_port(socket.port()));
-        let settings = Settings { routers: routers.clone(), port, secret, ticks: clock::ticks };
+        let port = socket.and_then(|socket| self.stored_external_port(socket.port()));
+        let settings = MappingSettings { routers: routers.clone(), port, secret, ticks: clock::ticks };
         let _inside = self.runtime.enter();
-        let mapping = Mapping::start(settings, targets(&listening, &routers));
+        let mapping = Mapping::start(settings, mapping_targets(&listening, &routers));
         *lock(&self.mapping) = Some(PortMapping { mapping, listening, routers });
     }
 
     /// Asks the router again now, because the network or the public address may have changed.
-    pub(crate) fn ask_router_again(&self) {
+    pub(crate) fn refresh_port_mapping(&self) {
         if let Some(PortMapping { mapping, listening, routers }) = &*lock(&self.mapping) {
-            mapping.retarget(targets(listening, routers));
+            mapping.set_targets(mapping_targets(listening, routers));
         }
     }
 
     /// The external port that was mapped to this internal port last.
-    fn remembered_port(&self, inside: u16) -> Option<u16> {
+    fn stored_external_port(&self, inside: u16) -> Option<u16> {
         let [a, b, c, d] = self.node.store.load(files::PORT).try_into().ok()?;
         (u16::from_be_bytes([a, b]) == inside).then_some(u16::from_be_bytes([c, d]))
     }
 
     /// Saves the external port, so that this node's beacons stay valid after a restart.
-    pub(super) fn remember_port(&self) {
+    pub(super) fn save_external_port(&self) {
         let socket = lock(&self.mapping)
             .as_ref()
-            .and_then(|running| ipv4_socket(&running.listening, &running.routers));
+            .and_then(|running| find_mappable_ipv4_socket(&running.listening, &running.routers));
         let (Some(inside), Some(outside)) = (socket, self.mapped_address()) else { return };
-        if self.remembered_port(inside.port()).unwrap_or(inside.port()) == outside.port() {
+        if self.stored_external_port(inside.port()).unwrap_or(inside.port()) == outside.port() {
             return;
         }
         let ports = [inside.port(), outside.port()].map(u16::to_be_bytes);
@@ -73,24 +73,24 @@ impl Shared {
     }
 
     /// A receiver for changes of the mapping. `None` if none was requested.
-    pub(crate) fn watch_router(&self) -> Option<watch::Receiver<State>> {
+    pub(crate) fn subscribe_to_mapping(&self) -> Option<watch::Receiver<State>> {
         lock(&self.mapping).as_ref().map(|running| running.mapping.watch())
     }
 
     /// The external address of the mapping.
     pub(crate) fn mapped_address(&self) -> Option<SocketAddr> {
-        self.mapping_state().and_then(|state| address(&state))
+        self.mapping_state().and_then(|state| mapped_external_address(&state))
     }
 
     /// The state of the mapping. `None` if none was requested, or none is needed.
-    pub(crate) fn router(&self) -> Option<peers::RouterPorts> {
+    pub(crate) fn router_report(&self) -> Option<peers::RouterPorts> {
         let listening = self.listen_addresses();
         let is_public =
             |address: &SocketAddr| matches!(address.ip(), IpAddr::V4(ip) if is_public(ip));
         // A machine with a public address needs no router, and neither does a port that was forwarded by hand.
         let needs_none = discovery::own_addresses(&listening).first().is_some_and(is_public)
             || !self.configured_addresses().is_empty();
-        let pinhole = lock(&self.mapping).as_ref()?.mapping.pinhole();
+        let pinhole = lock(&self.mapping).as_ref()?.mapping.pinhole_address();
         let ipv4 = match self.mapping_state()? {
             State::At(address) => peers::PortMapping::At(address),
             _ if needs_none && pinhole.is_none() => return None,
@@ -106,7 +106,7 @@ impl Shared {
 }
 
 /// Waits until the state of the mapping changes. Never returns if there is no mapping.
-pub(crate) async fn changed(watched: &mut Option<watch::Receiver<State>>) {
+pub(crate) async fn wait_for_mapping_change(watched: &mut Option<watch::Receiver<State>>) {
     let has_changed = match watched {
         Some(watched) => watched.changed().await.is_ok(),
         None => false,
@@ -117,7 +117,7 @@ pub(crate) async fn changed(watched: &mut Option<watch::Receiver<State>>) {
 }
 
 /// The addresses to map in this machine's current network.
-fn targets(listening: &[SocketAddr], routers: &Routers) -> Targets {
+fn mapping_targets(listening: &[SocketAddr], routers: &Routers) -> MappingTargets {
     // A search at one address is for a router of a test, which is not the gateway.
     let is_real = routers.search_at.ip().is_multicast();
     let [v4, v6] = if is_real { discovery::default_routes() } else { [None; 2] };
@@ -125,38 +125,38 @@ fn targets(listening: &[SocketAddr], routers: &Routers) -> Targets {
         let Some(IpAddr::V6(gateway)) = route.gateway else { return None };
         let router = SocketAddrV6::new(gateway, SERVER_PORT, 0, route.interface);
         let inside = discovery::public_ipv6(listening, route.interface)?;
-        Some(Target { inside, router: Some(router.into()) })
+        Some(MappingTarget { inside, router: Some(router.into()) })
     };
-    let socket = ipv4_socket(listening, routers);
-    Targets { v4: socket.map(|socket| ipv4_target(socket, v4)), v6: v6.and_then(pinhole) }
+    let socket = find_mappable_ipv4_socket(listening, routers);
+    MappingTargets { v4: socket.map(|socket| ipv4_target(socket, v4)), v6: v6.and_then(pinhole) }
 }
 
-fn ipv4_target(mut inside: SocketAddr, route: Option<Route>) -> Target {
+fn ipv4_target(mut inside: SocketAddr, route: Option<Route>) -> MappingTarget {
     let Some(Route { source: Some(source), gateway, .. }) = route else {
-        return Target { inside, router: None };
+        return MappingTarget { inside, router: None };
     };
     if inside.ip().is_unspecified() {
         inside.set_ip(source.into());
     }
     // The gateway of a machine with a public address translates nothing.
     let gateway = gateway.filter(|_| !is_public(source));
-    Target { inside, router: gateway.map(|gateway| SocketAddr::new(gateway, SERVER_PORT)) }
+    MappingTarget { inside, router: gateway.map(|gateway| SocketAddr::new(gateway, SERVER_PORT)) }
 }
 
-fn ipv4_socket(listening: &[SocketAddr], routers: &Routers) -> Option<SocketAddr> {
-    listening.iter().copied().find(|address| is_for_routers(address, routers))
+fn find_mappable_ipv4_socket(listening: &[SocketAddr], routers: &Routers) -> Option<SocketAddr> {
+    listening.iter().copied().find(|address| is_mappable(address, routers))
 }
 
 /// Whether a router can forward a port to this address. Only IPv4 has port mappings, and loopback
 /// is not reachable.
-fn is_for_routers(address: &SocketAddr, routers: &Routers) -> bool {
+fn is_mappable(address: &SocketAddr, routers: &Routers) -> bool {
     // Tests use a router on loopback.
     let is_near = routers.search_at.ip().is_loopback();
     let ip = address.ip();
     (ip.is_ipv4() || ip.is_unspecified()) && (!ip.is_loopback() || is_near)
 }
 
-fn address(state: &State) -> Option<SocketAddr> {
+fn mapped_external_address(state: &State) -> Option<SocketAddr> {
     match state {
         State::At(address) => Some(*address),
         State::Asking | State::None(_) => None,
@@ -177,7 +177,7 @@ mod tests {
             tests::{Manner, router},
         },
         node::{Node, env::Environment},
-        peers::{Options, Peers, remembered},
+        peers::{PeersOptions, PeersService, load_address_book},
         runtime::SharedRuntime,
         store::fake::FakeDisk,
     };
@@ -194,18 +194,18 @@ mod tests {
         Node::open_in(surroundings, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap()
     }
 
-    fn start(runtime: &SharedRuntime, port_mapping: Option<Routers>) -> (Arc<Peers>, u16) {
+    fn start(runtime: &SharedRuntime, port_mapping: Option<Routers>) -> (Arc<PeersService>, u16) {
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).unwrap();
         let port = socket.local_addr().unwrap().port();
         let asked_max = crate::node::retention::QUERIED_PAGE_LIMITS;
         let node = node();
         let contacts = Vec::new();
-        let known = remembered(&node);
-        let options = Options { contacts, lan: Lan::Off, port_mapping, asked_max, dht: None };
+        let known = load_address_book(&node);
+        let options = PeersOptions { contacts, lan: Lan::Off, port_mapping, asked_max, dht: None };
         let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
         (
-            Peers::start(
+            PeersService::start(
                 runtime.spawner(),
                 &node,
                 vec![socket],
@@ -250,7 +250,7 @@ mod tests {
     fn only_reachable_ipv4_sockets_are_mapped() {
         let defaults = Routers::default();
         let check = |address: &str, expect: bool| {
-            assert_eq!(is_for_routers(&address.parse().unwrap(), &defaults), expect, "{address}");
+            assert_eq!(is_mappable(&address.parse().unwrap(), &defaults), expect, "{address}");
         };
         check("[::]:31415", true);
         check("0.0.0.0:31415", true);

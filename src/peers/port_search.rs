@@ -14,14 +14,14 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Shared, lock};
+use super::{PeersContext, lock};
 use crate::{
     clock,
     discovery::{
-        dht::{Priority, doorbell},
+        dht::{JobPriority, doorbell},
         port_search::{
-            Own, Searches, Step, Ties,
-            note::{self, Note, Signed},
+            OwnSearchContext, PortSearches, PortSearchStep, PeerRelation,
+            note::{self, SearchNote, VerifiedNote},
         },
     },
     id::Id,
@@ -33,52 +33,52 @@ use crate::{
     time::Timestamp,
 };
 
-impl Shared {
+impl PeersContext {
     /// Offers a search to a node that does not respond, if it has a seat or has invited the user. Waits for the DHT.
-    pub(super) async fn offer_search(self: Arc<Self>, to: PublicKey) {
+    pub(super) async fn offer_port_search(self: Arc<Self>, to: PublicKey) {
         // A reachable node has answered by then.
         sleep(PROBE_TIMEOUT).await;
-        while !self.dht.is_joined() || self.confirmed_place().is_none() {
+        while !self.dht.is_joined() || self.confirmed_nat_endpoint().is_none() {
             sleep(PROBE_TIMEOUT).await;
         }
-        self.decide_search(to, |searches, ties, own| searches.offer(to, ties, own)).await;
+        self.maybe_start_port_search(to, |searches, ties, own| searches.offer_search(to, ties, own)).await;
     }
 
     /// Reads the note of a node that has rung from an address, if there is a note.
     pub(super) async fn read_search_note(&self, from: SocketAddrV4) {
-        let (Some(dht), own) = (self.dht.joined(), self.node.key()) else { return };
-        let signer = note::item_key(*from.ip(), &own).public();
-        let item = timeout(DHT_TASK_TIME, dht.get(&signer, note::SALT)).await.ok().flatten();
-        if let Some(signed) = item.and_then(|item| Signed::read(&item, *from.ip(), &own)) {
-            let hear = |searches: &mut Searches, ties: &Ties, own: Own<'_>| {
-                searches.hear(signed, ties, own)
+        let (Some(dht), own) = (self.dht.joined_dht(), self.node.key()) else { return };
+        let signer = note::derive_item_key(*from.ip(), &own).public();
+        let item = timeout(DHT_TASK_TIME, dht.get_item(&signer, note::SALT)).await.ok().flatten();
+        if let Some(signed) = item.and_then(|item| VerifiedNote::parse_and_verify(&item, *from.ip(), &own)) {
+            let hear = |searches: &mut PortSearches, ties: &PeerRelation, own: OwnSearchContext<'_>| {
+                searches.on_note(signed, ties, own)
             };
-            self.decide_search(signed.sender(), hear).await;
+            self.maybe_start_port_search(signed.sender(), hear).await;
         }
     }
 
     /// Collects the facts for a decision, and runs the search if the decision begins one.
-    async fn decide_search(
+    async fn maybe_start_port_search(
         &self,
         with: PublicKey,
-        decide: impl FnOnce(&mut Searches, &Ties, Own<'_>) -> bool,
+        decide: impl FnOnce(&mut PortSearches, &PeerRelation, OwnSearchContext<'_>) -> bool,
     ) {
-        let Some((shared, place)) = self.me.upgrade().zip(self.confirmed_place()) else { return };
+        let Some((shared, place)) = self.me.upgrade().zip(self.confirmed_nat_endpoint()) else { return };
         if self.is_connected_with(&with) || lock(&self.liars).contains(&with) {
             return;
         }
         let reader = shared.clone();
-        let Ok(ties) = spawn_blocking(move || reader.ties_with(&with)).await else { return };
+        let Ok(ties) = spawn_blocking(move || reader.relation_with_node(&with)).await else { return };
         let date = Timestamp(clock::now());
         let now = clock::tick();
-        let own = Own { key: &self.node.key, place, nonce: random::bytes(), date, now };
+        let own = OwnSearchContext { key: &self.node.key, place, nonce: random::bytes(), date, now };
         if decide(&mut lock(&self.searches), &ties, own) {
-            shared.start_search(with);
+            shared.spawn_port_search(with);
         }
     }
 
     /// Any page can name this node, and any client can make it fetch a page. So only the user's own choices count.
-    fn ties_with(&self, other: &PublicKey) -> Ties {
+    fn relation_with_node(&self, other: &PublicKey) -> PeerRelation {
         let kept = self.node.all_kept().into_iter();
         let pages: Vec<_> =
             kept.filter(|(_, kept)| kept.is_users_choice()).map(|(page, _)| page).collect();
@@ -86,71 +86,71 @@ impl Shared {
         let has_seat = held.any(|held| held.seating().includes_node(other));
         let mut invitations = self.node.dht_memory().invitations.into_iter();
         let is_wanted =
-            |page: &Id| self.dht.is_joining(page) || self.node.who_chose_page(page).is_chosen();
+            |page: &Id| self.dht.has_recent_invitation(page) || self.node.who_chose_page(page).is_chosen();
         let accepted = invitations.find(|invitation| invitation.inviter == *other && is_wanted(&invitation.page));
         let ticket = accepted.map(|invitation| invitation.ticket);
-        Ties { pages, has_seat, ticket }
+        PeerRelation { pages, has_seat, ticket }
     }
 
     fn is_connected_with(&self, key: &PublicKey) -> bool {
         self.connected_peers().iter().any(|peer| peer.key == *key)
     }
 
-    fn start_search(self: Arc<Self>, with: PublicKey) {
+    fn spawn_port_search(self: Arc<Self>, with: PublicKey) {
         let Some(network) = self.network().cloned() else { return };
         self.runtime.clone().spawn(async move {
             let (notes, published) = watch::channel(None);
             let found = tokio::select! {
-                found = self.search(&network, with, notes) => found,
-                () = self.publish_notes(with, published) => None,
+                found = self.run_port_search(&network, with, notes) => found,
+                () = self.publish_search_notes(with, published) => None,
             };
-            let other = lock(&self.searches).end(&with);
+            let other = lock(&self.searches).end_search(&with);
             if let Some((socket, to)) = found.zip(other) {
-                let result = network.connect_from(socket, &self.node.key, (to.into(), with)).await;
+                let result = network.connect_from_socket(socket, &self.node.key, (to.into(), with)).await;
                 tracing::debug!(%to, ?result, "a port search has found a way");
             }
             if let Some(other) = other.filter(|_| self.is_connected_with(&with)) {
-                self.doorbell.note_answer(other);
+                self.doorbell.on_caller_connected(other);
             }
         });
     }
 
     /// Returns when the search is over, with the socket whose probe got through.
-    async fn search(
+    async fn run_port_search(
         &self,
         network: &Network,
         with: PublicKey,
-        notes: watch::Sender<Option<(Note, Option<SocketAddrV4>)>>,
+        notes: watch::Sender<Option<(SearchNote, Option<SocketAddrV4>)>>,
     ) -> Option<UdpSocket> {
         let mut probes = JoinSet::new();
         let mut _responder = None;
         let mut ttl = None;
         let mut doorbell = None;
         while !self.is_connected_with(&with) {
-            let step = lock(&self.searches).step(&with, Timestamp(clock::now()), clock::tick());
+            let step = lock(&self.searches).next_step(&with, Timestamp(clock::now()), clock::tick());
             match step {
-                Step::Publish { note, ring } => {
+                PortSearchStep::Publish { note, ring } => {
                     tracing::debug!(node = %with, note.is_open, ?ring, "a port search leaves a note");
                     doorbell = ring.or(doorbell);
                     notes.send_replace(Some((note, doorbell)));
                 }
-                Step::Prepare(towards) => {
+                PortSearchStep::Prepare(towards) => {
                     ttl = Some(self.hops_to_internet(network.clone(), towards).await);
                     _responder = network.respond_to_probes(towards);
                 }
-                Step::Read(from) => self.read_search_note(from).await,
-                Step::Open(addresses) => {
+                PortSearchStep::Read(from) => self.read_search_note(from).await,
+                PortSearchStep::Open(addresses) => {
                     let ttl = ttl?;
-                    addresses.into_iter().for_each(|address| network.punch(address, ttl));
+                    addresses.into_iter().for_each(|address| network.punch_hole(address, ttl));
                 }
-                Step::Probe { to, count } => {
+                PortSearchStep::Probe { to, count } => {
                     for network in std::iter::repeat_n(network.clone(), count) {
                         probes.spawn(async move { network.probe_from_new_socket(to).await });
                     }
                 }
                 // A note or a connection may arrive meanwhile.
-                Step::Wait(until) => sleep(until.since(clock::tick()).min(DHT_LOOK_LEAST)).await,
-                Step::End => break,
+                PortSearchStep::Wait(until) => sleep(until.since(clock::tick()).min(DHT_LOOK_LEAST)).await,
+                PortSearchStep::End => break,
             }
             let mut ended = std::iter::from_fn(|| probes.try_join_next());
             if let Some(found) = ended.find_map(|probe| probe.ok().flatten()) {
@@ -161,23 +161,23 @@ impl Shared {
     }
 
     /// Stores the newest note in the DHT, and rings once for it. Returns when the search has ended.
-    async fn publish_notes(
+    async fn publish_search_notes(
         &self,
         to: PublicKey,
-        mut notes: watch::Receiver<Option<(Note, Option<SocketAddrV4>)>>,
+        mut notes: watch::Receiver<Option<(SearchNote, Option<SocketAddrV4>)>>,
     ) {
         let mut has_rung = false;
         while notes.changed().await.is_ok() {
             let newest = *notes.borrow_and_update();
-            let Some(((note, ring), dht)) = newest.zip(self.dht.joined()) else { continue };
-            let signer = note::item_key(*note.place.address.ip(), &to);
+            let Some(((note, ring), dht)) = newest.zip(self.dht.joined_dht()) else { continue };
+            let signer = note::derive_item_key(*note.place.address.ip(), &to);
             let value = note.sign(&self.node.key, &to);
-            let put = dht.put(&signer, note::SALT, &value, clock::now(), Priority::Urgent);
+            let put = dht.put_item(&signer, note::SALT, &value, clock::now(), JobPriority::Urgent);
             let ring = ring.filter(|_| !has_rung);
-            let keys = ring.map(|at| doorbell::keys_to_ring(*at.ip(), clock::now()));
+            let keys = ring.map(|at| doorbell::keys_to_announce(*at.ip(), clock::now()));
             let port = note.place.address.port();
             let rings = keys.into_iter().flatten();
-            let rings = join_all(rings.map(|key| dht.announce_at(key, port, Priority::Urgent)));
+            let rings = join_all(rings.map(|key| dht.announce_under_key(key, port, JobPriority::Urgent)));
             let (stored, rung) = tokio::join!(put, rings);
             has_rung |= rung.iter().any(Result::is_ok);
             if stored.is_err() {

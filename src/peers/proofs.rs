@@ -16,26 +16,26 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use self::work::Work;
-use super::{Shared, lock};
+use self::work::PendingProofWork;
+use super::{PeersContext, lock};
 use crate::{
     clock, id::Id, node::known_seals, runtime::spawn_blocking, time::Tick, util::backoff::Backoff,
 };
 
 /// The pause before an attempt (choice: a new peer has reported its pages, and the engine has asked it first).
-const SETTLE: Duration = Duration::from_millis(500);
+const ATTEMPT_DELAY: Duration = Duration::from_millis(500);
 /// The pauses between attempts while no new peer connects (choice).
-const RETRY: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(6 * 3600));
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(6 * 3600));
 /// The part of that pause which no new peer ends, as a multiple of the attempt's duration (choice: new peers cannot keep a node busy).
-const REST_FACTOR: u32 = 10;
+const MIN_PAUSE_FACTOR: u32 = 10;
 /// The pause between two checks of all pages, as a multiple of the duration of a check (choice).
-const SCAN_FACTOR: u32 = 500;
+const SCAN_PAUSE_FACTOR: u32 = 500;
 /// The chosen pages, and the other pages, that are worked on at the same time (choice: each holds a history in memory).
-const WORKERS: usize = 2;
+const CONCURRENT_PAGES_MAX: usize = 2;
 
 pub(super) struct ProofTasks {
     /// The pages with a task: the work as it was last seen, and what ends the task's pause.
-    running: Mutex<HashMap<Id, (Work, Arc<Notify>)>>,
+    running: Mutex<HashMap<Id, (PendingProofWork, Arc<Notify>)>>,
     page_changed: Notify,
     /// Strangers' pages have their own workers, so that they delay no club.
     for_chosen: Semaphore,
@@ -47,8 +47,8 @@ impl Default for ProofTasks {
         ProofTasks {
             running: Mutex::default(),
             page_changed: Notify::new(),
-            for_chosen: Semaphore::new(WORKERS),
-            for_strangers: Semaphore::new(WORKERS),
+            for_chosen: Semaphore::new(CONCURRENT_PAGES_MAX),
+            for_strangers: Semaphore::new(CONCURRENT_PAGES_MAX),
         }
     }
 }
@@ -66,7 +66,7 @@ impl ProofTasks {
 }
 
 /// Starts a task for each page that has work.
-pub(super) async fn run(shared: Arc<Shared>) {
+pub(super) async fn run_proof_scheduler(shared: Arc<PeersContext>) {
     let mut scan_at = Tick::START;
     loop {
         // A change of a parent can change the known seal of any other page, so all pages are checked from time to time.
@@ -75,10 +75,10 @@ pub(super) async fn run(shared: Arc<Shared>) {
         let scanning = shared.clone();
         let _ = spawn_blocking(move || start_tasks(&scanning, scans_all)).await;
         if scans_all {
-            scan_at = started + clock::tick().since(started) * SCAN_FACTOR;
+            scan_at = started + clock::tick().since(started) * SCAN_PAUSE_FACTOR;
         }
 
-        sleep(SETTLE).await;
+        sleep(ATTEMPT_DELAY).await;
         let changed = shared.proof_tasks.page_changed.notified();
         if scans_all {
             changed.await;
@@ -88,12 +88,12 @@ pub(super) async fn run(shared: Arc<Shared>) {
     }
 }
 
-fn start_tasks(shared: &Arc<Shared>, scans_all: bool) {
+fn start_tasks(shared: &Arc<PeersContext>, scans_all: bool) {
     for page in known_seals::take_changed_pages(&shared.node, scans_all) {
         if let Err(failure) = known_seals::raise_repair_floor(&shared.node, &page) {
             tracing::debug!(%page, %failure, "the known seal was not stored");
         }
-        let Some(work) = Work::of(&shared.node, &page) else { continue };
+        let Some(work) = PendingProofWork::for_page(&shared.node, &page) else { continue };
 
         let mut running = lock(&shared.proof_tasks.running);
         if let Some((earlier, wake)) = running.get_mut(&page) {
@@ -106,14 +106,14 @@ fn start_tasks(shared: &Arc<Shared>, scans_all: bool) {
 
         let wake = Arc::new(Notify::new());
         running.insert(page, (work, wake.clone()));
-        shared.runtime.spawn(retry(shared.clone(), page, wake));
+        shared.runtime.spawn(retry_until_done(shared.clone(), page, wake));
     }
 }
 
-async fn retry(shared: Arc<Shared>, page: Id, wake: Arc<Notify>) {
+async fn retry_until_done(shared: Arc<PeersContext>, page: Id, wake: Arc<Notify>) {
     let tasks = &shared.proof_tasks;
     for failures in 0.. {
-        sleep(SETTLE).await;
+        sleep(ATTEMPT_DELAY).await;
         let is_chosen = lock(&tasks.running).get(&page).is_some_and(|(work, _)| work.is_chosen);
         let workers = if is_chosen { &tasks.for_chosen } else { &tasks.for_strangers };
         let permit = workers.acquire().await;
@@ -123,15 +123,15 @@ async fn retry(shared: Arc<Shared>, page: Id, wake: Arc<Notify>) {
         let working = shared.clone();
         // If no thread starts, the sender is dropped, and the attempt counts as failed.
         let _ = std::thread::Builder::new().name("history".to_owned()).spawn(move || {
-            let _ = sender.send(work::attempt(&working, &page));
+            let _ = sender.send(work::attempt_pending_work(&working, &page));
         });
         if result.await == Ok(true) {
             break;
         }
         drop(permit);
 
-        let pause = RETRY.pause(failures);
-        sleep(pause.min(clock::tick().since(started) * REST_FACTOR)).await;
+        let pause = RETRY_BACKOFF.pause(failures);
+        sleep(pause.min(clock::tick().since(started) * MIN_PAUSE_FACTOR)).await;
         let _ = timeout(pause, wake.notified()).await;
     }
 

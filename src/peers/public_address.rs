@@ -8,7 +8,7 @@ use std::{
 
 use tokio::{sync::Notify, time::timeout};
 
-use super::{Peers, Shared, lock};
+use super::{PeersService, PeersContext, lock};
 use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
@@ -22,13 +22,13 @@ use crate::{
 /// The setting, and what it resolves to.
 #[derive(Default)]
 pub(super) struct ConfiguredAddress {
-    state: Mutex<State>,
+    state: Mutex<PublicAddressState>,
     /// Notified when the host name should be resolved now.
     pub due: Notify,
 }
 
 #[derive(Default)]
-struct State {
+struct PublicAddressState {
     setting: Option<PublicAddress>,
     /// The result of the last lookup that succeeded.
     ips: Vec<IpAddr>,
@@ -36,11 +36,11 @@ struct State {
     failure: Option<PeerProblem>,
 }
 
-impl Peers {
+impl PeersService {
     /// The entries that `djdns host` writes into a presence (D6). A presence is public for good, so they come only from settings.
-    pub(crate) fn host_addresses(&self) -> Vec<String> {
-        let web = super::web::own_address(&self.shared).map(String::from);
-        self.shared.public_entry().into_iter().chain(web).collect()
+    pub(crate) fn addresses_for_presence(&self) -> Vec<String> {
+        let web = super::web::own_web_address(&self.shared).map(String::from);
+        self.shared.public_address_entry().into_iter().chain(web).collect()
     }
 
     /// Replaces the setting `public-address`.
@@ -55,15 +55,15 @@ impl Peers {
             Some(PublicAddress { host: Host::Ip(ip), .. }) => vec![*ip],
             _ => Vec::new(),
         };
-        *state = State { setting, ips, failure: None };
+        *state = PublicAddressState { setting, ips, failure: None };
         drop(state);
         configured.due.notify_one();
         shared.beacon_due.notify_one();
     }
 }
 
-impl Shared {
-    fn public_entry(&self) -> Option<String> {
+impl PeersContext {
+    fn public_address_entry(&self) -> Option<String> {
         let setting = lock(&self.public_address.state).setting.clone()?;
         let addresses = self.configured_addresses();
 
@@ -116,9 +116,9 @@ impl Shared {
             let setting = lock(&self.public_address.state).setting.clone();
             let mut pause = CONTACTS_NAMED_EVERY;
             if let Some(PublicAddress { host: Host::Name(name), .. }) = &setting {
-                let found = self.addresses_of(name, PEERS_PORT).await.unwrap_or_default();
+                let found = self.resolve_host_addresses(name, PEERS_PORT).await.unwrap_or_default();
                 let mut state = lock(&self.public_address.state);
-                if state.setting == setting && !state.resolved(name, &found) {
+                if state.setting == setting && !state.record_lookup_result(name, &found) {
                     // The resolver may be this daemon, which starts to answer a moment later.
                     pause = retry;
                     retry = Backoff::new(Duration::from_secs(1), PUBLIC_ADDRESS_RETRY).after(retry);
@@ -132,9 +132,9 @@ impl Shared {
     }
 }
 
-impl State {
+impl PublicAddressState {
     /// Records the result of a lookup. Returns whether it has a usable address.
-    fn resolved(&mut self, name: &Name, found: &[SocketAddr]) -> bool {
+    fn record_lookup_result(&mut self, name: &Name, found: &[SocketAddr]) -> bool {
         let usable =
             || found.iter().map(|found| found.ip().to_canonical()).filter(|ip| is_remote(*ip));
         // The lowest address, since resolvers rotate the records.
@@ -159,11 +159,11 @@ mod tests {
 
     #[test]
     fn a_failed_lookup_keeps_the_last_addresses() {
-        let mut state = State::default();
+        let mut state = PublicAddressState::default();
         let name = Name::parse("home.example").unwrap();
         let mut check = |found: &[&str], expect: &str, is_usable: bool| {
             let found = found.iter().map(|ip| SocketAddr::new(ip.parse().unwrap(), 1));
-            assert_eq!(state.resolved(&name, &found.collect::<Vec<_>>()), is_usable);
+            assert_eq!(state.record_lookup_result(&name, &found.collect::<Vec<_>>()), is_usable);
             assert_eq!(state.failure.is_none(), is_usable);
             assert_eq!(format!("{:?}", state.ips), expect);
         };

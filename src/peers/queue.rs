@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// A job for the sync engine's thread.
-pub(crate) enum Job {
+pub(crate) enum EngineJob {
     Input(Input),
     /// A page was changed on this node.
     Changed(Id),
@@ -52,14 +52,14 @@ pub(crate) enum Job {
 
 /// The queue, shared by all threads.
 #[derive(Default)]
-pub(crate) struct Queue {
-    state: Mutex<State>,
+pub(crate) struct EngineQueue {
+    state: Mutex<EngineQueueState>,
     added: Condvar,
 }
 
 #[derive(Default)]
-struct State {
-    jobs: VecDeque<Job>,
+struct EngineQueueState {
+    jobs: VecDeque<EngineJob>,
     /// The bytes of waiting notices, and the number of waiting closures.
     notices: usize,
     closures: usize,
@@ -68,24 +68,24 @@ struct State {
     unheard: BTreeSet<PublicKey>,
 }
 
-impl State {
+impl EngineQueueState {
     /// Subtracts a notice that left the queue. When half of the space is free, the peers whose
     /// notices were dropped are asked for their state.
-    fn taken(&mut self, bytes: usize) {
+    fn on_notice_dequeued(&mut self, bytes: usize) {
         self.notices -= bytes.min(self.notices);
         if self.notices <= JOBS_NOTICES_BYTES_MAX / 2 {
             let unheard = std::mem::take(&mut self.unheard);
-            let unheard = unheard.into_iter().map(|peer| Job::Input(Input::Unheard { peer }));
+            let unheard = unheard.into_iter().map(|peer| EngineJob::Input(Input::Unheard { peer }));
             self.jobs.extend(unheard);
         }
     }
 }
 
-impl Queue {
+impl EngineQueue {
     /// Adds an event. A notice may be dropped.
-    pub(crate) fn push(&self, input: Input) {
+    pub(crate) fn push_input(&self, input: Input) {
         let bytes = notice_bytes(&input);
-        let mut state = self.state();
+        let mut state = self.lock_state();
         if bytes > 0 && state.notices + bytes > JOBS_NOTICES_BYTES_MAX {
             state.dropped += 1;
             if let Input::Told { peer, .. } = &input {
@@ -100,98 +100,98 @@ impl Queue {
             return;
         }
         state.notices += bytes;
-        self.put(state, Job::Input(input));
+        self.push_locked(state, EngineJob::Input(input));
     }
 
     /// Adds a change of a page, unless the same change is among the newest jobs.
-    pub(crate) fn changed(&self, page: Id) {
-        let state = self.state();
+    pub(crate) fn push_page_change(&self, page: Id) {
+        let state = self.lock_state();
         let is_queued = state
             .jobs
             .iter()
             .rev()
-            .take(CHANGES_LOOKED_AT)
-            .any(|job| matches!(job, Job::Changed(queued) if *queued == page));
+            .take(DEDUP_WINDOW_JOBS)
+            .any(|job| matches!(job, EngineJob::Changed(queued) if *queued == page));
         if !is_queued {
-            self.put(state, Job::Changed(page));
+            self.push_locked(state, EngineJob::Changed(page));
         }
     }
 
     /// Adds a report, which counts as a notice. Returns false if too many notices are waiting.
-    pub(crate) fn report(&self, peer: PublicKey, report: SourceReport, bytes: usize) -> bool {
-        let mut state = self.state();
+    pub(crate) fn push_report(&self, peer: PublicKey, report: SourceReport, bytes: usize) -> bool {
+        let mut state = self.lock_state();
         if state.notices + bytes > JOBS_NOTICES_BYTES_MAX {
             return false;
         }
         state.notices += bytes;
-        self.put(state, Job::Report(peer, report, bytes));
+        self.push_locked(state, EngineJob::Report(peer, report, bytes));
         true
     }
 
     /// Runs a closure that must not be lost, such as the result of a call.
-    pub(crate) fn complete(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) {
-        let mut state = self.state();
+    pub(crate) fn push_required_closure(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) {
+        let mut state = self.lock_state();
         state.closures += 1;
-        self.put(state, Job::Run(Box::new(run)));
+        self.push_locked(state, EngineJob::Run(Box::new(run)));
     }
 
     /// Adds a job that has no limit here.
-    pub(super) fn add(&self, job: Job) {
-        self.put(self.state(), job);
+    pub(super) fn push_unlimited(&self, job: EngineJob) {
+        self.push_locked(self.lock_state(), job);
     }
 
     /// Requests the bucket of a key in a light copy.
-    pub(crate) fn want_bucket(&self, page: Id, key: Id) {
-        self.put(self.state(), Job::Bucket { page, key });
+    pub(crate) fn push_bucket_request(&self, page: Id, key: Id) {
+        self.push_locked(self.lock_state(), EngineJob::Bucket { page, key });
     }
 
     /// Runs a closure on the engine. Returns false if too many are waiting.
-    pub(crate) fn run(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) -> bool {
-        let mut state = self.state();
+    pub(crate) fn try_push_closure(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) -> bool {
+        let mut state = self.lock_state();
         if state.closures >= JOBS_LOOKS_MAX {
             return false;
         }
         state.closures += 1;
-        self.put(state, Job::Run(Box::new(run)));
+        self.push_locked(state, EngineJob::Run(Box::new(run)));
         true
     }
 
     /// Ends the thread. Waiting jobs are discarded.
     pub(crate) fn stop(&self) {
-        let mut state = self.state();
+        let mut state = self.lock_state();
         state.jobs.clear();
-        self.put(state, Job::Stop);
+        self.push_locked(state, EngineJob::Stop);
     }
 
     /// Takes the next job. Returns `None` if none arrives within `patience`.
-    pub(crate) fn next(&self, patience: Duration) -> Option<Job> {
-        let state = self.state();
+    pub(crate) fn pop_with_timeout(&self, patience: Duration) -> Option<EngineJob> {
+        let state = self.lock_state();
         let waited = self.added.wait_timeout_while(state, patience, |state| state.jobs.is_empty());
         let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
         let job = state.jobs.pop_front()?;
         match &job {
-            Job::Input(input) => state.taken(notice_bytes(input)),
-            Job::Report(.., bytes) => state.taken(*bytes),
-            Job::Run(_) => state.closures = state.closures.saturating_sub(1),
+            EngineJob::Input(input) => state.on_notice_dequeued(notice_bytes(input)),
+            EngineJob::Report(.., bytes) => state.on_notice_dequeued(*bytes),
+            EngineJob::Run(_) => state.closures = state.closures.saturating_sub(1),
             _ => {}
         }
         Some(job)
     }
 
-    fn put(&self, mut state: MutexGuard<'_, State>, job: Job) {
+    fn push_locked(&self, mut state: MutexGuard<'_, EngineQueueState>, job: EngineJob) {
         state.jobs.push_back(job);
         drop(state);
         self.added.notify_one();
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn lock_state(&self) -> MutexGuard<'_, EngineQueueState> {
         lock(&self.state)
     }
 }
 
 /// The number of newest jobs that are searched for the same change (choice: more than change at
 /// once).
-const CHANGES_LOOKED_AT: usize = 64;
+const DEDUP_WINDOW_JOBS: usize = 64;
 
 fn notice_bytes(input: &Input) -> usize {
     match input {
@@ -209,38 +209,38 @@ mod tests {
 
     #[test]
     fn only_notices_are_dropped() {
-        let queue = Queue::default();
+        let queue = EngineQueue::default();
         let peer = SecretKey::from_seed(&[1; 32]).public();
         let notice = || Input::Told { peer, notice: vec![0; JOBS_NOTICES_BYTES_MAX / 4] };
         for _ in 0..8 {
-            queue.push(notice());
-            queue.push(Input::Left { peer });
+            queue.push_input(notice());
+            queue.push_input(Input::Left { peer });
         }
-        let waiting: Vec<Job> = std::iter::from_fn(|| queue.next(NOW)).collect();
-        let notices = waiting.iter().filter(|job| matches!(job, Job::Input(Input::Told { .. })));
-        let unheard = waiting.iter().filter(|job| matches!(job, Job::Input(Input::Unheard { .. })));
+        let waiting: Vec<EngineJob> = std::iter::from_fn(|| queue.pop_with_timeout(NOW)).collect();
+        let notices = waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Told { .. })));
+        let unheard = waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Unheard { .. })));
         // The peer whose notices were dropped is asked once.
         assert_eq!((notices.count(), unheard.count(), waiting.len()), (4, 1, 13));
-        queue.push(notice());
-        assert!(queue.next(NOW).is_some(), "there is room again");
+        queue.push_input(notice());
+        assert!(queue.pop_with_timeout(NOW).is_some(), "there is room again");
     }
 
     #[test]
     fn repeated_changes_of_a_page_are_queued_once() {
-        let queue = Queue::default();
+        let queue = EngineQueue::default();
         let [one, other] = [1u8, 2].map(|n| Id::hash(&[&[n]]));
-        [one, one, other, one].into_iter().for_each(|page| queue.changed(page));
-        assert_eq!(std::iter::from_fn(|| queue.next(NOW)).count(), 2);
-        queue.changed(one);
-        assert!(queue.next(NOW).is_some());
+        [one, one, other, one].into_iter().for_each(|page| queue.push_page_change(page));
+        assert_eq!(std::iter::from_fn(|| queue.pop_with_timeout(NOW)).count(), 2);
+        queue.push_page_change(one);
+        assert!(queue.pop_with_timeout(NOW).is_some());
     }
 
     #[test]
     fn stop_discards_waiting_jobs() {
-        let queue = Queue::default();
-        (0..3).for_each(|_| queue.push(Input::Wake));
+        let queue = EngineQueue::default();
+        (0..3).for_each(|_| queue.push_input(Input::Wake));
         queue.stop();
-        assert!(matches!(queue.next(NOW), Some(Job::Stop)));
-        assert!(queue.next(NOW).is_none());
+        assert!(matches!(queue.pop_with_timeout(NOW), Some(EngineJob::Stop)));
+        assert!(queue.pop_with_timeout(NOW).is_none());
     }
 }

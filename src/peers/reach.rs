@@ -5,7 +5,7 @@ use std::{net::SocketAddr, pin::pin, sync::Arc};
 use futures_util::future::{Either, select};
 use tokio::time::timeout;
 
-use super::{Shared, lock};
+use super::{PeersContext, lock};
 use crate::{
     beacon::Beacon,
     key::PublicKey,
@@ -15,38 +15,38 @@ use crate::{
     sync::{Known, introduction::IntroductionTarget},
 };
 
-impl Shared {
+impl PeersContext {
     /// Connects to a node, unless it is connected. `kept`: the introductions that are not used for it.
-    pub(crate) async fn reach(
+    pub(crate) async fn connect_by_key(
         self: Arc<Self>,
         key: PublicKey,
         beacon: Option<Beacon>,
         kept: u64,
     ) -> Option<Peer> {
-        if let Some(peer) = self.connected_any_way(&IntroductionTarget::Key(key)) {
-            self.queue.run(move |engine| engine.mark_connection_used(&key));
+        if let Some(peer) = self.find_direct_or_relayed_peer(&IntroductionTarget::Key(key)) {
+            self.queue.try_push_closure(move |engine| engine.mark_connection_used(&key));
             return Some(peer);
         }
 
         let shared = self.clone();
         let addresses = spawn_blocking(move || shared.known_addresses(&key, beacon)).await.ok()?;
-        let peer = self.dial_or_ask_introducers(key, &addresses, kept).await;
+        let peer = self.dial_or_use_introducers(key, &addresses, kept).await;
         if peer.is_none() {
-            lock(&self.failed_calls).note(key, self.node.timestamp());
+            lock(&self.failed_calls).record_disconnect(key, self.node.timestamp());
         }
         peer
     }
 
-    /// [`Shared::reach`] for work that no person waits for.
-    pub(crate) async fn can_connect(
+    /// [`PeersContext::connect_by_key`] for work that no person waits for.
+    pub(crate) async fn try_connect_in_background(
         self: Arc<Self>,
         key: PublicKey,
         beacon: Option<Beacon>,
     ) -> bool {
-        self.reach(key, beacon, INTRODUCTIONS_KEPT).await.is_some()
+        self.connect_by_key(key, beacon, INTRODUCTIONS_KEPT).await.is_some()
     }
 
-    async fn dial_or_ask_introducers(
+    async fn dial_or_use_introducers(
         &self,
         key: PublicKey,
         addresses: &[SocketAddr],
@@ -65,8 +65,8 @@ impl Shared {
         // Two readers may have no peer in common. But a lookup in the DHT costs more than a call, so it waits a moment.
         match timeout(INTRODUCERS_ASKED_AFTER, &mut dialled).await {
             Ok(Some(peer)) => Some(peer),
-            Ok(None) => self.meet_by_introducers(key).await,
-            Err(_) => match select(dialled, Box::pin(self.meet_by_introducers(key))).await {
+            Ok(None) => self.connect_via_published_introducers(key).await,
+            Err(_) => match select(dialled, Box::pin(self.connect_via_published_introducers(key))).await {
                 Either::Left((Some(peer), _)) | Either::Right((Some(peer), _)) => Some(peer),
                 Either::Left((None, introduced)) => introduced.await,
                 Either::Right((None, dialled)) => dialled.await,
@@ -79,7 +79,7 @@ impl Shared {
         let now = self.node.now();
         let current = beacon.filter(|beacon| !beacon.is_expired(now));
         let signed = current.map(|beacon| beacon.addresses().to_vec()).unwrap_or_default();
-        let found = lock(&self.sightings).of(key).unwrap_or_default();
+        let found = lock(&self.sightings).addresses_for_key(key).unwrap_or_default();
         let key = *key;
         let known = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             engine.book().get(&key).map(Known::addresses)

@@ -12,7 +12,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Shared, ability::Family, lock};
+use super::{PeersContext, ability::RequestFamily, lock};
 pub(super) use crate::api::peers::{Reachability, RouterKind};
 use crate::{
     beacon::Beacon,
@@ -21,9 +21,9 @@ use crate::{
         self,
         dht::{
             Dht, is_public,
-            krpc::{Message, Query},
+            krpc::{KrpcMessage, KrpcQuery},
         },
-        port_search::note::Place,
+        port_search::note::NatEndpoint,
     },
     key::PublicKey,
     limits::*,
@@ -47,8 +47,8 @@ tagged! {
 
 /// This node as the internet sees it.
 #[derive(Default)]
-pub(super) struct Outside {
-    state: Mutex<State>,
+pub(super) struct ReachabilityTracker {
+    state: Mutex<ReachabilityState>,
     /// The probes that this node sends for peers.
     probes: Mutex<IntroductionLimiter>,
     /// Notified when peers or addresses change.
@@ -56,8 +56,8 @@ pub(super) struct Outside {
 }
 
 #[derive(Default)]
-struct State {
-    seen: Option<Seen>,
+struct ReachabilityState {
+    seen: Option<ObservedAddress>,
     /// The address that at least two DHT nodes reported at the last check (U1).
     confirmed: Option<Ipv4Addr>,
     /// The address that peers probed last, and whether they reached it.
@@ -72,7 +72,7 @@ struct State {
 
 /// The address of the socket for peers as DHT nodes see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Seen {
+struct ObservedAddress {
     ip: Ipv4Addr,
     /// `None` if the router uses another port for each destination.
     port: Option<u16>,
@@ -82,27 +82,27 @@ impl Request {}
 
 impl Reachability {
     /// Whether the node was reached, or nothing is known to be in the way.
-    pub(super) fn is_expected(&self) -> bool {
+    pub(super) fn is_likely_reachable(&self) -> bool {
         let is_open = self.address.is_some()
             && matches!(self.router_kind, RouterKind::Open | RouterKind::Mapped);
         self.is_reachable.unwrap_or(is_open)
     }
 }
 
-impl Outside {
+impl ReachabilityTracker {
     /// Notes that a peer has joined or that an address has changed.
     pub(crate) fn wake(&self) {
         self.changed.notify_one();
     }
 
     /// Forgets a peer whose connection has ended.
-    pub(crate) fn forget(&self, peer: &PublicKey) {
+    pub(crate) fn forget_peer(&self, peer: &PublicKey) {
         lock(&self.state).probed.remove(peer);
         self.wake();
     }
 }
 
-impl Shared {
+impl PeersContext {
     pub(super) fn reachability(&self) -> Reachability {
         let (seen, tested) = {
             let state = lock(&self.outside.state);
@@ -125,29 +125,29 @@ impl Shared {
     }
 
     /// The public address that DHT nodes see. Behind a symmetric router it has the listening port, which may be forwarded.
-    pub(super) fn seen_address(&self) -> Option<SocketAddr> {
-        let Seen { ip, port } = lock(&self.outside.state).seen?;
+    pub(super) fn observed_public_address(&self) -> Option<SocketAddr> {
+        let ObservedAddress { ip, port } = lock(&self.outside.state).seen?;
         Some(SocketAddr::new(ip.into(), port.unwrap_or_else(|| self.listening_port())))
     }
 
     /// The public address, unless it is only remembered from the last run or reported by a single DHT node.
-    pub(super) fn confirmed_ip(&self) -> Option<Ipv4Addr> {
+    pub(super) fn confirmed_public_ip(&self) -> Option<Ipv4Addr> {
         lock(&self.outside.state).confirmed
     }
 
     /// The public address and the kind of router, if the address is confirmed.
-    pub(super) fn confirmed_place(&self) -> Option<Place> {
-        let address = self.seen_address().and_then(public_v4)?;
+    pub(super) fn confirmed_nat_endpoint(&self) -> Option<NatEndpoint> {
+        let address = self.observed_public_address().and_then(as_public_ipv4)?;
         let state = lock(&self.outside.state);
         let is_symmetric = state.seen?.port.is_none();
-        (state.confirmed == Some(*address.ip())).then_some(Place { address, is_symmetric })
+        (state.confirmed == Some(*address.ip())).then_some(NatEndpoint { address, is_symmetric })
     }
 
     /// The port that this node announces in the DHT.
     pub(super) fn public_port(&self) -> u16 {
         let beacon = self.own_beacon();
         let mut addresses = beacon.iter().flat_map(Beacon::addresses);
-        let public = addresses.find_map(|address| public_v4(*address));
+        let public = addresses.find_map(|address| as_public_ipv4(*address));
         public.map_or_else(|| self.listening_port(), |address| address.port())
     }
 
@@ -157,16 +157,16 @@ impl Shared {
     }
 
     /// Takes the public address of the last run, which DHT nodes confirm or correct soon.
-    pub(super) fn recall_address(&self) {
+    pub(super) fn load_stored_public_address(&self) {
         let memory = self.node.dht_memory();
         let Some(address) = memory.address else { return };
         let mut state = lock(&self.outside.state);
-        state.seen = Some(Seen { ip: *address.ip(), port: Some(address.port()) });
+        state.seen = Some(ObservedAddress { ip: *address.ip(), port: Some(address.port()) });
         state.tested = memory.is_reachable.map(|result| (address.into(), result));
     }
 
     /// Checks the public address at intervals. Returns when no node of the DHT responds.
-    pub(super) async fn watch_address(self: &Arc<Self>, dht: &Dht) {
+    pub(super) async fn watch_public_address(self: &Arc<Self>, dht: &Dht) {
         let mut checked_at = clock::now();
         let mut addresses = self.own_beacon().map(|own| own.addresses().to_vec());
         for turn in 0.. {
@@ -186,14 +186,14 @@ impl Shared {
             checked_at = now;
             let nodes = dht.nodes().await;
             let witness = nodes.get(turn % nodes.len().clamp(1, ADDRESS_WITNESSES));
-            let reported = self.ask_for_address(witness.copied()).await;
+            let reported = self.query_observed_address(witness.copied()).await;
             let seen = lock(&self.outside.state).seen;
-            let is_same = |(seen, at): (Seen, SocketAddrV4)| {
+            let is_same = |(seen, at): (ObservedAddress, SocketAddrV4)| {
                 seen.ip == *at.ip() && seen.port.is_none_or(|port| port == at.port())
             };
-            let is_unconfirmed = nodes.len() > 1 && self.confirmed_ip().is_none();
+            let is_unconfirmed = nodes.len() > 1 && self.confirmed_public_ip().is_none();
             if (has_moved || is_unconfirmed || !seen.zip(reported).is_some_and(is_same))
-                && !self.check_address(dht).await
+                && !self.check_public_address(dht).await
                 && !dht.has_joined().await
             {
                 return;
@@ -206,18 +206,18 @@ impl Shared {
     }
 
     /// Asks several DHT nodes for this node's address, and takes the result. False: no node has responded.
-    pub(super) async fn check_address(self: &Arc<Self>, dht: &Dht) -> bool {
+    pub(super) async fn check_public_address(self: &Arc<Self>, dht: &Dht) -> bool {
         let mut nodes = dht.nodes().await;
         let mut ips = BTreeSet::new();
         nodes.retain(|node| ips.insert(*node.ip()));
         nodes.truncate(ADDRESS_WITNESSES);
-        let asked = nodes.iter().map(|node| self.ask_for_address(Some(*node)));
+        let asked = nodes.iter().map(|node| self.query_observed_address(Some(*node)));
         let reported: Vec<SocketAddrV4> = join_all(asked).await.into_iter().flatten().collect();
-        let confirmed = agree(&reported, ADDRESS_WITNESSES).map(|seen| seen.ip);
+        let confirmed = find_consensus_address(&reported, ADDRESS_WITNESSES).map(|seen| seen.ip);
         if std::mem::replace(&mut lock(&self.outside.state).confirmed, confirmed) != confirmed {
             self.node.follower.due.notify_one();
         }
-        let Some(seen) = agree(&reported, nodes.len()) else { return !reported.is_empty() };
+        let Some(seen) = find_consensus_address(&reported, nodes.len()) else { return !reported.is_empty() };
         // The last measurement may date from a time without a way to the internet.
         lock(&self.outside.state).hops = Arc::default();
         let before = lock(&self.outside.state).seen.replace(seen);
@@ -225,7 +225,7 @@ impl Shared {
             tracing::info!(ip = %seen.ip, port = seen.port, "DHT nodes report a new public address");
             let shared = self.clone();
             let _ = spawn_blocking(move || shared.renew_beacon()).await;
-            self.remember_address();
+            self.save_public_address();
             self.dht.restart();
             self.doorbell.expect_callers();
         }
@@ -233,35 +233,35 @@ impl Shared {
     }
 
     /// Pings a DHT node from the socket for peers. The response names the source address (BEP 42).
-    async fn ask_for_address(&self, node: Option<SocketAddrV4>) -> Option<SocketAddrV4> {
+    async fn query_observed_address(&self, node: Option<SocketAddrV4>) -> Option<SocketAddrV4> {
         let transaction: [u8; 4] = random::bytes();
-        let ping = Query::Ping.encode(&transaction, random::bytes(), true);
+        let ping = KrpcQuery::Ping.encode(&transaction, random::bytes(), true);
         let response = self.network()?.query_dht_node(node?, &ping, ADDRESS_TIMEOUT).await?;
-        discovery::dht::v4(
-            Message::decode(&response).filter(|message| message.t == transaction)?.seen_as()?,
+        discovery::dht::as_ipv4(
+            KrpcMessage::decode(&response).filter(|message| message.t == transaction)?.observed_address()?,
         )
     }
 
-    fn remember_address(&self) {
-        let address = self.seen_address();
+    fn save_public_address(&self) {
+        let address = self.observed_public_address();
         let reachability = self.reachability();
         let is_reachable = reachability.is_reachable.filter(|_| reachability.address == address);
-        let address = address.and_then(public_v4);
-        self.remember_dht(|memory| (memory.address, memory.is_reachable) = (address, is_reachable));
+        let address = address.and_then(as_public_ipv4);
+        self.update_stored_dht_state(|memory| (memory.address, memory.is_reachable) = (address, is_reachable));
     }
 
     /// Whether packets to an address leave this machine with a private source address.
     pub(super) fn is_behind_router(&self, towards: SocketAddrV4) -> bool {
-        let source = self.network().and_then(|network| network.source_towards(towards.into()));
+        let source = self.network().and_then(|network| network.source_address_for(towards.into()));
         matches!(source, Some(IpAddr::V4(source)) if !is_public(source))
     }
 
     /// Sends a packet that passes this node's routers and little more. False: there is no router on the way.
-    pub(super) async fn open_router(&self, towards: SocketAddrV4) -> bool {
+    pub(super) async fn punch_hole(&self, towards: SocketAddrV4) -> bool {
         let Some(network) = self.network().filter(|_| self.is_behind_router(towards)) else {
             return false;
         };
-        network.punch(towards, self.hops_to_internet(network.clone(), towards).await);
+        network.punch_hole(towards, self.hops_to_internet(network.clone(), towards).await);
         true
     }
 
@@ -277,7 +277,7 @@ impl Shared {
         lock(&self.outside.state).probed.values().flatten().copied().collect()
     }
 
-    /// [`Shared::introducers`], and their addresses of the other family, for callers that have only that. It asks the sync
+    /// [`PeersContext::introducers`], and their addresses of the other family, for callers that have only that. It asks the sync
     /// engine, so it may block.
     pub(super) fn introducer_addresses(&self) -> Vec<SocketAddr> {
         let mut addresses = self.introducers();
@@ -297,7 +297,7 @@ impl Shared {
         loop {
             let _ = timeout(REACHABILITY_CHECK_EVERY, self.outside.changed.notified()).await;
             self.find_introducers().await;
-            self.ask_for_probes().await;
+            self.request_reachability_probes().await;
             sleep(DHT_LOOK_LEAST).await;
         }
     }
@@ -314,7 +314,7 @@ impl Shared {
             if self.introducers().len() >= INTRODUCERS_WANTED {
                 return;
             }
-            let probes = some.iter().map(|peer| network.probe(peer.address, random::bytes()));
+            let probes = some.iter().map(|peer| network.probe_reachability(peer.address, random::bytes()));
             for (peer, has_answered) in some.iter().zip(join_all(probes).await) {
                 let groups: Vec<NetworkGroup> = self.introducers().iter().map(NetworkGroup::from_address).collect();
                 let is_wanted = groups.len() < INTRODUCERS_WANTED
@@ -329,7 +329,7 @@ impl Shared {
         }
     }
 
-    async fn ask_for_probes(&self) {
+    async fn request_reachability_probes(&self) {
         let Reachability { address: Some(address), is_reachable, .. } = self.reachability() else {
             return;
         };
@@ -337,16 +337,16 @@ impl Shared {
             return;
         }
         // Peers probe the IP address of the connection, which says nothing about another address.
-        if address.is_ipv4() && self.seen_address().is_some_and(|seen| seen.ip() != address.ip()) {
+        if address.is_ipv4() && self.observed_public_address().is_some_and(|seen| seen.ip() != address.ip()) {
             return;
         }
-        let able = self.able_peers(Family::Probes);
+        let able = self.peers_supporting(RequestFamily::Probes);
         let peers = self.public_peers().into_iter();
         let peers = peers.filter(|peer| peer.address.is_ipv4() == address.is_ipv4());
         let ask = |peer: Peer| async move {
             let request = codec::encode(&Request::Probe(address.port()));
             let answer =
-                self.ask_newer(&peer.key, Family::Probes, request, 8, ASK_PATIENCE).await?;
+                self.request_if_supported(&peer.key, RequestFamily::Probes, request, 8, ASK_PATIENCE).await?;
             codec::decode::<Vec<u8>>(&answer, 8).ok()?.first().map(|flag| *flag == 1)
         };
         let asked = peers.filter(|peer| able.contains(&peer.key)).take(INTRODUCERS_WANTED).map(ask);
@@ -356,7 +356,7 @@ impl Shared {
             state.tested = Some((address, result));
             state.tests_at = clock::tick() + REACHABILITY_CHECK_EVERY;
         }
-        self.remember_address();
+        self.save_public_address();
         self.dht.wake();
     }
 
@@ -371,14 +371,14 @@ impl Shared {
     }
 
     /// Probes a port at the IP address of the peer that asks. `None` if the request is malformed.
-    pub(super) fn serve_probe(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn answer_probe_request(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
         let Request::Probe(port) = codec::decode(request, request.len()).ok()?;
         let asking = self.public_peers().into_iter().find(|known| known.key == *peer);
         let may_probe = port >= INTRODUCTION_PORT_MIN
             && lock(&self.outside.probes).try_acquire(peer, 0, clock::tick());
         let probe = |(network, asking): (&Network, Peer)| {
             let address = SocketAddr::new(asking.address.ip(), port);
-            u8::from(self.runtime.block_on(network.probe(address, random::bytes())))
+            u8::from(self.runtime.block_on(network.probe_reachability(address, random::bytes())))
         };
         let result = self.network().zip(asking).filter(|_| may_probe).map(probe);
         Some(codec::encode(&Vec::from_iter(result)))
@@ -386,11 +386,11 @@ impl Shared {
 }
 
 /// The public address on which most DHT nodes agree. One report counts only if one node was asked.
-fn agree(reported: &[SocketAddrV4], asked: usize) -> Option<Seen> {
+fn find_consensus_address(reported: &[SocketAddrV4], asked: usize) -> Option<ObservedAddress> {
     let ip = majority(&reported.iter().map(|address| *address.ip()).collect::<Vec<_>>())?;
     let at_ip = reported.iter().filter(|address| *address.ip() == ip);
     let ports: Vec<u16> = at_ip.map(SocketAddrV4::port).collect();
-    (is_public(ip) && ports.len() >= asked.min(2)).then(|| Seen { ip, port: majority(&ports) })
+    (is_public(ip) && ports.len() >= asked.min(2)).then(|| ObservedAddress { ip, port: majority(&ports) })
 }
 
 fn majority<T: Copy + PartialEq>(values: &[T]) -> Option<T> {
@@ -399,7 +399,7 @@ fn majority<T: Copy + PartialEq>(values: &[T]) -> Option<T> {
 }
 
 /// The address, if it is a public IPv4 address.
-pub(super) fn public_v4(address: SocketAddr) -> Option<SocketAddrV4> {
+pub(super) fn as_public_ipv4(address: SocketAddr) -> Option<SocketAddrV4> {
     match address {
         SocketAddr::V4(address) if is_public(*address.ip()) => Some(address),
         _ => None,
@@ -422,8 +422,8 @@ mod tests {
         let check = |reported: &[&str], asked, expect: Option<Option<u16>>| {
             let reported: Vec<SocketAddrV4> =
                 reported.iter().map(|at| at.parse().unwrap()).collect();
-            let expect = expect.map(|port| Seen { ip: Ipv4Addr::new(192, 0, 2, 1), port });
-            assert_eq!(agree(&reported, asked), expect, "{reported:?}");
+            let expect = expect.map(|port| ObservedAddress { ip: Ipv4Addr::new(192, 0, 2, 1), port });
+            assert_eq!(find_consensus_address(&reported, asked), expect, "{reported:?}");
         };
         check(&["192.0.2.1:7", "192.0.2.9:7", "192.0.2.1:7"], 5, Some(Some(7)));
         check(&["192.0.2.1:7", "192.0.2.1:8", "192.0.2.1:7"], 5, Some(Some(7)));

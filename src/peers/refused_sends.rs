@@ -5,35 +5,35 @@
 
 use std::net::SocketAddr;
 
-use super::{Shared, lock};
+use super::{PeersContext, lock};
 use crate::{api::problem::PeerProblem, os::refused_sends::Refusal};
 
-impl Shared {
+impl PeersContext {
     /// The problem if the system refuses to send to a node, at an address that `is_meant` accepts.
-    pub(super) fn refused_sends(
+    pub(super) fn refused_send_problem(
         &self,
         is_meant: impl Fn(SocketAddr) -> bool,
     ) -> Option<PeerProblem> {
-        let Refusal { to, is_on_link, cause } = self.network()?.refusal(is_meant)?;
+        let Refusal { to, is_on_link, cause } = self.network()?.find_send_refusal(is_meant)?;
         Some(PeerProblem::SendsRefused { to, is_on_link, cause })
     }
 
     /// The problem if the system refuses the broadcasts of discovery.
-    pub(super) fn refused_broadcasts(&self) -> Option<PeerProblem> {
-        let cause = lock(&self.discovery).as_ref()?.refusal()?.cause;
+    pub(super) fn refused_broadcast_problem(&self) -> Option<PeerProblem> {
+        let cause = lock(&self.discovery).as_ref()?.last_broadcast_refusal()?.cause;
         Some(PeerProblem::BroadcastsRefused { cause })
     }
 
     /// Why nodes are not reached. A refusal comes first, because another node cannot respond to what was never sent.
-    pub(super) fn obstacles(&self) -> Vec<PeerProblem> {
-        if let Some(problem) = self.refused_sends(|_| true) {
+    pub(super) fn connectivity_problems(&self) -> Vec<PeerProblem> {
+        if let Some(problem) = self.refused_send_problem(|_| true) {
             return vec![problem];
         }
 
-        let mut problems = super::cut_off::problems(self);
+        let mut problems = super::cut_off::isolation_problems(self);
         if problems.is_empty() {
-            problems.extend(self.unreached());
+            problems.extend(self.unreachable_node_problem());
         }
-        self.refused_broadcasts().into_iter().chain(problems).collect()
+        self.refused_broadcast_problem().into_iter().chain(problems).collect()
     }
 }

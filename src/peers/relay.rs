@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tokio::time::{sleep, timeout};
 
-use super::{Peers, Shared};
+use super::{PeersService, PeersContext};
 use crate::{
     limits::*,
     network::{
@@ -16,7 +16,7 @@ use crate::{
     runtime::spawn_blocking,
 };
 
-impl Peers {
+impl PeersService {
     /// Sets how much this node relays for its peers. `None`: nothing.
     pub(crate) fn set_relay_limits(&self, limits: Option<RelayLimits>) {
         self.shared.network().inspect(|network| network.set_relay_limits(limits));
@@ -31,22 +31,22 @@ impl Peers {
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Runs for as long as the node does.
     pub(super) async fn maintain_relaying(self: Arc<Self>) {
         loop {
             let shared = self.clone();
             // The node may be busy.
             let _ = spawn_blocking(move || shared.refresh_own_nodes()).await;
-            let was_alone = self.is_alone();
+            let was_alone = self.has_no_peers();
             sleep(RELAY_REFRESHED_EVERY).await;
-            if was_alone && self.is_alone() {
+            if was_alone && self.has_no_peers() {
                 let _ = timeout(IDLE_LOOK_INTERVAL, self.peer_joined.notified()).await;
             }
         }
     }
 
     fn refresh_own_nodes(&self) {
-        self.network().inspect(|network| network.set_own_nodes(self.node.own_node_predicate()));
+        self.network().inspect(|network| network.set_own_node_predicate(self.node.own_node_predicate()));
     }
 }

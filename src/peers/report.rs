@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Facts, Peers, lock};
+use super::{EngineStatus, PeersService, lock};
 use crate::{
     api::{
         peers::{NetworkStatus, PeerList, PeerSummary},
@@ -28,7 +28,7 @@ use crate::{
     util::collect::CollectTree as _,
 };
 
-impl Peers {
+impl PeersService {
     /// Up to `count` known peers whose key matches. Empty if the sync engine is busy for long.
     pub fn known(&self, count: usize, is_meant: impl Fn(&PublicKey) -> bool) -> Vec<PublicKey> {
         let keys: Option<Vec<PublicKey>> =
@@ -66,7 +66,7 @@ impl Peers {
             met.map(|(key, known)| (*key, Timestamp(known.met))).collect::<Vec<_>>()
         });
         let mut met: BTreeMap<PublicKey, Timestamp> = begun.into_iter().flatten().collect_tree();
-        for (key, ended) in lock(&self.shared.partings).all() {
+        for (key, ended) in lock(&self.shared.partings).iter() {
             let last = met.entry(key).or_default();
             *last = ended.max(*last);
         }
@@ -78,13 +78,13 @@ impl Peers {
     }
 
     /// When the last connection with a node ended, if that was since the start.
-    pub(crate) fn parted_at(&self, node: &PublicKey) -> Option<Timestamp> {
-        lock(&self.shared.partings).of(node)
+    pub(crate) fn disconnected_at(&self, node: &PublicKey) -> Option<Timestamp> {
+        lock(&self.shared.partings).last_disconnect(node)
     }
 
     /// When a call of a node for a service, an agent, a request or a download last failed.
-    pub(crate) fn call_failed_at(&self, node: &PublicKey) -> Option<Timestamp> {
-        lock(&self.shared.failed_calls).of(node)
+    pub(crate) fn dial_failed_at(&self, node: &PublicKey) -> Option<Timestamp> {
+        lock(&self.shared.failed_calls).last_disconnect(node)
     }
 
     /// The report of `djdns peers`.
@@ -109,10 +109,10 @@ impl Peers {
         };
         let connected = self.shared.connected_peers();
         let peers: Vec<Peer> =
-            connected.iter().map(|look| self.peer(look, report_of(&reports, &look.key))).collect();
+            connected.iter().map(|look| self.build_peer_entry(look, find_peer_report(&reports, &look.key))).collect();
         let known = known.saturating_sub(reports.len());
         let mut problems = self.connection_problems(&reports);
-        problems.extend(self.lacks_ipv4().then(|| PeerProblem::NoIpv4.into()));
+        problems.extend(self.is_ipv6_only_without_peers().then(|| PeerProblem::NoIpv4.into()));
         problems.extend(shared.node.double_vote_problems());
         let beacon = shared.own_beacon().map(|beacon| beacon.short().to_string());
         let node = shared.node.key();
@@ -127,7 +127,7 @@ impl Peers {
         NetworkStatus {
             listening: shared.network().map(Network::addresses).unwrap_or_default(),
             is_on_lan,
-            router: shared.router(),
+            router: shared.router_report(),
             dht: shared.dht.report(),
             reachability: shared.reachability(),
         }
@@ -144,13 +144,13 @@ impl Peers {
     }
 
     /// The bytes that were received from and sent to peers since the start, including connections that have ended.
-    pub(crate) fn traffic(&self) -> (u64, u64) {
-        self.shared.network().map(Network::traffic).unwrap_or_default()
+    pub(crate) fn traffic_bytes(&self) -> (u64, u64) {
+        self.shared.network().map(Network::traffic_bytes).unwrap_or_default()
     }
 
     /// The part of `djdns status` about peers, and their problems.
     pub fn summary(&self) -> (PeerSummary, Vec<Problem>) {
-        let facts = self.shared.facts();
+        let facts = self.shared.engine_status();
         let reports = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let mut problems = self.connection_problems(&reports.unwrap_or_default());
         // A missing page has a problem of its own.
@@ -167,7 +167,7 @@ impl Peers {
         let postponed = postponed.filter(|(page, _)| !is_renewed(page));
         let now = node.now();
         problems.extend(
-            postponed.filter_map(|(page, seal)| Some(postponed_problem(name(page)?, &seal, now))),
+            postponed.filter_map(|(page, seal)| Some(postponed_seal_problem(name(page)?, &seal, now))),
         );
         let followed = beside.values().filter(|comparison| comparison.peers > 0);
         let pages = followed.clone().count();
@@ -179,12 +179,12 @@ impl Peers {
     /// The problems that concern no single page.
     fn connection_problems(&self, reports: &[PeerReport]) -> Vec<Problem> {
         let shared = &self.shared;
-        let facts = self.shared.facts();
+        let facts = self.shared.engine_status();
         let reaching = shared
-            .duplicate_warnings()
+            .duplicate_key_warnings()
             .into_iter()
-            .chain(shared.symmetric_router(reports))
-            .chain(shared.obstacles());
+            .chain(shared.symmetric_nat_warning(reports))
+            .chain(shared.connectivity_problems());
         let clock = clock_problem(&facts);
         let finding = facts
             .problems
@@ -202,12 +202,12 @@ impl Peers {
             progress.filter_map(|(page, progress)| Some((page, progress?))).collect::<Vec<_>>()
         });
         let looked = looked.into_iter().flatten();
-        let unheard = self.unheard();
-        looked.map(|(page, progress)| (page, alongside(&progress, &unheard))).collect_tree()
+        let unheard = self.silent_peers();
+        looked.map(|(page, progress)| (page, compare_page_with_peers(&progress, &unheard))).collect_tree()
     }
 
     /// The pages that do not catch up with a node that has a seat.
-    pub(crate) fn stalls(&self) -> Vec<(Id, Stall)> {
+    pub(crate) fn stalled_pages(&self) -> Vec<(Id, Stall)> {
         self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.stalled_pages()).unwrap_or_default()
     }
 
@@ -233,17 +233,17 @@ impl Peers {
 
     /// The newest seal of a page, if its date lies ahead and it is held back (T7).
     pub fn postponed(&self, page: &Id) -> Option<PostponedSeal> {
-        alongside(&self.progress(page)?, &BTreeSet::new()).postponed
+        compare_page_with_peers(&self.progress(page)?, &BTreeSet::new()).postponed
     }
 
     /// Connected peers that have sent nothing for long.
-    fn unheard(&self) -> BTreeSet<PublicKey> {
+    fn silent_peers(&self) -> BTreeSet<PublicKey> {
         let silent =
             self.shared.connected_peers().into_iter().filter(|look| look.silent >= NETWORK_SILENT);
         silent.map(|look| look.key).collect_tree()
     }
 
-    fn peer(&self, look: &PeerLook, report: Option<&PeerReport>) -> Peer {
+    fn build_peer_entry(&self, look: &PeerLook, report: Option<&PeerReport>) -> Peer {
         let pages = report.map(|report| report.pages.as_slice()).unwrap_or_default();
         let view = self.shared.view.load();
         let common = pages.iter().filter(|page| view.page(page).is_some());
@@ -273,7 +273,7 @@ impl Peers {
     }
 }
 
-fn report_of<'r>(reports: &'r [PeerReport], key: &PublicKey) -> Option<&'r PeerReport> {
+fn find_peer_report<'r>(reports: &'r [PeerReport], key: &PublicKey) -> Option<&'r PeerReport> {
     reports.iter().find(|report| report.key == *key)
 }
 
@@ -286,7 +286,7 @@ fn silent_seconds(unheard: Duration, owes: Option<u64>) -> Option<u64> {
 }
 
 /// Compares a page with those of its peers. The state of silent peers is unknown.
-fn alongside(progress: &Progress, unheard: &BTreeSet<PublicKey>) -> Alongside {
+fn compare_page_with_peers(progress: &Progress, unheard: &BTreeSet<PublicKey>) -> Alongside {
     let is_silent = |peer: &&Beside| peer.is_silent || unheard.contains(&peer.key);
     let (silent, others): (Vec<&Beside>, Vec<&Beside>) = progress.peers.iter().partition(is_silent);
     // A peer with another history cannot be synced with.
@@ -311,7 +311,7 @@ fn alongside(progress: &Progress, unheard: &BTreeSet<PublicKey>) -> Alongside {
     }
 }
 
-fn postponed_problem(page: Name, seal: &PostponedSeal, now: u64) -> Problem {
+fn postponed_seal_problem(page: Name, seal: &PostponedSeal, now: u64) -> Problem {
     // From 30 days on, statements made before the seal have expired where it counts (T7, G10).
     let sealed = Timestamp(seal.time);
     let is_here = seal.here;
@@ -320,7 +320,7 @@ fn postponed_problem(page: Name, seal: &PostponedSeal, now: u64) -> Problem {
 }
 
 /// The problem if this clock differs from the clocks of most peers.
-fn clock_problem(facts: &Facts) -> Option<Problem> {
+fn clock_problem(facts: &EngineStatus) -> Option<Problem> {
     let seconds = facts.clock_off?;
     let by = Duration::from_secs(seconds.unsigned_abs());
     let is_behind = seconds > 0;
@@ -353,7 +353,7 @@ mod tests {
                 lacking: 0,
                 postponed: None,
             };
-            let said = alongside(&progress, &[key(8)].into());
+            let said = compare_page_with_peers(&progress, &[key(8)].into());
             assert_eq!((said.peers, said.silent), (peers.len(), silent));
             assert_eq!((said.in_step, said.best_height), (in_step, best), "{peers:?}");
         };
@@ -384,7 +384,7 @@ mod tests {
     fn a_seal_dated_ahead_is_explained() {
         let said_of = |here, ahead| {
             let seal = PostponedSeal { height: 13, time: 1_795_742_520, here };
-            postponed_problem(Name::parse("club").unwrap(), &seal, seal.time - ahead).to_string()
+            postponed_seal_problem(Name::parse("club").unwrap(), &seal, seal.time - ahead).to_string()
         };
         let said = |here| said_of(here, OPERATION_LIFE.as_secs() - 1);
         assert_eq!(
@@ -407,11 +407,11 @@ mod tests {
     #[test]
     fn a_wrong_clock_is_reported_with_its_direction() {
         let said = |seconds| {
-            clock_problem(&Facts { clock_off: Some(seconds), ..Facts::default() })
+            clock_problem(&EngineStatus { clock_off: Some(seconds), ..EngineStatus::default() })
                 .map(|problem| problem.to_string())
         };
         assert!(said(7200).unwrap().contains("behind most peers' clocks"));
         assert!(said(-7200).unwrap().contains("ahead of most peers' clocks"));
-        assert!(clock_problem(&Facts::default()).is_none());
+        assert!(clock_problem(&EngineStatus::default()).is_none());
     }
 }

@@ -4,52 +4,52 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use super::Shared;
+use super::PeersContext;
 use crate::{
     clock, id::Id, limits::EVICTION_LOOKED_EVERY, node::retention::policy::RetentionLimits,
     runtime::spawn_blocking, util::collect::CollectTree as _,
 };
 
-impl Shared {
+impl PeersContext {
     /// Checks the limits at intervals, and after each new page.
-    pub(crate) async fn limit_pages(self: Arc<Self>, bounds: RetentionLimits) {
+    pub(crate) async fn enforce_page_cache_limits(self: Arc<Self>, bounds: RetentionLimits) {
         loop {
             let added = self.page_added.notified();
             let _ = tokio::time::timeout(clock::until_next(EVICTION_LOOKED_EVERY), added).await;
             let again = self.clone();
             // Removing pages waits for the disk.
-            let _ = spawn_blocking(move || again.evict(bounds)).await;
+            let _ = spawn_blocking(move || again.evict_cached_pages(bounds)).await;
         }
     }
 
-    fn evict(&self, bounds: RetentionLimits) {
+    fn evict_cached_pages(&self, bounds: RetentionLimits) {
         self.node.restore_disk_reserve();
 
         let mut searching = BTreeSet::new();
         searching.extend(self.node.wanted_successors().into_iter().map(|(_, successor)| successor));
 
         // The command that asked for a comparison may have been interrupted.
-        let uncompared = self.change_wanted(|wanted| wanted.end_comparisons(clock::tick()));
-        searching.extend(self.wanted().searched());
+        let uncompared = self.update_wanted_pages(|wanted| wanted.expire_comparisons(clock::tick()));
+        searching.extend(self.lock_wanted_pages().pages_being_searched());
         for page in uncompared.iter().filter(|page| !searching.contains(page)) {
-            self.forget_failure(page);
+            self.clear_fetch_failure(page);
             self.node.remove_unused_comparison_page(page);
         }
 
-        searching.extend(self.wanted().compared());
+        searching.extend(self.lock_wanted_pages().pages_under_comparison());
         let queried = self.view.load().take_asked();
         for page in self.node.evict_with_queried_pages(&queried, bounds, &searching) {
-            self.update_facts(|facts| {
+            self.update_engine_status(|facts| {
                 facts.stuck.remove(&page);
             });
         }
 
         // Queries are answered from disk meanwhile.
-        if !queried.is_empty() && !self.is_alone() {
+        if !queried.is_empty() && !self.has_no_peers() {
             let view = self.view.load();
             let is_stale = |id: &Id| view.page(id).is_some_and(|page| !page.meta().fresh);
             let queried = queried.iter().map(|id| (*id, is_stale(id))).collect_tree();
-            self.queue.run(move |engine| engine.on_pages_queried(queried));
+            self.queue.try_push_closure(move |engine| engine.on_pages_queried(queried));
         }
     }
 }

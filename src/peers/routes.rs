@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Peers;
+use super::PeersService;
 use crate::{
     api::report::connections::PeerRoute, key::PublicKey, network::Network, sync::introduction::ConnectionPath,
     util::collect::CollectTree as _,
@@ -11,18 +11,18 @@ use crate::{
 /// Participants that are reported for one node (choice: a node may host a page for thousands).
 const PARTICIPANTS_MAX: usize = 16;
 
-impl Peers {
+impl PeersService {
     /// The connected peers, with nodes of participants first. Does not wait for the sync engine.
     pub fn routes(&self) -> Vec<PeerRoute> {
         let network = self.shared.network();
         let peers = network.map(Network::peers).unwrap_or_default();
         let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
-        let participants = self.participants_of(&keys);
+        let participants = self.participants_by_node(&keys);
         let stream = |key: &PublicKey| {
             let peer = peers
                 .iter()
                 .find(|peer| peer.key == *key && ConnectionPath::from_address(peer.address) == ConnectionPath::Stream)?;
-            let address = self.shared.web.address_of(key).filter(|_| peer.outbound);
+            let address = self.shared.web.dialled_address(key).filter(|_| peer.outbound);
             Some(address.map_or_else(|| "https".to_owned(), String::from))
         };
         let route = |key: &PublicKey| PeerRoute {
@@ -38,12 +38,12 @@ impl Peers {
     }
 
     /// Whether this machine has only IPv6, and has found no peer.
-    pub(super) fn lacks_ipv4(&self) -> bool {
+    pub(super) fn is_ipv6_only_without_peers(&self) -> bool {
         self.shared.has_only_ipv6() && self.stats().connected == 0
     }
 
     /// For each node, the participants of stored pages who named it (S2) or list it (G6).
-    fn participants_of(&self, nodes: &[PublicKey]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
+    fn participants_by_node(&self, nodes: &[PublicKey]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
         let mut found: BTreeMap<PublicKey, BTreeSet<PublicKey>> =
             nodes.iter().map(|node| (*node, BTreeSet::new())).collect_tree();
         for page in self.shared.node.pages_without_unchosen_successors() {

@@ -14,7 +14,7 @@ const PEERS_MAX: usize = 32;
 pub(super) struct SearchLog(BTreeMap<Id, BTreeSet<PublicKey>>);
 
 impl SearchLog {
-    pub(crate) fn begin(&mut self, page: Id) {
+    pub(crate) fn begin_search(&mut self, page: Id) {
         if tracing::enabled!(target: flow::LOG_TARGET, Level::DEBUG) {
             let _page = flow::page_span(&page).entered();
             debug!(target: flow::LOG_TARGET, "searching for the page");
@@ -43,7 +43,7 @@ impl SearchLog {
         }
     }
 
-    pub(crate) fn end(&mut self, page: &Id, has_arrived: bool) {
+    pub(crate) fn end_search(&mut self, page: &Id, has_arrived: bool) {
         let Some(asked) = self.0.remove(page) else { return };
         let asked: Vec<String> = asked.iter().map(PublicKey::stub).collect();
 

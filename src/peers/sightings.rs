@@ -12,7 +12,7 @@ use crate::{
 
 /// A node found by discovery.
 #[derive(Clone, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct DiscoveredNode {
     pub beacon: Beacon,
     /// Further addresses from which its announcements came.
     pub hints: Vec<SocketAddr>,
@@ -20,11 +20,11 @@ pub(crate) struct Seen {
 
 /// Recently found nodes, the newest last.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Sightings(VecDeque<Seen>);
+pub(crate) struct DiscoveredNodes(VecDeque<DiscoveredNode>);
 
-impl Sightings {
+impl DiscoveredNodes {
     /// Adds a node, and replaces an older entry with the same key.
-    pub(crate) fn add(&mut self, seen: Seen) {
+    pub(crate) fn add(&mut self, seen: DiscoveredNode) {
         self.0.retain(|known| known.beacon.key() != seen.beacon.key());
         self.0.push_back(seen);
         if self.0.len() > SIGHTINGS_MAX {
@@ -33,18 +33,18 @@ impl Sightings {
     }
 
     /// The addresses of a node, if it was found.
-    pub(crate) fn of(&self, key: &PublicKey) -> Option<Vec<SocketAddr>> {
-        self.0.iter().find(|seen| seen.beacon.key() == *key).map(Seen::addresses)
+    pub(crate) fn addresses_for_key(&self, key: &PublicKey) -> Option<Vec<SocketAddr>> {
+        self.0.iter().find(|seen| seen.beacon.key() == *key).map(DiscoveredNode::addresses)
     }
 
     /// All nodes that match a short beacon. Several can match, since 32 bits of a key can be
     /// forged.
-    pub(crate) fn meant_by(&self, short: &Short) -> Vec<Seen> {
+    pub(crate) fn matching_short_beacon(&self, short: &Short) -> Vec<DiscoveredNode> {
         self.0.iter().filter(|seen| short.matches(&seen.beacon.key())).cloned().collect()
     }
 }
 
-impl Seen {
+impl DiscoveredNode {
     /// Addresses to try: those in the beacon first, then those of its announcements.
     pub(crate) fn addresses(&self) -> Vec<SocketAddr> {
         let mut addresses = self.beacon.addresses().to_vec();
@@ -58,31 +58,31 @@ mod tests {
     use super::*;
     use crate::key::SecretKey;
 
-    fn seen(n: usize, address: &str) -> Seen {
+    fn seen(n: usize, address: &str) -> DiscoveredNode {
         let mut seed = [0; 32];
         seed[..8].copy_from_slice(&n.to_be_bytes());
         let beacon = Beacon::sign(&SecretKey::from_seed(&seed), &[address.parse().unwrap()], 9);
-        Seen { beacon: beacon.unwrap(), hints: vec!["192.0.2.9:9".parse().unwrap()] }
+        DiscoveredNode { beacon: beacon.unwrap(), hints: vec!["192.0.2.9:9".parse().unwrap()] }
     }
 
     #[test]
     fn a_short_beacon_finds_only_its_node() {
-        let mut sightings = Sightings::default();
+        let mut sightings = DiscoveredNodes::default();
         (0..3).for_each(|n| sightings.add(seen(n, "192.0.2.1:7")));
         sightings.add(seen(1, "192.0.2.2:7"));
         let short = seen(1, "192.0.2.1:7").beacon.short();
-        let found = sightings.meant_by(&short);
+        let found = sightings.matching_short_beacon(&short);
         assert_eq!(found.len(), 1);
         let at: Vec<String> = found[0].addresses().iter().map(ToString::to_string).collect();
         assert_eq!(at, ["192.0.2.2:7", "192.0.2.9:9"]);
-        assert!(sightings.meant_by(&seen(7, "192.0.2.1:7").beacon.short()).is_empty());
+        assert!(sightings.matching_short_beacon(&seen(7, "192.0.2.1:7").beacon.short()).is_empty());
     }
 
     #[test]
     fn only_the_newest_nodes_are_kept() {
-        let mut sightings = Sightings::default();
+        let mut sightings = DiscoveredNodes::default();
         (0..SIGHTINGS_MAX + 3).for_each(|n| sightings.add(seen(n, "192.0.2.1:7")));
         assert_eq!(sightings.0.len(), SIGHTINGS_MAX);
-        assert!(sightings.meant_by(&seen(0, "192.0.2.1:7").beacon.short()).is_empty());
+        assert!(sightings.matching_short_beacon(&seen(0, "192.0.2.1:7").beacon.short()).is_empty());
     }
 }

@@ -30,7 +30,7 @@ impl PeerSockets {
     pub(crate) fn open(listen: &PeerListen) -> PeerSockets {
         let mut bound = PeerSockets::default();
         for address in listen.addresses() {
-            match bind(*address) {
+            match bind_with_ipv4_fallback(*address) {
                 Ok(socket) => bound.sockets.push(socket),
                 Err(error) => bound.problems.push(
                     DaemonProblem::NoPeerSocket(BindFailure::for_udp(*address, &error)).into(),
@@ -42,7 +42,7 @@ impl PeerSockets {
 }
 
 /// Binds one address. On a machine without IPv6, `[::]` becomes `0.0.0.0`.
-pub(crate) fn bind(address: SocketAddr) -> io::Result<UdpSocket> {
+pub(crate) fn bind_with_ipv4_fallback(address: SocketAddr) -> io::Result<UdpSocket> {
     let all_of_v4 = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), address.port());
     match bind_one(address) {
         Err(error)

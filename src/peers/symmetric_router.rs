@@ -8,16 +8,16 @@ use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
 };
 
-use super::Shared;
+use super::PeersContext;
 use crate::{api::problem::PeerProblem, limits::PEERS_PORT, sync::PeerReport};
 
-impl Shared {
+impl PeersContext {
     /// A warning if the router changes ports, and forwards none to this node.
-    pub(super) fn symmetric_router(&self, peers: &[PeerReport]) -> Option<PeerProblem> {
+    pub(super) fn symmetric_nat_warning(&self, peers: &[PeerReport]) -> Option<PeerProblem> {
         let listening = self.listen_addresses();
         let seen = peers.iter().filter_map(|peer| peer.seen_as);
         let for_ipv4 = |address: &&SocketAddr| address.is_ipv4() || address.ip().is_unspecified();
-        let (ip, ports) = changed_ports(seen, listening.iter().filter(for_ipv4).count())?;
+        let (ip, ports) = find_address_with_extra_ports(seen, listening.iter().filter(for_ipv4).count())?;
         let port = listening.first().map_or(PEERS_PORT, SocketAddr::port);
         let seen_ports = ports.into_iter().take(PORTS_SHOWN).collect();
         self.mapped_address().is_none().then_some(PeerProblem::SymmetricRouter {
@@ -29,7 +29,7 @@ impl Shared {
 }
 
 /// The public address that peers see with more ports than this node has sockets.
-fn changed_ports(
+fn find_address_with_extra_ports(
     seen: impl Iterator<Item = SocketAddr>,
     sockets: usize,
 ) -> Option<(Ipv4Addr, BTreeSet<u16>)> {
@@ -53,7 +53,7 @@ mod tests {
     fn a_router_that_changes_ports_is_noticed() {
         let check = |seen: &[&str], sockets, expect: bool| {
             let addresses = seen.iter().map(|text| text.parse().unwrap());
-            assert_eq!(changed_ports(addresses, sockets).is_some(), expect, "{seen:?}");
+            assert_eq!(find_address_with_extra_ports(addresses, sockets).is_some(), expect, "{seen:?}");
         };
         check(&[], 1, false);
         check(&["192.0.2.1:7", "192.0.2.1:7", "192.168.1.1:9"], 1, false);

@@ -2,7 +2,7 @@
 //!
 //! The reasons include followed trees (N14), successors (G16), and pages that are compared before they are trusted (T2).
 //!
-//! Queries, commands and [`selection`] add reasons and end them. [`WantedPages::step`] turns the running reasons of a page into
+//! Queries, commands and [`selection`] add reasons and end them. [`WantedPages::take_lookup_changes`] turns the running reasons of a page into
 //! the terms of one lookup, so that no reason can narrow or cancel the lookup of another reason. Times are arguments.
 
 mod reason;
@@ -12,12 +12,12 @@ mod tests;
 
 use std::collections::HashMap;
 
-pub(super) use self::reason::{Demand, Reason};
+pub(super) use self::reason::{PageDemand, FetchReason};
 use crate::{id::Id, limits::*, page::name::Name, sync::LookupTerms, time::Tick, util::sort::Order as _};
 
 #[derive(Default)]
 pub(super) struct WantedPages {
-    pages: HashMap<Id, Entry>,
+    pages: HashMap<Id, WantedPageEntry>,
     /// The pages that a person compares, also after they have arrived, and until when.
     compared: HashMap<Id, Tick>,
     /// The page of each waiting query.
@@ -27,9 +27,9 @@ pub(super) struct WantedPages {
 }
 
 #[derive(Default)]
-struct Entry {
+struct WantedPageEntry {
     /// One row for each reason and name. A link under a wrong name delays no other link to the page (P6).
-    rows: Vec<Row>,
+    rows: Vec<FetchRequest>,
     /// The terms of the running lookup.
     terms: Option<LookupTerms>,
     /// Whether a person has asked again, so that the lookup gets its terms again.
@@ -38,10 +38,10 @@ struct Entry {
     bytes: u64,
 }
 
-struct Row {
-    reason: Reason,
+struct FetchRequest {
+    reason: FetchReason,
     terms: LookupTerms,
-    state: State,
+    state: FetchRequestState,
     /// When the lookup was last requested, and when it began or received more bytes.
     requested_at: Tick,
     progressed_at: Tick,
@@ -51,34 +51,34 @@ struct Row {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
+enum FetchRequestState {
     Due,
     Running,
     /// It has failed, and is not tried again before this time.
     Resting(Tick),
 }
 
-impl Row {
+impl FetchRequest {
     fn is_searching(&self) -> bool {
-        self.state == State::Running || self.state == State::Due && self.reason != Reason::Tree
+        self.state == FetchRequestState::Running || self.state == FetchRequestState::Due && self.reason != FetchReason::Tree
     }
 
-    fn fail(&mut self, now: Tick) {
-        self.state = State::Resting(now + self.reason.backoff().pause(self.failures));
+    fn record_failure(&mut self, now: Tick) {
+        self.state = FetchRequestState::Resting(now + self.reason.backoff().pause(self.failures));
         self.failures = self.failures.saturating_add(1);
     }
 
     fn start(&mut self, now: Tick) {
-        self.state = State::Running;
+        self.state = FetchRequestState::Running;
         self.progressed_at = now;
     }
 
     /// When its state changes without an event.
     fn deadline(&self) -> Option<Tick> {
         match self.state {
-            State::Due => None,
-            State::Running => Some(self.progressed_at + self.reason.timeout()?),
-            State::Resting(until) => Some(until + self.reason.remembered_for()),
+            FetchRequestState::Due => None,
+            FetchRequestState::Running => Some(self.progressed_at + self.reason.timeout()?),
+            FetchRequestState::Resting(until) => Some(until + self.reason.failure_retention()),
         }
     }
 
@@ -86,12 +86,12 @@ impl Row {
     fn advance(&mut self, now: Tick) -> bool {
         if self.deadline().is_some_and(|at| at <= now) {
             match self.state {
-                State::Resting(_) if self.reason.is_retried() => self.state = State::Due,
-                State::Resting(_) => return false,
-                _ => self.fail(now),
+                FetchRequestState::Resting(_) if self.reason.retries_automatically() => self.state = FetchRequestState::Due,
+                FetchRequestState::Resting(_) => return false,
+                _ => self.record_failure(now),
             }
         }
-        if self.state == State::Due && self.reason != Reason::Tree {
+        if self.state == FetchRequestState::Due && self.reason != FetchReason::Tree {
             self.start(now);
         }
         true
@@ -100,35 +100,35 @@ impl Row {
 
 impl WantedPages {
     /// Wants a page for a person, who does not wait for the end of a pause.
-    pub(crate) fn urge(&mut self, reason: Reason, demand: Demand, now: Tick) {
-        if reason == Reason::Comparison {
+    pub(crate) fn request_urgently(&mut self, reason: FetchReason, demand: PageDemand, now: Tick) {
+        if reason == FetchReason::Comparison {
             self.compared.insert(demand.page, now + CANDIDATE_KEPT);
         }
-        if reason == Reason::Query {
-            self.make_room(&demand.terms.name, now);
+        if reason == FetchReason::Query {
+            self.make_room_for_search(&demand.terms.name, now);
         }
-        self.pages.entry(demand.page).or_default().is_urged |= reason != Reason::Query;
-        self.request(reason, demand, now);
+        self.pages.entry(demand.page).or_default().is_urged |= reason != FetchReason::Query;
+        self.request_page(reason, demand, now);
     }
 
     /// Wants a page for a DNS query. Returns whether a new search begins.
-    pub(crate) fn query(&mut self, demand: Demand, now: Tick) -> bool {
+    pub(crate) fn request_for_query(&mut self, demand: PageDemand, now: Tick) -> bool {
         let is_same =
-            |row: &&Row| row.reason == Reason::Query && row.terms.name == demand.terms.name;
-        let is_due = match self.rows(&demand.page).iter().find(is_same) {
-            Some(row) => matches!(row.state, State::Resting(until) if until <= now),
+            |row: &&FetchRequest| row.reason == FetchReason::Query && row.terms.name == demand.terms.name;
+        let is_due = match self.requests_for_page(&demand.page).iter().find(is_same) {
+            Some(row) => matches!(row.state, FetchRequestState::Resting(until) if until <= now),
             None => true,
         };
 
-        let is_new = is_due && self.make_room(&demand.terms.name, now);
+        let is_new = is_due && self.make_room_for_search(&demand.terms.name, now);
         if is_new {
-            self.request(Reason::Query, demand, now);
+            self.request_page(FetchReason::Query, demand, now);
         }
         is_new
     }
 
     /// Replaces the pages of a reason. The most important pages come first.
-    pub(crate) fn select(&mut self, reason: Reason, demands: Vec<Demand>, now: Tick) {
+    pub(crate) fn replace_pages_for_reason(&mut self, reason: FetchReason, demands: Vec<PageDemand>, now: Tick) {
         for row in self.pages.values_mut().flat_map(|entry| &mut entry.rows) {
             if row.reason == reason {
                 row.rank = usize::MAX;
@@ -136,12 +136,12 @@ impl WantedPages {
             }
         }
         for (rank, demand) in demands.into_iter().enumerate() {
-            self.row(reason, demand, now).rank = rank;
+            self.upsert_request(reason, demand, now).rank = rank;
         }
 
         // A reason that is not retried keeps its pause, so that the next selection can leave the page out.
         let is_remembered =
-            |row: &Row| matches!(row.state, State::Resting(_)) && !reason.is_retried();
+            |row: &FetchRequest| matches!(row.state, FetchRequestState::Resting(_)) && !reason.retries_automatically();
         for entry in self.pages.values_mut() {
             entry
                 .rows
@@ -150,7 +150,7 @@ impl WantedPages {
     }
 
     /// Ends these reasons for a page. Its lookup continues if it has another reason.
-    pub(crate) fn end(&mut self, page: &Id, reasons: &[Reason]) {
+    pub(crate) fn remove_reasons(&mut self, page: &Id, reasons: &[FetchReason]) {
         if let Some(entry) = self.pages.get_mut(page) {
             entry.rows.retain(|row| !reasons.contains(&row.reason));
             self.step_at = Some(Tick::START);
@@ -168,8 +168,8 @@ impl WantedPages {
     pub(crate) fn on_failed(&mut self, page: &Id, now: Tick) {
         let Some(entry) = self.pages.get_mut(page) else { return };
         entry.terms = None;
-        for row in entry.rows.iter_mut().filter(|row| row.state == State::Running) {
-            row.fail(now);
+        for row in entry.rows.iter_mut().filter(|row| row.state == FetchRequestState::Running) {
+            row.record_failure(now);
         }
         self.step_at = Some(now);
     }
@@ -182,13 +182,13 @@ impl WantedPages {
         self.step_at = Some(Tick::START);
     }
 
-    pub(crate) fn step_at(&self) -> Option<Tick> {
+    pub(crate) fn next_step_at(&self) -> Option<Tick> {
         self.step_at
     }
 
     /// Returns the lookups whose terms have changed. `None` ends a lookup. `fetched` gives the received bytes of a page that a
     /// connected peer has.
-    pub(crate) fn step(
+    pub(crate) fn take_lookup_changes(
         &mut self,
         fetched: &dyn Fn(&Id) -> Option<u64>,
         now: Tick,
@@ -208,14 +208,14 @@ impl WantedPages {
             entry.bytes = bytes;
             entry.rows.retain_mut(|row| row.advance(now));
         }
-        self.forget_failures(Reason::Query, MISS_REMEMBERED_MAX);
-        self.forget_failures(Reason::Subpage, SUBPAGE_LINKS_MAX);
+        self.prune_failures(FetchReason::Query, MISS_REMEMBERED_MAX);
+        self.prune_failures(FetchReason::Subpage, SUBPAGE_LINKS_MAX);
         let has_queue = self.start_tree_pages(fetched, now);
 
         let mut changes = Vec::new();
         for (id, entry) in &mut self.pages {
             let mut terms = None;
-            for row in entry.rows.iter().filter(|row| row.state == State::Running) {
+            for row in entry.rows.iter().filter(|row| row.state == FetchRequestState::Running) {
                 terms.get_or_insert_with(|| row.terms.clone()).merge(&row.terms);
             }
             if std::mem::take(&mut entry.is_urged) || terms != entry.terms {
@@ -225,7 +225,7 @@ impl WantedPages {
         }
         self.pages.retain(|_, entry| !entry.rows.is_empty());
 
-        let deadlines = self.pages.values().flat_map(|entry| &entry.rows).filter_map(Row::deadline);
+        let deadlines = self.pages.values().flat_map(|entry| &entry.rows).filter_map(FetchRequest::deadline);
         self.step_at = deadlines.chain(has_queue.then_some(now + TREE_SOURCE_TIMEOUT)).min();
         changes
     }
@@ -236,10 +236,10 @@ impl WantedPages {
         let mut downloads = TREE_DOWNLOADS_MAX;
         let mut due = Vec::new();
         for (id, entry) in &mut self.pages {
-            for row in entry.rows.iter_mut().filter(|row| row.reason == Reason::Tree) {
-                if row.state == State::Due {
+            for row in entry.rows.iter_mut().filter(|row| row.reason == FetchReason::Tree) {
+                if row.state == FetchRequestState::Due {
                     due.push(row);
-                } else if row.state == State::Running {
+                } else if row.state == FetchRequestState::Running {
                     // A page that no peer sends keeps its lookup, but delays no other page.
                     let timeout =
                         if fetched(id).is_some() { ASK_PATIENCE } else { TREE_SOURCE_TIMEOUT };
@@ -261,10 +261,10 @@ impl WantedPages {
 
     /// Returns whether a search for a query can begin. If all places are taken, the oldest search of the parent with the most
     /// searches gives way, so that the dead links of one page block no other page.
-    fn make_room(&mut self, name: &Name, now: Tick) -> bool {
+    fn make_room_for_search(&mut self, name: &Name, now: Tick) -> bool {
         let rows = self.pages.values_mut().flat_map(|entry| &mut entry.rows);
-        let mut searches: Vec<&mut Row> =
-            rows.filter(|row| row.reason == Reason::Query && row.is_searching()).collect();
+        let mut searches: Vec<&mut FetchRequest> =
+            rows.filter(|row| row.reason == FetchReason::Query && row.is_searching()).collect();
         if searches.len() < MISS_SOUGHT_MAX {
             return true;
         }
@@ -282,15 +282,15 @@ impl WantedPages {
         let gives_way = parents[oldest] != name.parent()
             || searches[oldest].requested_at + MISS_PATIENCE <= now;
         if gives_way {
-            searches[oldest].fail(now);
+            searches[oldest].record_failure(now);
         }
         gives_way
     }
 
     /// Keeps the failures of a reason whose pauses end last.
-    fn forget_failures(&mut self, reason: Reason, count_max: usize) {
-        let end = |row: &Row| match row.state {
-            State::Resting(until) if row.reason == reason => Some(until),
+    fn prune_failures(&mut self, reason: FetchReason, count_max: usize) {
+        let end = |row: &FetchRequest| match row.state {
+            FetchRequestState::Resting(until) if row.reason == reason => Some(until),
             _ => None,
         };
         let mut ends: Vec<Tick> =
@@ -304,61 +304,61 @@ impl WantedPages {
     }
 
     /// Whether a query may wait for a page: its search is young, and few queries wait.
-    pub(crate) fn may_wait(&self, page: &Id, now: Tick) -> bool {
-        let is_young = |row: &Row| {
-            row.reason == Reason::Query && row.is_searching() && now < row.requested_at + MISS_HOPE
+    pub(crate) fn may_query_wait(&self, page: &Id, now: Tick) -> bool {
+        let is_young = |row: &FetchRequest| {
+            row.reason == FetchReason::Query && row.is_searching() && now < row.requested_at + MISS_HOPE
         };
-        self.rows(page).iter().any(is_young) && self.has_capacity(page)
+        self.requests_for_page(page).iter().any(is_young) && self.has_waiter_capacity(page)
     }
 
-    fn has_capacity(&self, page: &Id) -> bool {
+    fn has_waiter_capacity(&self, page: &Id) -> bool {
         self.waiting.len() < MISS_WAITING_MAX
             && self.waiting.iter().filter(|id| *id == page).count() < MISS_WAITING_PER_PAGE_MAX
     }
 
-    /// Counts a waiting query, unless too many wait. [`WantedPages::leave`] has to follow.
-    pub(crate) fn enter(&mut self, page: Id) -> bool {
-        let has_capacity = self.has_capacity(&page);
+    /// Counts a waiting query, unless too many wait. [`WantedPages::remove_waiter`] has to follow.
+    pub(crate) fn try_add_waiter(&mut self, page: Id) -> bool {
+        let has_capacity = self.has_waiter_capacity(&page);
         self.waiting.extend(has_capacity.then_some(page));
         has_capacity
     }
 
-    pub(crate) fn leave(&mut self, page: &Id) {
+    pub(crate) fn remove_waiter(&mut self, page: &Id) {
         if let Some(position) = self.waiting.iter().position(|id| id == page) {
             self.waiting.swap_remove(position);
         }
     }
 
-    pub(crate) fn is_searching(&self, page: &Id, reason: Reason) -> bool {
-        self.rows(page).iter().any(|row| row.reason == reason && row.is_searching())
+    pub(crate) fn is_searching(&self, page: &Id, reason: FetchReason) -> bool {
+        self.requests_for_page(page).iter().any(|row| row.reason == reason && row.is_searching())
     }
 
     /// The pages with a lookup.
-    pub(crate) fn searched(&self) -> Vec<Id> {
-        self.pages_with(&Row::is_searching)
+    pub(crate) fn pages_being_searched(&self) -> Vec<Id> {
+        self.pages_with_request(&FetchRequest::is_searching)
     }
 
     /// The pages that have failed lately for a reason.
-    pub(crate) fn resting(&self, reason: Reason) -> Vec<Id> {
-        self.pages_with(&|row| row.reason == reason && matches!(row.state, State::Resting(_)))
+    pub(crate) fn pages_in_backoff(&self, reason: FetchReason) -> Vec<Id> {
+        self.pages_with_request(&|row| row.reason == reason && matches!(row.state, FetchRequestState::Resting(_)))
     }
 
-    pub(crate) fn compared(&self) -> Vec<Id> {
+    pub(crate) fn pages_under_comparison(&self) -> Vec<Id> {
         self.compared.keys().copied().collect()
     }
 
     /// Ends the comparisons that no command has asked for lately, and returns their pages.
-    pub(crate) fn end_comparisons(&mut self, now: Tick) -> Vec<Id> {
-        let mut ended = self.compared();
+    pub(crate) fn expire_comparisons(&mut self, now: Tick) -> Vec<Id> {
+        let mut ended = self.pages_under_comparison();
         ended.retain(|page| self.compared[page] <= now);
         for page in &ended {
             self.compared.remove(page);
-            self.end(page, &[Reason::Comparison]);
+            self.remove_reasons(page, &[FetchReason::Comparison]);
         }
         ended
     }
 
-    fn pages_with(&self, is_meant: &dyn Fn(&Row) -> bool) -> Vec<Id> {
+    fn pages_with_request(&self, is_meant: &dyn Fn(&FetchRequest) -> bool) -> Vec<Id> {
         self.pages
             .iter()
             .filter(|(_, entry)| entry.rows.iter().any(is_meant))
@@ -366,27 +366,27 @@ impl WantedPages {
             .collect()
     }
 
-    fn rows(&self, page: &Id) -> &[Row] {
+    fn requests_for_page(&self, page: &Id) -> &[FetchRequest] {
         self.pages.get(page).map_or(&[], |entry| &entry.rows)
     }
 
-    fn request(&mut self, reason: Reason, demand: Demand, now: Tick) {
-        let row = self.row(reason, demand, now);
-        row.state = State::Due;
+    fn request_page(&mut self, reason: FetchReason, demand: PageDemand, now: Tick) {
+        let row = self.upsert_request(reason, demand, now);
+        row.state = FetchRequestState::Due;
         row.requested_at = now;
     }
 
     /// Adds a row, or updates its terms.
-    fn row(&mut self, reason: Reason, Demand { page, terms }: Demand, now: Tick) -> &mut Row {
+    fn upsert_request(&mut self, reason: FetchReason, PageDemand { page, terms }: PageDemand, now: Tick) -> &mut FetchRequest {
         self.step_at = Some(Tick::START);
         let rows = &mut self.pages.entry(page).or_default().rows;
         let Some(position) =
             rows.iter().position(|row| row.reason == reason && row.terms.name == terms.name)
         else {
-            return rows.push_mut(Row {
+            return rows.push_mut(FetchRequest {
                 reason,
                 terms,
-                state: State::Due,
+                state: FetchRequestState::Due,
                 requested_at: now,
                 progressed_at: now,
                 failures: 0,

@@ -11,7 +11,7 @@ use std::{
 
 use tokio::task::AbortHandle;
 
-use super::{Peers, Shared, hooks::PeerHooks as _};
+use super::{PeersService, PeersContext, hooks::PeerHooks as _};
 use crate::{
     api::{problem::PeerProblem, report::peers::Connected, request::Failure},
     beacon::{web_address::WebAddress, find_web_addresses},
@@ -21,13 +21,13 @@ use crate::{
     http::Serving,
     key::PublicKey,
     limits::PEERS_LOOK_PATIENCE,
-    network::{Network, Peer, stream::dial::Dial},
+    network::{Network, Peer, stream::dial::WebSocketDialer},
     peers::lock,
     sync::WebAddressSource,
 };
 
 #[derive(Default)]
-pub(super) struct Web {
+pub(super) struct WebStreamState {
     settings: Mutex<StreamSettings>,
     /// The addresses at which this node has dialled its peers.
     dialled: Mutex<HashMap<PublicKey, WebAddress>>,
@@ -36,24 +36,24 @@ pub(super) struct Web {
     asking: Mutex<HashMap<PublicKey, AbortHandle>>,
 }
 
-impl Web {
-    pub(crate) fn on_joined(&self, shared: &Arc<Shared>, peer: PublicKey, at: SocketAddr) {
-        let task = shared.runtime.spawn(exchange::keep_asking(shared.clone(), peer, at));
+impl WebStreamState {
+    pub(crate) fn on_peer_connected(&self, shared: &Arc<PeersContext>, peer: PublicKey, at: SocketAddr) {
+        let task = shared.runtime.spawn(exchange::poll_web_addresses(shared.clone(), peer, at));
         lock(&self.asking).insert(peer, task.abort_handle());
     }
 
-    pub(crate) fn on_closed(&self, peer: &PublicKey) {
+    pub(crate) fn on_peer_disconnected(&self, peer: &PublicKey) {
         if let Some(task) = lock(&self.asking).remove(peer) {
             task.abort();
         }
     }
 
     /// The address at which this node has dialled a peer.
-    pub(crate) fn address_of(&self, peer: &PublicKey) -> Option<WebAddress> {
+    pub(crate) fn dialled_address(&self, peer: &PublicKey) -> Option<WebAddress> {
         lock(&self.dialled).get(peer).cloned()
     }
 
-    pub(crate) fn contacts(&self) -> Vec<WebAddress> {
+    pub(crate) fn configured_addresses(&self) -> Vec<WebAddress> {
         lock(&self.settings).contacts()
     }
 
@@ -62,7 +62,7 @@ impl Web {
     }
 }
 
-impl Peers {
+impl PeersService {
     /// Returns the names of the settings that have changed.
     pub(crate) fn set_stream_settings(&self, new: StreamSettings) -> Vec<&'static str> {
         let shared = &self.shared;
@@ -70,7 +70,7 @@ impl Peers {
 
         let before = old.contacts();
         let contacts = new.contacts();
-        shared.queue.complete(move |engine| {
+        shared.queue.push_required_closure(move |engine| {
             let entries = engine.web_addresses_mut();
             // An address from `djdns connect` stays the user's choice.
             for entry in entries.all.iter_mut().filter(|entry| before.contains(&entry.address)) {
@@ -104,17 +104,17 @@ impl Peers {
     }
 
     /// The network, unless the user has turned streams off.
-    pub(crate) fn accepting_streams(&self) -> Option<&Network> {
+    pub(crate) fn network_if_streams_enabled(&self) -> Option<&Network> {
         self.shared
             .network()
             .filter(|_| lock(&self.shared.web.settings).web_address != OwnAddress::Off)
     }
 
     /// Connects to the node at a web address now. Must not be called on a thread of a runtime.
-    pub(crate) fn connect_web(&self, address: WebAddress) -> Result<Connected, Failure> {
+    pub(crate) fn connect_to_web_address(&self, address: WebAddress) -> Result<Connected, Failure> {
         let shared = &self.shared;
         let before = self.connected_keys();
-        let dialled = shared.runtime.block_on(dial(shared, address.clone(), WebAddressSource::User, None));
+        let dialled = shared.runtime.block_on(dial_web_address(shared, address.clone(), WebAddressSource::User, None));
         let peer = dialled
             .map_err(|why| Failure::unreachable(format!("cannot connect to {address}: {why}")))?;
 
@@ -126,7 +126,7 @@ impl Peers {
     }
 
     pub(crate) fn add_invited_address(&self, address: WebAddress) {
-        self.shared.queue.complete(move |engine| {
+        self.shared.queue.push_required_closure(move |engine| {
             engine.web_addresses_mut().add(address, WebAddressSource::Club);
             engine.web_addresses_mut().reset_backoffs();
         });
@@ -135,18 +135,18 @@ impl Peers {
     /// The address for an invitation, if possible of a node that has the page.
     pub(crate) fn web_address_for(&self, page: &Governance) -> Option<WebAddress> {
         if let Some(address) =
-            own_address(&self.shared).or_else(|| find_web_addresses(page).into_iter().next())
+            own_web_address(&self.shared).or_else(|| find_web_addresses(page).into_iter().next())
         {
             return Some(address);
         }
 
-        let vouched = vouched(&self.shared);
+        let vouched = addresses_to_share(&self.shared);
         let with_page = vouched.iter().find(|(_, node)| self.syncs_with(&page.page().id(), *node));
         with_page.or(vouched.first()).map(|(address, _)| address.clone())
     }
 }
 
-pub(super) fn own_address(shared: &Shared) -> Option<WebAddress> {
+pub(super) fn own_web_address(shared: &PeersContext) -> Option<WebAddress> {
     match &lock(&shared.web.settings).web_address {
         OwnAddress::Gateway => Features::web_address(&shared.node),
         OwnAddress::Off => None,
@@ -155,28 +155,28 @@ pub(super) fn own_address(shared: &Shared) -> Option<WebAddress> {
 }
 
 /// The addresses that this node passes on. It asks the sync engine, so it may block.
-fn vouched(shared: &Shared) -> Vec<(WebAddress, PublicKey)> {
+fn addresses_to_share(shared: &PeersContext) -> Vec<(WebAddress, PublicKey)> {
     shared
         .query_engine(PEERS_LOOK_PATIENCE, |engine| engine.book().web.first_hand_addresses())
         .unwrap_or_default()
 }
 
 /// Opens a stream, and tells the sync engine the result.
-pub(super) async fn dial(
-    shared: &Shared,
+pub(super) async fn dial_web_address(
+    shared: &PeersContext,
     address: WebAddress,
     source: WebAddressSource,
     verified_ip: Option<IpAddr>,
 ) -> Result<Peer, String> {
     let network = shared.network().ok_or("the node has not started")?;
-    let dial = Dial {
+    let dial = WebSocketDialer {
         address: address.clone(),
         is_of_stranger: source < WebAddressSource::Club,
         verified_ip,
         proxy: lock(&shared.web.settings).proxy.clone(),
     };
 
-    let result = Box::pin(network.connect_by_stream(&dial)).await;
+    let result = Box::pin(network.connect_over_websocket(&dial)).await;
     match &result {
         Ok(peer) => {
             tracing::info!(%address, "connected over https");
@@ -189,7 +189,7 @@ pub(super) async fn dial(
     }
 
     let key = result.clone().map(|peer| peer.key);
-    shared.queue.complete(move |engine| {
+    shared.queue.push_required_closure(move |engine| {
         if key.is_ok() {
             engine.web_addresses_mut().add(address.clone(), source);
         }

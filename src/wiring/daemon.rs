@@ -28,7 +28,7 @@ use crate::{
         updates, web,
     },
     hooks::Features,
-    http::{Endpoint, Http},
+    http::{FeatureEndpoint, Http},
     node::{Node, hooks::FeatureSettings},
     peers::handle::PeersHandle,
     runtime::Spawner,
@@ -75,7 +75,7 @@ impl DaemonHooks for Features {
     fn extend_listeners(
         runtime: &Spawner,
         node: &Arc<Node>,
-    ) -> anyhow::Result<(Arc<dyn SignedMessageHandler>, Arc<dyn Endpoint>)> {
+    ) -> anyhow::Result<(Arc<dyn SignedMessageHandler>, Arc<dyn FeatureEndpoint>)> {
         let (dns, http) = updates::daemon::start(runtime, node)?;
         Ok((Arc::new(Arc::new(dns)), Arc::new(http)))
     }
@@ -96,7 +96,7 @@ impl DaemonHooks for Features {
         if let Some(failure) = default_players {
             let _ = daemon.features.cell().set(music::handlers::DefaultAddressUnbound(failure));
         }
-        let players = players.map(|http| http.with_names(config.http_names.clone()));
+        let players = players.map(|http| http.with_proxy_names(config.http_names.clone()));
         let players =
             players.map(|http| music::daemon::serve(node, daemon, http, config.access.clone()));
         let players = players.transpose().context("serving content")?;

@@ -12,18 +12,18 @@ use crate::{
     key::{PublicKey, SecretKey},
     network::{self, FeatureProtocol, Network, Peer, hooks::NetworkHooks, tls::CryptoError},
     node::Node,
-    peers::{Shared, hooks::PeerHooks},
+    peers::{PeersContext, hooks::PeerHooks},
 };
 
 impl NetworkHooks for Features {
-    fn network_state(key: &SecretKey) -> Result<Extensions, CryptoError> {
+    fn create_network_state(key: &SecretKey) -> Result<Extensions, CryptoError> {
         let state = Extensions::default();
         let _ = state.cell().set(services::network::Services::new(key)?);
         Ok(state)
     }
 
     fn protocol_for(
-        network: &network::Shared,
+        network: &network::NetworkState,
         incoming: &quinn::Incoming,
         is_relayed: bool,
     ) -> Option<FeatureProtocol> {
@@ -41,16 +41,16 @@ impl PeerHooks for Features {
         network.set_service_host(Arc::new(services::peers::LocalPorts::new(node)));
     }
 
-    fn answer_peer(node: &Node, peer: &Peer, request: &[u8]) -> Option<Vec<u8>> {
+    fn answer_peer_request(node: &Node, peer: &Peer, request: &[u8]) -> Option<Vec<u8>> {
         node.serve_agents(peer.key, peer.address.ip(), request)
     }
 
-    fn start_peer_tasks(peers: &Arc<Shared>) {
+    fn start_peer_tasks(peers: &Arc<PeersContext>) {
         peers.runtime.spawn(peers.clone().keep_copies());
         peers.runtime.spawn(peers.clone().exchange_mail());
     }
 
-    fn peer_connected(peers: &Shared, peer: &PublicKey) {
+    fn on_peer_connected(peers: &PeersContext, peer: &PublicKey) {
         peers.met_for_agents(peer);
     }
 
@@ -58,7 +58,7 @@ impl PeerHooks for Features {
         format!("https://{}", node.public_settings()?.domain.to_host()).parse().ok()
     }
 
-    fn pages_listing(node: &Node, content: &Id) -> Vec<Governance> {
+    fn pages_listing_content(node: &Node, content: &Id) -> Vec<Governance> {
         let names = node.pages_with_music(content);
         let sites = node.listed_sites();
         let has_site =

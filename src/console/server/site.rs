@@ -30,7 +30,7 @@ use crate::{
         ActionReport, Console, Fields, OwnKey, Page, RefusedForm, recovery, response, uninstall,
     },
     hooks::Features,
-    http::{Site, host_of, plain, refusal},
+    http::{SiteHandler, request_host, plain_text_response, refuse_bad_host_or_prefetch},
     limits::HTTP_BODY_BYTES_MAX,
     time::{Tick, Timestamp},
     util::mutex::lock,
@@ -123,7 +123,7 @@ impl ConsoleSite {
             autostart,
             report,
             dht_entered_at: dht_entered_at.filter(|_| is_update),
-            host: host_of(request).unwrap_or_default(),
+            host: request_host(request).unwrap_or_default(),
             now: clock::timestamp(),
             failure: None,
         };
@@ -165,7 +165,7 @@ impl ConsoleSite {
         };
         let to = format!("{folder}{back}");
         *lock(&self.report) = (!is_silent).then_some(report);
-        if is_script { plain(StatusCode::OK, to) } else { redirect(&to) }
+        if is_script { plain_text_response(StatusCode::OK, to) } else { redirect(&to) }
     }
 
     /// Performs the action of a form. Returns its report, and the relative address to show next.
@@ -215,7 +215,7 @@ fn referring_view(request: &HttpRequest<Bytes>, folder: &str) -> Option<String> 
     (view != "do").then(|| view.to_owned())
 }
 
-impl Site for ConsoleSite {
+impl SiteHandler for ConsoleSite {
     fn body_bytes_max(&self, head: &HttpRequest<()>) -> usize {
         // Only a POST, which never uses up the gate's token.
         let passage = (head.method() == Method::POST).then(|| lock(&self.gate).pass(head));
@@ -225,8 +225,8 @@ impl Site for ConsoleSite {
         }
     }
 
-    fn answer(&self, request: &HttpRequest<Bytes>, here: IpAddr) -> Response<Full<Bytes>> {
-        if let Some(refused) = refusal(request, here) {
+    fn handle_request(&self, request: &HttpRequest<Bytes>, here: IpAddr) -> Response<Full<Bytes>> {
+        if let Some(refused) = refuse_bad_host_or_prefetch(request, here) {
             return refused;
         }
         let passage = lock(&self.gate).pass(request);
@@ -237,7 +237,7 @@ impl Site for ConsoleSite {
         match passage {
             Passage::Refused => {
                 let words = "This console address has expired or was already used. Run `djdns open` again.\n";
-                plain(StatusCode::FORBIDDEN, words.to_owned())
+                plain_text_response(StatusCode::FORBIDDEN, words.to_owned())
             }
             Passage::Enter => {
                 let gate = lock(&self.gate);
@@ -259,16 +259,16 @@ impl Site for ConsoleSite {
                 Method::GET | Method::HEAD => response::of_asset(&path)
                     .or_else(|| self.show(&path, request))
                     .unwrap_or_else(|| {
-                        plain(StatusCode::NOT_FOUND, "The console has no such page.\n".to_owned())
+                        plain_text_response(StatusCode::NOT_FOUND, "The console has no such page.\n".to_owned())
                     }),
-                _ => plain(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned()),
+                _ => plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned()),
             },
         }
     }
 }
 
 fn redirect(to: &str) -> Response<Full<Bytes>> {
-    let mut response = plain(StatusCode::SEE_OTHER, String::new());
+    let mut response = plain_text_response(StatusCode::SEE_OTHER, String::new());
     if let Ok(to) = HeaderValue::from_str(to) {
         response.headers_mut().insert(header::LOCATION, to);
     }

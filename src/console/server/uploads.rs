@@ -25,7 +25,7 @@ use http_body_util::Full;
 use hyper::{Method, Request, Response, StatusCode, body::Bytes};
 
 use super::limits::{UPLOAD_IDLE, UPLOADS_MAX};
-use crate::{console::Fields, http::plain, random, time::Tick, util::mutex::lock};
+use crate::{console::Fields, http::plain_text_response, random, time::Tick, util::mutex::lock};
 
 /// The uploads of one console.
 pub(crate) struct Uploads {
@@ -101,11 +101,11 @@ impl Uploads {
                 self.discard(id);
                 Ok(String::new())
             }
-            _ => return plain(StatusCode::METHOD_NOT_ALLOWED, "Use POST.\n".to_owned()),
+            _ => return plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "Use POST.\n".to_owned()),
         };
         match result {
-            Ok(text) => plain(StatusCode::OK, text),
-            Err(message) => plain(StatusCode::BAD_REQUEST, message),
+            Ok(text) => plain_text_response(StatusCode::OK, text),
+            Err(message) => plain_text_response(StatusCode::BAD_REQUEST, message),
         }
     }
 

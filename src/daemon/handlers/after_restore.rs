@@ -12,7 +12,7 @@ use crate::{
     governance::{Governance, machines::MachineList},
     hooks::Features,
     key::PublicKey,
-    peers::Peers,
+    peers::PeersService,
     store::files::{FileSpec, OLD_MACHINE},
 };
 
@@ -143,7 +143,7 @@ fn check_replacement_machine(survey: &NodeSurvey<'_>, old: &[PublicKey], page: &
     }
 
     // A signature on the newest seal does not show that a machine still runs.
-    let met = survey.api.peers().map(Peers::all_met).unwrap_or_default();
+    let met = survey.api.peers().map(PeersService::all_met).unwrap_or_default();
 
     let machine = page.page().roster().iter().find_map(|(participant, _)| {
         let list = MachineList::from_presence(page.presence(participant)?.as_presence()?);

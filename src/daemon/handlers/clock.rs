@@ -6,7 +6,7 @@ use super::{quorum::SeatAvailability, survey::NodeSurvey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     governance::{Governance, sealing::is_far_ahead},
-    peers::Peers,
+    peers::PeersService,
     time::Timestamp,
 };
 
@@ -63,7 +63,7 @@ fn check_seal_far_ahead(survey: &NodeSurvey<'_>, governance: &Governance) -> Opt
     let ahead = Duration::from_secs(time - now);
 
     // Unless peers show which time is wrong, believe the other nodes: each has checked the date by its own clock (S4).
-    let is_clock_behind = survey.api.peers().and_then(Peers::is_clock_far_behind);
+    let is_clock_behind = survey.api.peers().and_then(PeersService::is_clock_far_behind);
     if is_clock_behind.unwrap_or_else(|| has_several_signers(governance)) {
         let is_reported =
             |problem: &Problem| matches!(problem.kind, ProblemKind::ClockDiffers { .. });

@@ -5,13 +5,13 @@ use crate::{
     api::problem::{PeerProblem, Problem, Remedy},
     governance::{machines::MachineList, presence::Presence, statement::Statement},
     node::Node,
-    peers::Peers,
+    peers::PeersService,
     text::display_domain_ascii,
 };
 
 /// The daemon has no participant's key, so it cannot write the addresses itself.
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
-    let Some(configured) = survey.api.peers().map(Peers::host_addresses) else { return Vec::new() };
+    let Some(configured) = survey.api.peers().map(PeersService::addresses_for_presence) else { return Vec::new() };
     let node = survey.node;
     let key = node.key();
 

@@ -25,7 +25,7 @@ pub(crate) fn permit_public_dht(api: Api<'_>, page: Option<Id>, is_shared: bool)
         node.update_dht_memory(|own| own.permission = own.permission.max(PublicDhtPermission::Given))?;
         return Ok(Answer::EnteredDht { notice: None, is_joined: false });
     };
-    let notice = peers.permit_dht()?.map(str::to_owned);
+    let notice = peers.permit_public_dht()?.map(str::to_owned);
     if is_shared {
         peers.expect_callers();
     }

@@ -196,7 +196,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     // Any query can bring a copy of a stranger's page, whose peers do not concern the user.
     let chosen = copies.iter().map(LightCopy::id).filter(|id| api.node.who_chose_page(id).is_chosen());
     let without_peer = match (api.peers(), api.daemon) {
-        (Some(peers), _) => peers.without_peer(chosen.collect()),
+        (Some(peers), _) => peers.pages_without_peer(chosen.collect()),
         (None, Some(_)) => chosen.collect(),
         (None, None) => Vec::new(),
     };

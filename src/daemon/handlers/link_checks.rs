@@ -75,7 +75,7 @@ pub(super) fn look_up_linked_pages(api: Api<'_>, links: &[NewLink], purpose: Loo
     let Some(peers) = api.peers() else { return };
 
     let missing = links.iter().filter(|link| select::stored_name(api.node, &link.page).is_none());
-    peers.look_up_names(missing.cloned().map(PageLink::from).collect(), purpose);
+    peers.look_up_page_names(missing.cloned().map(PageLink::from).collect(), purpose);
 }
 
 /// Checks links against what this node knows now. `parent` is `None` for a light copy.
@@ -92,7 +92,7 @@ pub(super) fn check_links(
 
         let NewLink { name, page, .. } = link;
         let stored = select::stored_name(api.node, &page);
-        let check = match stored.or_else(|| api.peers()?.looked_up_name(&page)) {
+        let check = match stored.or_else(|| api.peers()?.cached_page_name(&page)) {
             Some(actual) if actual != name => LinkCheck::Failed(LinkDefect::OtherName(actual)),
             _ if is_parent_real && demo::has_page(&page) => {
                 LinkCheck::Failed(LinkDefect::Demonstration)

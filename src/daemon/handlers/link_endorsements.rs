@@ -39,7 +39,7 @@ fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<Succe
     let node = api.node;
     let fetch = |page: Id| {
         if let Some(peers) = api.peers().filter(|_| !node.has_light_copy(&page)) {
-            peers.fetch_for_review(&Lacking { page, name: link.name.clone() });
+            peers.fetch_page_for_review(&Lacking { page, name: link.name.clone() });
         }
     };
     fetch(old);
@@ -53,7 +53,7 @@ fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<Succe
     if whole.endorsed_successors().iter().take(SUCCESSORS_MAX).any(|endorsed| endorsed.page == link.page) {
         fetch(link.page);
         if let Some(peers) = api.peers() {
-            peers.refresh_last_heard(old);
+            peers.refresh_last_seen(old);
         }
     }
 

@@ -103,7 +103,7 @@ pub(super) fn check_seal_change(
 
     let peers = api.peers().filter(|_| asks_peers);
     if let Some(peers) = peers {
-        peers.fetch_for_review(&Lacking { page: link.page, name: link.name.clone() });
+        peers.fetch_page_for_review(&Lacking { page: link.page, name: link.name.clone() });
     }
     let seals: Vec<KnownSeal> = old.into_iter().chain([new]).collect();
     let is_proved_here =
@@ -113,8 +113,8 @@ pub(super) fn check_seal_change(
     // A former member can prove her own history from the earlier seal too, so the stored copy has to agree.
     let is_proved = seals.iter().all(is_proved_here)
         || peers.filter(|_| old.is_some()).is_some_and(|peers| {
-            let peers = peers.of_page(link.page, PEER_TIMEOUT);
-            peers.prove(&seals) && peers.compare(new) == KnownSealAgreement::Agrees
+            let peers = peers.page_peers(link.page, PEER_TIMEOUT);
+            peers.prove_seals(&seals) && peers.compare_with_known_seal(new) == KnownSealAgreement::Agrees
         });
 
     Some(match (is_proved, old) {

@@ -180,7 +180,7 @@ fn fetch_linked_page(
 ) -> Option<Governance> {
     let page = link.page;
     if let Some(peers) = api.peers().filter(|_| !api.node.has_light_copy(&page)) {
-        peers.fetch_for_review(&Lacking { page, name: name.at(parent.page().name()).ok()? });
+        peers.fetch_page_for_review(&Lacking { page, name: name.at(parent.page().name()).ok()? });
     }
     api.node.page(&page)
 }

@@ -102,7 +102,7 @@ fn compare_with_known_seal(api: Api<'_>, page: Id, known: KnownSeal, progress: P
 
     let deadline = clock::tick() + JOIN_PATIENCE;
     loop {
-        let agreement = peers.of_page(page, ASK_PATIENCE).compare(known);
+        let agreement = peers.page_peers(page, ASK_PATIENCE).compare_with_known_seal(known);
         if matches!(agreement, KnownSealAgreement::Agrees | KnownSealAgreement::Contradicts)
             || clock::tick() >= deadline
         {
@@ -170,7 +170,7 @@ pub(super) fn check_history(api: Api<'_>, page: &Governance, is_full: bool) -> R
         node.lock_state().update_page(&id, |held| held.too_little_space = None);
 
         match api.peers() {
-            Some(peers) => peers.of_page(id, ASK_PATIENCE).fill_holes(),
+            Some(peers) => peers.page_peers(id, ASK_PATIENCE).fetch_skipped_history(),
             None => backfill::Backfill::new(node, page.clone())?.fill_from_snapshots(),
         }
         holes = LogHoles::read(node, &id)?.list;

@@ -19,7 +19,7 @@ use crate::{
     limits::{ABSENCE_LONG_AFTER, NODE_LOST_AFTER},
     node::{Node, liveness::NodeLiveness},
     page::genesis::Roster,
-    peers::Peers,
+    peers::PeersService,
     store::Cursor,
     sync::last_heard::LastSeenTable,
     time::Timestamp,
@@ -67,7 +67,7 @@ impl NodeAttendance<'_> {
     pub(crate) fn collect(api: Api<'_>) -> NodeAttendance<'_> {
         let node = api.node;
         let peers = api.peers();
-        let met = peers.map(Peers::all_met);
+        let met = peers.map(PeersService::all_met);
         let own = node.key();
         let now = node.timestamp();
         let new_pages = node.recently_added_pages();

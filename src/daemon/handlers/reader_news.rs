@@ -51,7 +51,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     if let Some(peers) = survey.api.peers() {
         peers.refresh_endorsements();
         for old in &replaced {
-            peers.refresh_last_heard(old.page().id());
+            peers.refresh_last_seen(old.page().id());
         }
     }
 

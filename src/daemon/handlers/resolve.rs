@@ -123,7 +123,7 @@ fn is_fresh(answer: &Answer) -> bool {
 /// Fetches missing pages on the way to a name, and waits for them as a DNS query does.
 pub(super) fn fetch_missing_pages(api: Api<'_>, path: &QueryName, rtype: RecordType) {
     if let Some(peers) = api.peers() {
-        peers.fetch_in_turn(MISS_PATIENCE, &|view| Answer::look_up(view, path, rtype).lacking);
+        peers.fetch_pages_sequentially(MISS_PATIENCE, &|view| Answer::look_up(view, path, rtype).lacking);
     }
 }
 

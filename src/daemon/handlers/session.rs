@@ -49,7 +49,7 @@ use crate::{
     },
     os::{control_socket, users},
     page::{entry::Rdata, name::Owner},
-    peers::Peers,
+    peers::PeersService,
     store::Cursor,
 };
 
@@ -129,7 +129,7 @@ impl NodeSession {
                 Answer::Connected(match PublicKey::parse(&to) {
                     Ok(key) => peers.connect_known(&key)?,
                     Err(_) if WebAddress::looks_like_url(&to) => {
-                        peers.connect_web(to.parse().map_err(Failure::refused)?)?
+                        peers.connect_to_web_address(to.parse().map_err(Failure::refused)?)?
                     }
                     Err(_) => {
                         let to: Contact = to.parse().map_err(Failure::refused)?;
@@ -514,12 +514,12 @@ fn offered_pages(api: Api<'_>, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>, Fa
     Ok(peers.map(|peers| peers.offered_pages(&keys)).unwrap_or_default())
 }
 
-fn report_connections(peers: &Peers) -> ConnectionsReport {
+fn report_connections(peers: &PeersService) -> ConnectionsReport {
     peers.network_state().to_connections_report(peers.routes())
 }
 
 /// The peers of the daemon.
-fn require_peers(api: Api<'_>) -> Result<&Peers, Failure> {
+fn require_peers(api: Api<'_>) -> Result<&PeersService, Failure> {
     let peers = require_daemon(api)?.peers();
     peers.ok_or_else(|| Failure::unreachable(PEERS_OFF_MESSAGE))
 }

@@ -13,7 +13,7 @@ use crate::{
     hooks::Features,
     node::Node,
     os::process,
-    peers::{Peers, content::Counts},
+    peers::{PeersService, content::TransferCounters},
     util::collect::CollectTree as _,
 };
 
@@ -37,7 +37,7 @@ pub(crate) fn collect_stats(node: &Node, running: &DaemonHandle) -> Stats {
         queries: query_stats(&counted),
         forwarding: forwarding_stats(running),
         upstreams: running.upstreams().all,
-        peers: running.peers().map(Peers::stats),
+        peers: running.peers().map(PeersService::stats),
         mirrors: running.notifier().and_then(|notifier| notifier.numbers()),
         pages: in_order(node).iter().map(page_stats).collect(),
         content: content_stats(node, running.peers()),
@@ -46,9 +46,9 @@ pub(crate) fn collect_stats(node: &Node, running: &DaemonHandle) -> Stats {
     }
 }
 
-fn content_stats(node: &Node, peers: Option<&Peers>) -> ContentStats {
+fn content_stats(node: &Node, peers: Option<&PeersService>) -> ContentStats {
     let counts = peers.map(|peers| &peers.transfers().counts);
-    let count = |of: fn(&Counts) -> &AtomicU64| {
+    let count = |of: fn(&TransferCounters) -> &AtomicU64| {
         counts.map_or(0, |counts| of(counts).load(Ordering::Relaxed))
     };
     let mut stats = ContentStats {

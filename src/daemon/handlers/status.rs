@@ -24,7 +24,7 @@ use crate::{
     limits::LARGE_PAGE_MEMBERS,
     node::{follow_policy, recovery::damage::DamagedPage},
     page::name::Name,
-    peers::Peers,
+    peers::PeersService,
     util::sort::Order as _,
 };
 pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
@@ -84,7 +84,7 @@ impl Api<'_> {
     pub(crate) fn page_rows(self) -> Vec<PageRow> {
         let node = self.node;
         let sound = in_order(node);
-        let alongside = self.peers().map(Peers::alongside);
+        let alongside = self.peers().map(PeersService::alongside);
         let mut alongside = alongside.unwrap_or_default();
         let kept = node.all_kept();
         let sound = sound.iter().map(|page| {
@@ -138,7 +138,7 @@ impl Api<'_> {
                     .map(|(first, other)| [first.id().to_string(), other.id().to_string()]),
             }
         };
-        let alongside = self.peers().map(Peers::alongside);
+        let alongside = self.peers().map(PeersService::alongside);
         let alongside = alongside.and_then(|mut alongside| alongside.remove(&page.id()));
         let PageRow { summary, condition } = self.page_row(governance);
         let freshness = attestations::explain_freshness(self, governance, &picture);

@@ -11,14 +11,14 @@ use crate::{
     limits::ROUND_LONG_TIME,
     node::Node,
     page::name::Name,
-    peers::Peers,
+    peers::PeersService,
     sync::Stall,
     time::Timestamp,
 };
 
 /// Adds a problem for each page that has stopped, unless `problems` has the cause.
 pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut Vec<Problem>) {
-    let stalls = survey.api.peers().map(Peers::stalls).unwrap_or_default();
+    let stalls = survey.api.peers().map(PeersService::stalled_pages).unwrap_or_default();
 
     for page in survey.votable_pages() {
         let id = page.page().id();

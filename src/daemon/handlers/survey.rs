@@ -10,7 +10,7 @@ use crate::{
     id::Id,
     node::{Node, retention::choice::PageChooser},
     page::name::Name,
-    peers::Peers,
+    peers::PeersService,
     text,
 };
 
@@ -35,7 +35,7 @@ impl<'a> NodeSurvey<'a> {
         let mut served = pages.clone();
         served.retain(|page| node.page_role(page.page()).is_current() && !node.is_stored_only_as_subpage(page));
         let own = served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
-        let (peers, peer_problems) = api.peers().map(Peers::summary).unzip();
+        let (peers, peer_problems) = api.peers().map(PeersService::summary).unzip();
         let attendance = NodeAttendance::collect(api);
         let peer_problems = peer_problems.unwrap_or_default();
         NodeSurvey { api, node, pages, served, own, attendance, peers, peer_problems }

@@ -10,7 +10,7 @@ use crate::{
     id::Id,
     node::{known_seals, links::scan_linked_pages, visit},
     page::entry::Rdata,
-    peers::Peers,
+    peers::PeersService,
     sync::Replica as _,
 };
 
@@ -20,9 +20,9 @@ const ATTESTATIONS_MAX: usize = 1024;
 pub(super) fn handle(api: Api<'_>, request: PageTransferRequest) -> Result<PageTransferAnswer, Failure> {
     let node = api.node;
     Ok(match request {
-        PageTransferRequest::CutOff => PageTransferAnswer::CutOff(api.peers().and_then(Peers::cut_off)),
+        PageTransferRequest::CutOff => PageTransferAnswer::CutOff(api.peers().and_then(PeersService::isolation_problem)),
         PageTransferRequest::HostAddresses => {
-            PageTransferAnswer::HostAddresses(api.peers().map(Peers::host_addresses))
+            PageTransferAnswer::HostAddresses(api.peers().map(PeersService::addresses_for_presence))
         }
         PageTransferRequest::IsUnsent(id) => PageTransferAnswer::IsUnsent(has_unsent_statements(api, id)),
         PageTransferRequest::Branch(id) => {

@@ -22,7 +22,7 @@ use crate::{
     key::PublicKey,
     node::{Node, Progress, log::replay, sentence},
     page::{Page, name::Name, record::RecordType},
-    peers::Peers,
+    peers::PeersService,
     store::Cursor,
 };
 
@@ -125,7 +125,7 @@ fn peers_to_fetch_from<'n>(
     api: Api<'n>,
     name: &Name,
     page: &Id,
-) -> Result<Option<&'n Peers>, Failure> {
+) -> Result<Option<&'n PeersService>, Failure> {
     let node = api.node;
     // Joining replaces a light copy by the whole page, unless the user chose the light copy.
     let is_light = node.has_light_copy(page) && node.light_choice(page) == Some(true);

@@ -9,15 +9,15 @@ use std::{net::IpAddr, time::Duration};
 use super::packet::Packet;
 use crate::{
     beacon::Beacon,
-    discovery::intake::{Intake, Taken},
+    discovery::intake::{BeaconIntake, IntakeOutcome},
     limits::*,
     time::{Tick, Timestamp, millis},
 };
 
 /// The state of one node. Times are ticks, in milliseconds.
-pub(crate) struct Talk {
+pub(crate) struct BroadcastSchedule {
     beacon: Beacon,
-    intake: Intake,
+    intake: BeaconIntake,
     seed: u64,
     /// How many questions it still sends.
     asks_left: usize,
@@ -25,21 +25,21 @@ pub(crate) struct Talk {
     spoke_at: Option<Tick>,
 }
 
-impl Talk {
+impl BroadcastSchedule {
     /// A node that has just started, and sends at once.
-    pub(crate) fn new(beacon: Beacon, seed: u64, ticks: Tick) -> Talk {
-        let intake = Intake::new(beacon.key());
+    pub(crate) fn new(beacon: Beacon, seed: u64, ticks: Tick) -> BroadcastSchedule {
+        let intake = BeaconIntake::new(beacon.key());
         let asks_left = LAN_ASKS.len();
-        Talk { beacon, intake, seed, asks_left, speaks_at: ticks, spoke_at: None }
+        BroadcastSchedule { beacon, intake, seed, asks_left, speaks_at: ticks, spoke_at: None }
     }
 
     /// When it sends next.
-    pub(crate) fn speaks_at(&self) -> Tick {
+    pub(crate) fn next_send_at(&self) -> Tick {
         self.speaks_at
     }
 
     /// The datagram to broadcast now; `None` if it is not time.
-    pub(crate) fn speak(&mut self, ticks: Tick) -> Option<Vec<u8>> {
+    pub(crate) fn take_due_datagram(&mut self, ticks: Tick) -> Option<Vec<u8>> {
         if ticks < self.speaks_at {
             return None;
         }
@@ -49,7 +49,7 @@ impl Talk {
             None => LAN_TELL_INTERVAL,
         };
         self.asks_left = self.asks_left.saturating_sub(1);
-        self.speaks_at = ticks + pause - pause / 4 + self.chance(pause / 2);
+        self.speaks_at = ticks + pause - pause / 4 + self.random_delay(pause / 2);
         self.spoke_at = Some(ticks);
         Some(Packet { asks, beacon: self.beacon.bytes() }.write())
     }
@@ -58,11 +58,11 @@ impl Talk {
     pub(crate) fn restart(&mut self, beacon: Option<Beacon>, ticks: Tick) {
         self.beacon = beacon.unwrap_or_else(|| self.beacon.clone());
         self.asks_left = LAN_ASKS.len();
-        self.speak_soon(Duration::ZERO, ticks);
+        self.schedule_send_within(Duration::ZERO, ticks);
     }
 
     /// Takes a datagram. Returns a beacon to report.
-    pub(crate) fn hear(
+    pub(crate) fn on_datagram(
         &mut self,
         bytes: &[u8],
         from: IpAddr,
@@ -73,39 +73,39 @@ impl Talk {
         if packet.beacon == self.beacon.bytes() {
             return None;
         }
-        match self.intake.take(packet.beacon, Some(from), now, ticks) {
-            Taken::New(beacon) => {
-                self.answer(ticks);
+        match self.intake.receive_beacon(packet.beacon, Some(from), now, ticks) {
+            IntakeOutcome::New(beacon) => {
+                self.schedule_reply(ticks);
                 Some(beacon)
             }
-            Taken::Known(beacon) => {
+            IntakeOutcome::Known(beacon) => {
                 if packet.asks {
-                    self.answer(ticks);
+                    self.schedule_reply(ticks);
                 }
                 beacon
             }
             // An outdated beacon of this node, or that of a copy of it.
-            Taken::Own(beacon) => Some(beacon),
-            Taken::Refused => None,
+            IntakeOutcome::Own(beacon) => Some(beacon),
+            IntakeOutcome::Refused => None,
         }
     }
 
     /// Sends soon, after a random delay that grows with the number of nodes, so that answers do not collide.
-    fn answer(&mut self, ticks: Tick) {
+    fn schedule_reply(&mut self, ticks: Tick) {
         let crowd = LAN_ANSWER_SPREAD.saturating_mul(self.intake.len() as u32);
         let spread = crowd.min(LAN_ANSWER_SPREAD_MAX);
-        let later = self.chance(spread);
-        self.speak_soon(later, ticks);
+        let later = self.random_delay(spread);
+        self.schedule_send_within(later, ticks);
     }
 
     /// Sends after `later` at the latest, unless it has just sent.
-    pub(crate) fn speak_soon(&mut self, later: Duration, ticks: Tick) {
+    pub(crate) fn schedule_send_within(&mut self, later: Duration, ticks: Tick) {
         let earliest = self.spoke_at.map_or(Tick::START, |spoke| spoke + LAN_SPEAK_GAP);
         self.speaks_at = self.speaks_at.min(earliest.max(ticks + later));
     }
 
     /// A span below `most`, or zero, from the seed (xorshift64*, Vigna 2016).
-    fn chance(&mut self, most: Duration) -> Duration {
+    fn random_delay(&mut self, most: Duration) -> Duration {
         self.seed ^= self.seed >> 12;
         self.seed ^= self.seed << 25;
         self.seed ^= self.seed >> 27;
@@ -134,13 +134,13 @@ mod tests {
     /// Datagrams are dropped whenever `lost` returns true.
     fn meet(first_at: u64, second_at: u64, mut lost: impl FnMut() -> bool) -> Option<u64> {
         let mut nodes = [(1, first_at), (2, second_at)]
-            .map(|(n, at)| (Talk::new(beacon(n), u64::from(n), Tick(at)), false));
+            .map(|(n, at)| (BroadcastSchedule::new(beacon(n), u64::from(n), Tick(at)), false));
         for ticks in 0..second_at + 60_000 {
             for at in 0..2 {
-                let Some(packet) = nodes[at].0.speak(Tick(ticks)) else { continue };
+                let Some(packet) = nodes[at].0.take_due_datagram(Tick(ticks)) else { continue };
                 let (other, met) = &mut nodes[1 - at];
                 if ticks >= [second_at, first_at][at] && !lost() {
-                    *met |= other.hear(&packet, ip(at as u8), Timestamp(0), Tick(ticks)).is_some();
+                    *met |= other.on_datagram(&packet, ip(at as u8), Timestamp(0), Tick(ticks)).is_some();
                 }
             }
             if nodes.iter().all(|(_, met)| *met) {
@@ -176,12 +176,12 @@ mod tests {
 
     #[test]
     fn answers_to_endless_questions_are_limited() {
-        let mut talk = Talk::new(beacon(1), 1, Tick(0));
+        let mut talk = BroadcastSchedule::new(beacon(1), 1, Tick(0));
         let question = Packet { asks: true, beacon: beacon(2).bytes() }.write();
         let seconds = 600;
         let spoken = (0..seconds * 1000).filter(|ticks| {
-            talk.hear(&question, ip(2), Timestamp(0), Tick(*ticks));
-            talk.speak(Tick(*ticks)).is_some()
+            talk.on_datagram(&question, ip(2), Timestamp(0), Tick(*ticks));
+            talk.take_due_datagram(Tick(*ticks)).is_some()
         });
         let gap = LAN_SPEAK_GAP.as_millis() as u64;
         let most = seconds * 1000 / gap + 1;
@@ -191,14 +191,14 @@ mod tests {
 
     #[test]
     fn idle_nodes_rarely_send() {
-        let mut talk = Talk::new(beacon(1), 1, Tick(0));
+        let mut talk = BroadcastSchedule::new(beacon(1), 1, Tick(0));
         let hour = 3600 * 1000;
-        let spoken = (0..hour).filter(|ticks| talk.speak(Tick(*ticks)).is_some()).count() as u128;
+        let spoken = (0..hour).filter(|ticks| talk.take_due_datagram(Tick(*ticks)).is_some()).count() as u128;
         let expected = u128::from(hour) / LAN_TELL_INTERVAL.as_millis();
         assert!(spoken > expected / 2 && spoken < expected * 2, "{spoken}");
         talk.restart(Some(beacon(3)), Tick(hour));
-        assert!(talk.speaks_at().since(Tick(hour)) <= LAN_SPEAK_GAP);
-        let said = talk.speak(talk.speaks_at()).unwrap();
+        assert!(talk.next_send_at().since(Tick(hour)) <= LAN_SPEAK_GAP);
+        let said = talk.take_due_datagram(talk.next_send_at()).unwrap();
         let packet = Packet::read(&said).unwrap();
         assert!(packet.asks);
         assert_eq!(packet.beacon, beacon(3).bytes());
@@ -207,13 +207,13 @@ mod tests {
     /// D2 refuses: malformed datagrams, and this node's own.
     #[test]
     fn malformed_and_own_datagrams_get_no_answer() {
-        let mut talk = Talk::new(beacon(1), 1, Tick(0));
-        let own = talk.speak(Tick(0)).unwrap();
-        let next = talk.speaks_at();
+        let mut talk = BroadcastSchedule::new(beacon(1), 1, Tick(0));
+        let own = talk.take_due_datagram(Tick(0)).unwrap();
+        let next = talk.next_send_at();
         let forged = Packet { asks: true, beacon: &[0x94; 200] }.write();
         for bytes in [&own[..], b"", b"djdns/1", &forged] {
-            assert_eq!(talk.hear(bytes, ip(2), Timestamp(0), Tick(1)), None);
+            assert_eq!(talk.on_datagram(bytes, ip(2), Timestamp(0), Tick(1)), None);
         }
-        assert_eq!(talk.speaks_at(), next);
+        assert_eq!(talk.next_send_at(), next);
     }
 }

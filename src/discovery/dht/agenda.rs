@@ -66,7 +66,7 @@ pub struct Agenda {
     announced: BTreeMap<Topic, (u64, u16)>,
     /// The round in which the beacon was published last, and its expiry.
     published: Option<(u64, u64)>,
-    searches: BTreeMap<Sought, Search>,
+    searches: BTreeMap<SearchTopic, SearchSchedule>,
     /// Whether this node appears in slots, which is of use only if other nodes can reach it.
     is_reachable: bool,
     /// Announcements that failed, and when each is repeated.
@@ -76,14 +76,14 @@ pub struct Agenda {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Sought {
+enum SearchTopic {
     Page(Id),
     /// Any nodes, by the slot in which they are there.
     Peers,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Search {
+struct SearchSchedule {
     rounds: u32,
     /// When it is repeated.
     next: Tick,
@@ -124,14 +124,14 @@ impl Agenda {
                 _ => self.published = None,
             }
         }
-        let mut tasks = self.finds(now, facts, capacity);
-        let round = self.round(now.unix);
+        let mut tasks = self.take_due_searches(now, facts, capacity);
+        let round = self.current_round(now.unix);
         let beacon = facts.beacon.map(|expires| (round / DHT_SLOTS_PER_ITEM, expires));
         if beacon.is_some() && self.published != beacon && tasks.len() < capacity {
             self.published = beacon;
             tasks.push(Task::Publish);
         }
-        for topic in self.topics(now, facts) {
+        for topic in self.topics_to_announce(now, facts) {
             if tasks.len() >= capacity {
                 return tasks;
             }
@@ -141,7 +141,7 @@ impl Agenda {
                 if let Topic::Slot(_) = topic {
                     // Others that are there before find this node now, and it finds them.
                     self.searches
-                        .entry(Sought::Peers)
+                        .entry(SearchTopic::Peers)
                         .and_modify(|search| search.next = Tick::START);
                 }
             }
@@ -152,7 +152,7 @@ impl Agenda {
     }
 
     /// Schedules the retry of an announcement that no node has stored.
-    pub(crate) fn failed(&mut self, task: Task, now: Moment) {
+    pub(crate) fn on_announce_failed(&mut self, task: Task, now: Moment) {
         self.retries.retain(|(known, _)| *known != task);
         self.retries.push((task, now.tick() + DHT_RETRY));
     }
@@ -187,45 +187,45 @@ impl Agenda {
 
     /// Lets the next search for a page begin at once, because a person wants it now.
     pub fn hurry(&mut self, page: &Id) {
-        self.searches.remove(&Sought::Page(*page));
+        self.searches.remove(&SearchTopic::Page(*page));
     }
 
     /// Searches for a page at once, because a peer has left and may have moved.
     ///
     /// A peer that returns finds an announced node by itself. So only a node that is hidden, or has just moved, retries quickly.
-    pub(crate) fn note_lost_peer(&mut self, page: &PageFacts, now: Moment) {
+    pub(crate) fn on_peer_lost(&mut self, page: &PageFacts, now: Moment) {
         let is_findable = page.is_announced && now.tick() >= self.moved_at + DOORBELL_EAGER_TIME;
         let rounds = if is_findable { SKIPPED_ROUNDS } else { 0 };
-        self.searches.insert(Sought::Page(page.page), Search { rounds, ..Search::default() });
+        self.searches.insert(SearchTopic::Page(page.page), SearchSchedule { rounds, ..SearchSchedule::default() });
     }
 
     /// The number of the last phase of this node. It changes once in each slot.
-    fn round(&self, unix: u64) -> u64 {
+    fn current_round(&self, unix: u64) -> u64 {
         unix.saturating_sub(self.phase) / DHT_SLOT.as_secs()
     }
 
-    fn topics(&self, now: Moment, facts: &Facts) -> Vec<Topic> {
+    fn topics_to_announce(&self, now: Moment, facts: &Facts) -> Vec<Topic> {
         let slot = Topic::slot(now.unix);
         // A node appears in a slot at its phase, and in its first one earlier (D4).
-        let is_there = slot == Topic::Slot(self.round(now.unix)) || now.tick() >= self.appears_at;
+        let is_there = slot == Topic::Slot(self.current_round(now.unix)) || now.tick() >= self.appears_at;
         let pages = facts.pages.iter().filter(|page| page.is_announced).take(DHT_PAGES_MAX);
         let pages = pages.map(|page| Topic::Page(page.page));
         let slot = (is_there && self.is_reachable).then_some(slot);
         slot.into_iter().chain([Topic::Node(self.id)]).chain(pages).collect()
     }
 
-    fn finds(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
+    fn take_due_searches(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
         let lacking = facts.pages.iter().filter(|page| page.lacks_peers);
-        let mut wanted: BTreeMap<Sought, &[PublicKey]> =
-            lacking.map(|page| (Sought::Page(page.page), &page.nodes[..])).collect_tree();
+        let mut wanted: BTreeMap<SearchTopic, &[PublicKey]> =
+            lacking.map(|page| (SearchTopic::Page(page.page), &page.nodes[..])).collect_tree();
         if facts.lacks_peers {
-            wanted.insert(Sought::Peers, &[]);
+            wanted.insert(SearchTopic::Peers, &[]);
         }
         self.searches.retain(|sought, _| wanted.contains_key(sought));
         // A member that comes online finds this node only if it is announced. Otherwise this node has to keep looking.
         let hidden = facts.pages.iter().filter(|page| page.lacks_peers && !page.is_announced);
-        let watched: Vec<Sought> =
-            hidden.take(DHT_WATCHED_PAGES_MAX).map(|page| Sought::Page(page.page)).collect();
+        let watched: Vec<SearchTopic> =
+            hidden.take(DHT_WATCHED_PAGES_MAX).map(|page| SearchTopic::Page(page.page)).collect();
         let mut tasks = Vec::new();
         for (sought, nodes) in wanted {
             let search = self.searches.entry(sought).or_default();
@@ -236,15 +236,15 @@ impl Agenda {
                 true => now.tick() + DHT_WATCH_EVERY,
                 false => Tick::NEVER,
             };
-            if let (true, Sought::Page(page)) = (search.next > now.tick(), sought) {
+            if let (true, SearchTopic::Page(page)) = (search.next > now.tick(), sought) {
                 tasks.push(Task::Find(Topic::Page(page)));
                 continue;
             }
             let slot = now.unix / DHT_SLOT.as_secs();
             match sought {
-                Sought::Page(page) => tasks.push(Task::Find(Topic::Page(page))),
+                SearchTopic::Page(page) => tasks.push(Task::Find(Topic::Page(page))),
                 // Nodes whose phase comes later in this slot were there in the one before.
-                Sought::Peers => {
+                SearchTopic::Peers => {
                     tasks.extend([slot, slot.saturating_sub(1)].map(Topic::Slot).map(Task::Find));
                 }
             }
@@ -348,7 +348,7 @@ mod tests {
         let begin = 5 * SLOT + agenda.phase;
         let all = [Task::Publish, Task::Announce(Topic::Node(agenda.id), 1)];
         assert_eq!(agenda.next(at(begin), &facts, 100), all);
-        agenda.failed(all[1], at(begin));
+        agenda.on_announce_failed(all[1], at(begin));
         assert_eq!(agenda.wait(at(begin)), DHT_RETRY);
         assert_eq!(agenda.next(at(begin + 1), &facts, 100), []);
         assert_eq!(agenda.next(at(begin + DHT_RETRY.as_secs()), &facts, 100), all[1..]);
@@ -370,7 +370,7 @@ mod tests {
         for (moved_at, expected) in [(0, &[0, 48][..]), (990, &[0, 3, 9, 21, 45])] {
             let mut agenda = agenda(1);
             agenda.restart(at(moved_at));
-            agenda.note_lost_peer(&facts.pages[0], at(1000));
+            agenda.on_peer_lost(&facts.pages[0], at(1000));
             let times =
                 (0..60).filter(|time| agenda.next(at(1000 + time), &facts, 100).contains(&search));
             assert_eq!(times.collect::<Vec<u64>>(), expected);

@@ -1,4 +1,4 @@
-//! Connects the [`Engine`] to a UDP socket, on a thread of its own (D3).
+//! Connects the [`DhtEngine`] to a UDP socket, on a thread of its own (D3).
 
 use std::{
     collections::HashMap,
@@ -11,9 +11,9 @@ use std::{
 use tokio::sync::mpsc;
 
 use super::{
-    engine::{Engine, JobId, Output},
-    krpc::Body,
-    lookup::Responder,
+    engine::{DhtEngine, JobId, DhtOutput},
+    krpc::KrpcBody,
+    lookup::RespondingNode,
 };
 use crate::{
     os::{
@@ -30,74 +30,74 @@ const DATAGRAM_BYTES_MAX: usize = 2048;
 const DATAGRAMS_PER_TURN: usize = 64;
 
 /// A running engine. Its thread ends, and frees the port, when this is dropped.
-pub(super) struct Driver {
-    state: Arc<Mutex<State>>,
+pub(super) struct EngineDriver {
+    state: Arc<Mutex<EngineDriverState>>,
     waker: Waker,
     clock: Clock,
     pub port: u16,
 }
 
-struct State {
-    engine: Engine,
+struct EngineDriverState {
+    engine: DhtEngine,
     /// The queues need no limit of their own: each output answers one of a job's limited queries.
-    jobs: HashMap<JobId, mpsc::UnboundedSender<Output>>,
+    jobs: HashMap<JobId, mpsc::UnboundedSender<DhtOutput>>,
 }
 
 /// A job of the engine, which is cancelled when this is dropped.
-pub(super) struct Job<'d> {
-    driver: &'d Driver,
+pub(super) struct JobHandle<'d> {
+    driver: &'d EngineDriver,
     id: JobId,
-    outputs: mpsc::UnboundedReceiver<Output>,
+    outputs: mpsc::UnboundedReceiver<DhtOutput>,
 }
 
-impl Driver {
-    pub(crate) fn start(socket: UdpSocket, engine: Engine, clock: Clock) -> io::Result<Driver> {
+impl EngineDriver {
+    pub(crate) fn start(socket: UdpSocket, engine: DhtEngine, clock: Clock) -> io::Result<EngineDriver> {
         socket.set_nonblocking(true)?;
         udp::report_local_addresses(&socket)?;
         let port = socket.local_addr()?.port();
         let (waker, waiter) = waker::pair()?;
-        let state = Arc::new(Mutex::new(State { engine, jobs: HashMap::new() }));
+        let state = Arc::new(Mutex::new(EngineDriverState { engine, jobs: HashMap::new() }));
         let shared = state.clone();
         let thread = thread::Builder::new().name("dht".to_owned());
-        thread.spawn(move || run(&socket, waiter, &shared, clock))?;
-        Ok(Driver { state, waker, clock, port })
+        thread.spawn(move || run_event_loop(&socket, waiter, &shared, clock))?;
+        Ok(EngineDriver { state, waker, clock, port })
     }
 
-    pub(crate) fn with_engine<T>(&self, work: impl FnOnce(&mut Engine) -> T) -> T {
+    pub(crate) fn with_engine<T>(&self, work: impl FnOnce(&mut DhtEngine) -> T) -> T {
         work(&mut lock(&self.state).engine)
     }
 
     /// Starts a job. `start` gets the engine and the time.
-    pub(crate) fn job(&self, start: impl FnOnce(&mut Engine, Tick) -> JobId) -> Job<'_> {
+    pub(crate) fn start_job(&self, start: impl FnOnce(&mut DhtEngine, Tick) -> JobId) -> JobHandle<'_> {
         let (sender, outputs) = mpsc::unbounded_channel();
         let mut state = lock(&self.state);
         let id = start(&mut state.engine, self.clock.now());
         state.jobs.insert(id, sender);
         self.waker.wake();
-        Job { driver: self, id, outputs }
+        JobHandle { driver: self, id, outputs }
     }
 
     /// Starts a job whose result is not needed.
-    pub(crate) fn start_unobserved(&self, start: impl FnOnce(&mut Engine, Tick)) {
+    pub(crate) fn start_detached_job(&self, start: impl FnOnce(&mut DhtEngine, Tick)) {
         self.with_engine(|engine| start(engine, self.clock.now()));
         self.waker.wake();
     }
 }
 
-impl Job<'_> {
+impl JobHandle<'_> {
     /// Passes on each response as it arrives. Returns the closest nodes of a lookup.
-    pub(crate) async fn run(mut self, mut responded: impl FnMut(&Body)) -> Vec<Responder> {
+    pub(crate) async fn wait_for_responses(mut self, mut responded: impl FnMut(&KrpcBody)) -> Vec<RespondingNode> {
         loop {
             match self.outputs.recv().await {
-                Some(Output::Response(_, body)) => responded(&body),
-                Some(Output::Done(_, closest)) => return closest,
-                Some(Output::Send(..)) | None => return Vec::new(),
+                Some(DhtOutput::Response(_, body)) => responded(&body),
+                Some(DhtOutput::Done(_, closest)) => return closest,
+                Some(DhtOutput::Send(..)) | None => return Vec::new(),
             }
         }
     }
 }
 
-impl Drop for Job<'_> {
+impl Drop for JobHandle<'_> {
     fn drop(&mut self) {
         let mut state = lock(&self.driver.state);
         state.engine.cancel(self.id);
@@ -105,10 +105,10 @@ impl Drop for Job<'_> {
     }
 }
 
-fn run(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<State>, clock: Clock) {
+fn run_event_loop(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<EngineDriverState>, clock: Clock) {
     let mut buffer = [0; DATAGRAM_BYTES_MAX];
     loop {
-        let timeout = lock(state).engine.patience();
+        let timeout = lock(state).engine.next_timeout();
         if !waiter.wait(socket, timeout) {
             return;
         }
@@ -118,14 +118,14 @@ fn run(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<State>, clock: Cloc
         for _ in 0..DATAGRAMS_PER_TURN {
             let Some((length, from, local)) = udp::receive(socket, &mut buffer) else { break };
             local_addresses.extend(local.map(|local| (from, local)));
-            state.engine.receive(&buffer[..length], from, clock.now());
+            state.engine.on_datagram(&buffer[..length], from, clock.now());
         }
         for output in state.engine.advance(clock.now()) {
             match &output {
-                Output::Send(to, datagram) => {
+                DhtOutput::Send(to, datagram) => {
                     udp::send(socket, datagram, *to, local_addresses.get(to));
                 }
-                Output::Response(id, _) | Output::Done(id, _) => {
+                DhtOutput::Response(id, _) | DhtOutput::Done(id, _) => {
                     if let Some(job) = state.jobs.get(id) {
                         let _ = job.send(output);
                     }

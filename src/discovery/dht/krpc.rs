@@ -7,23 +7,23 @@ use serde::{Deserialize, Serialize};
 use serde_bencode::value::Value;
 use serde_bytes::{ByteArray, ByteBuf};
 
-use super::routing::{Contact, Key};
+use super::routing::{DhtContact, DhtKey};
 use crate::{key::SecretKey, util::octets};
 
 /// Nested lists and dictionaries in a message (choice: the deepest known message has 3).
-const DEPTH_MAX: usize = 8;
+const NESTING_DEPTH_MAX: usize = 8;
 
 /// A query, a response or an error. The fields have the names of the BEPs.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Message {
+pub(crate) struct KrpcMessage {
     /// The transaction id, of any length.
     pub t: ByteBuf,
     /// `q`, `r` or `e`.
     pub y: String,
     pub q: Option<String>,
-    pub a: Option<Body>,
-    pub r: Option<Body>,
+    pub a: Option<KrpcBody>,
+    pub r: Option<KrpcBody>,
     pub e: Option<Vec<Value>>,
     /// The address from which the query came (BEP 42).
     pub ip: Option<ByteBuf>,
@@ -34,7 +34,7 @@ pub(crate) struct Message {
 /// The arguments of a query, or the values of a response.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Body {
+pub(crate) struct KrpcBody {
     pub id: Option<ByteArray<20>>,
     pub target: Option<ByteArray<20>>,
     pub info_hash: Option<ByteArray<20>>,
@@ -54,18 +54,18 @@ pub(crate) struct Body {
 
 /// A query that this node sends.
 #[derive(Clone, Debug)]
-pub(crate) enum Query {
+pub(crate) enum KrpcQuery {
     Ping,
-    FindNode(Key),
-    GetPeers(Key),
-    Get(Key),
-    Announce { key: Key, port: u16, token: Vec<u8> },
-    Put { item: Item, token: Vec<u8> },
+    FindNode(DhtKey),
+    GetPeers(DhtKey),
+    Get(DhtKey),
+    Announce { key: DhtKey, port: u16, token: Vec<u8> },
+    Put { item: MutableItem, token: Vec<u8> },
 }
 
 /// A mutable item with a valid signature (BEP 44).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Item {
+pub(crate) struct MutableItem {
     pub signer: [u8; 32],
     pub salt: Vec<u8>,
     pub sequence: i64,
@@ -73,10 +73,10 @@ pub(crate) struct Item {
     pub signature: [u8; 64],
 }
 
-impl Message {
+impl KrpcMessage {
     /// Parses a datagram. `None` if it is malformed.
-    pub(crate) fn decode(datagram: &[u8]) -> Option<Message> {
-        is_shallow(datagram).then(|| serde_bencode::from_bytes(datagram).ok())?
+    pub(crate) fn decode(datagram: &[u8]) -> Option<KrpcMessage> {
+        is_within_depth_limit(datagram).then(|| serde_bencode::from_bytes(datagram).ok())?
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
@@ -85,85 +85,85 @@ impl Message {
     }
 
     /// The response to a query that came from `from`, or an error with its code.
-    pub(crate) fn reply(t: ByteBuf, from: SocketAddr, result: Result<Body, (i64, &str)>) -> Message {
-        let message = Message { t, ip: Some(octets::of_socket(from).into()), ..Message::default() };
+    pub(crate) fn new_reply(t: ByteBuf, from: SocketAddr, result: Result<KrpcBody, (i64, &str)>) -> KrpcMessage {
+        let message = KrpcMessage { t, ip: Some(octets::of_socket(from).into()), ..KrpcMessage::default() };
         match result {
-            Ok(body) => Message { y: "r".to_owned(), r: Some(body), ..message },
+            Ok(body) => KrpcMessage { y: "r".to_owned(), r: Some(body), ..message },
             Err((code, text)) => {
                 let e = Some(vec![Value::Int(code), Value::Bytes(text.into())]);
-                Message { y: "e".to_owned(), e, ..message }
+                KrpcMessage { y: "e".to_owned(), e, ..message }
             }
         }
     }
 
     /// The address at which the responder saw this node.
-    pub(crate) fn seen_as(&self) -> Option<SocketAddr> {
-        read_address(self.ip.as_ref()?)
+    pub(crate) fn observed_address(&self) -> Option<SocketAddr> {
+        parse_compact_address(self.ip.as_ref()?)
     }
 }
 
-impl Query {
-    pub(crate) fn encode(&self, transaction: &[u8], sender: Key, is_read_only: bool) -> Vec<u8> {
-        let own = Body { id: Some(sender.into()), ..Body::default() };
+impl KrpcQuery {
+    pub(crate) fn encode(&self, transaction: &[u8], sender: DhtKey, is_read_only: bool) -> Vec<u8> {
+        let own = KrpcBody { id: Some(sender.into()), ..KrpcBody::default() };
         let (name, body) = match self.clone() {
-            Query::Ping => ("ping", own),
-            Query::FindNode(key) => ("find_node", Body { target: Some(key.into()), ..own }),
-            Query::GetPeers(key) => ("get_peers", Body { info_hash: Some(key.into()), ..own }),
-            Query::Get(key) => ("get", Body { target: Some(key.into()), ..own }),
-            Query::Announce { key, port, token } => {
+            KrpcQuery::Ping => ("ping", own),
+            KrpcQuery::FindNode(key) => ("find_node", KrpcBody { target: Some(key.into()), ..own }),
+            KrpcQuery::GetPeers(key) => ("get_peers", KrpcBody { info_hash: Some(key.into()), ..own }),
+            KrpcQuery::Get(key) => ("get", KrpcBody { target: Some(key.into()), ..own }),
+            KrpcQuery::Announce { key, port, token } => {
                 let info_hash = Some(key.into());
                 let token = Some(token.into());
-                ("announce_peer", Body { info_hash, port: Some(port), token, ..own })
+                ("announce_peer", KrpcBody { info_hash, port: Some(port), token, ..own })
             }
-            Query::Put { item, token } => {
+            KrpcQuery::Put { item, token } => {
                 // BEP 44 has no target here, but earlier djdns nodes require it.
-                let target = Some(Item::key(&item.signer, &item.salt).into());
+                let target = Some(MutableItem::storage_key(&item.signer, &item.salt).into());
                 let salt = Some(item.salt.clone().into());
                 let token = Some(token.into());
-                ("put", item.write(Body { target, salt, token, ..own }))
+                ("put", item.add_to_body(KrpcBody { target, salt, token, ..own }))
             }
         };
         let t = transaction.to_vec().into();
         let y = "q".to_owned();
         let q = Some(name.to_owned());
         let ro = is_read_only.then_some(1);
-        Message { t, y, q, a: Some(body), ro, ..Message::default() }.encode()
+        KrpcMessage { t, y, q, a: Some(body), ro, ..KrpcMessage::default() }.encode()
     }
 }
 
-impl Body {
+impl KrpcBody {
     /// The nodes of a response, without impossible addresses.
-    pub(crate) fn contacts(&self) -> impl Iterator<Item = Contact> {
+    pub(crate) fn contacts(&self) -> impl Iterator<Item = DhtContact> {
         let rows = self.nodes.iter().flat_map(|nodes| nodes.chunks_exact(26));
         let rows = rows.chain(self.nodes6.iter().flat_map(|nodes| nodes.chunks_exact(38)));
         rows.filter_map(|row| {
             let (id, address) = row.split_first_chunk()?;
-            Some(Contact { id: *id, address: read_address(address)? })
+            Some(DhtContact { id: *id, address: parse_compact_address(address)? })
         })
     }
 
     /// The announced addresses of a response, without impossible addresses.
-    pub(crate) fn peers(&self) -> impl Iterator<Item = SocketAddr> {
-        self.values.iter().flatten().filter_map(|value| read_address(value))
+    pub(crate) fn peer_addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        self.values.iter().flatten().filter_map(|value| parse_compact_address(value))
     }
 }
 
-impl Item {
-    pub(crate) fn sign(signer: &SecretKey, salt: &[u8], sequence: i64, value: &[u8]) -> Item {
+impl MutableItem {
+    pub(crate) fn sign(signer: &SecretKey, salt: &[u8], sequence: i64, value: &[u8]) -> MutableItem {
         let signature = signer.sign_item(salt, sequence, value).0;
         let signer = *signer.public().as_bytes();
         let salt = salt.to_vec();
         let value = value.to_vec();
-        Item { signer, salt, sequence, value, signature }
+        MutableItem { signer, salt, sequence, value, signature }
     }
 
     /// The key under which the item of a signer is stored.
-    pub(crate) fn key(signer: &[u8; 32], salt: &[u8]) -> Key {
+    pub(crate) fn storage_key(signer: &[u8; 32], salt: &[u8]) -> DhtKey {
         sha1_smol::Sha1::from([signer, salt].concat()).digest().bytes()
     }
 
     /// The item in a message. `None` if there is none, or its signature is wrong.
-    pub(crate) fn read(body: &Body, salt: &[u8]) -> Option<Item> {
+    pub(crate) fn from_body(body: &KrpcBody, salt: &[u8]) -> Option<MutableItem> {
         let signer = *body.k?;
         let signature = *body.sig?;
         let sequence = body.seq?;
@@ -173,19 +173,19 @@ impl Item {
         let signed = [head.as_bytes(), salt, middle.as_bytes(), &value].concat();
         let key = VerifyingKey::from_bytes(&signer).ok()?;
         key.verify_strict(&signed, &Signature::from_bytes(&signature)).ok()?;
-        Some(Item { signer, salt: salt.to_vec(), sequence, value, signature })
+        Some(MutableItem { signer, salt: salt.to_vec(), sequence, value, signature })
     }
 
     /// Adds the item to a message, without its salt.
-    pub(crate) fn write(&self, body: Body) -> Body {
+    pub(crate) fn add_to_body(&self, body: KrpcBody) -> KrpcBody {
         let k = Some(self.signer.into());
         let sig = Some(self.signature.into());
-        Body { k, sig, seq: Some(self.sequence), v: Some(self.value.clone().into()), ..body }
+        KrpcBody { k, sig, seq: Some(self.sequence), v: Some(self.value.clone().into()), ..body }
     }
 }
 
 /// Parses an address of 6 or 18 octets. `None` if no node can have it.
-pub(crate) fn read_address(octets: &[u8]) -> Option<SocketAddr> {
+pub(crate) fn parse_compact_address(octets: &[u8]) -> Option<SocketAddr> {
     octets::to_socket(octets).filter(|address| {
         let ip = address.ip();
         let is_reserved = matches!(ip, IpAddr::V4(ip) if ip.octets()[0] == 0 || ip.is_broadcast());
@@ -193,8 +193,8 @@ pub(crate) fn read_address(octets: &[u8]) -> Option<SocketAddr> {
     })
 }
 
-/// Whether bencoded bytes are nested at most [`DEPTH_MAX`] deep. The parser recurses without a limit.
-fn is_shallow(mut bytes: &[u8]) -> bool {
+/// Whether bencoded bytes are nested at most [`NESTING_DEPTH_MAX`] deep. The parser recurses without a limit.
+fn is_within_depth_limit(mut bytes: &[u8]) -> bool {
     let mut depth = 0_usize;
     while let Some(first) = bytes.first() {
         let length = match first {
@@ -209,7 +209,7 @@ fn is_shallow(mut bytes: &[u8]) -> bool {
             }),
         };
         match length.and_then(|length| bytes.get(length..)) {
-            Some(rest) if depth <= DEPTH_MAX => bytes = rest,
+            Some(rest) if depth <= NESTING_DEPTH_MAX => bytes = rest,
             _ => return false,
         }
     }
@@ -222,13 +222,13 @@ mod tests {
 
     #[test]
     fn a_ping_is_encoded_as_in_bep_5() {
-        let ping = Query::Ping.encode(b"aa", *b"abcdefghij0123456789", false);
+        let ping = KrpcQuery::Ping.encode(b"aa", *b"abcdefghij0123456789", false);
         assert_eq!(ping, b"d1:ad2:id20:abcdefghij0123456789e1:q4:ping1:t2:aa1:y1:qe");
     }
 
     #[test]
     fn errors_and_unknown_fields_are_parsed() {
-        let error = Message::decode(b"d1:eli201e3:bade1:t2:aa1:v4:LT201:y1:ee").unwrap();
+        let error = KrpcMessage::decode(b"d1:eli201e3:bade1:t2:aa1:v4:LT201:y1:ee").unwrap();
         assert_eq!((&error.t[..], &*error.y), (&b"aa"[..], "e"));
     }
 
@@ -236,16 +236,16 @@ mod tests {
     fn malformed_datagrams_are_dropped() {
         let deep = [&b"d1:x"[..], &[b'l'; 900], &[b'e'; 901]].concat();
         for datagram in [&deep[..], b"", b"d", b"d1:t99999999999999999999:ae", b"d1:ad2:id1:xee"] {
-            assert!(Message::decode(datagram).is_none(), "{datagram:?}");
+            assert!(KrpcMessage::decode(datagram).is_none(), "{datagram:?}");
         }
     }
 
     #[test]
     fn a_changed_item_is_refused() {
-        let item = Item::sign(&SecretKey::from_seed(&[1; 32]), b"salt", 7, b"value");
-        let body = item.write(Body::default());
-        assert_eq!(Item::read(&body, b"salt"), Some(item));
-        assert_eq!(Item::read(&body, b"pepper"), None);
-        assert_eq!(Item::read(&Body { seq: Some(i64::MAX), ..body }, b"salt"), None);
+        let item = MutableItem::sign(&SecretKey::from_seed(&[1; 32]), b"salt", 7, b"value");
+        let body = item.add_to_body(KrpcBody::default());
+        assert_eq!(MutableItem::from_body(&body, b"salt"), Some(item));
+        assert_eq!(MutableItem::from_body(&body, b"pepper"), None);
+        assert_eq!(MutableItem::from_body(&KrpcBody { seq: Some(i64::MAX), ..body }, b"salt"), None);
     }
 }

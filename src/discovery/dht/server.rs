@@ -5,8 +5,8 @@ use std::{net::SocketAddr, num::NonZeroUsize};
 use lru::LruCache;
 
 use super::{
-    krpc::{Body, Item},
-    routing::{Key, RoutingTable},
+    krpc::{KrpcBody, MutableItem},
+    routing::{DhtKey, RoutingTable},
 };
 use crate::{
     id::Id,
@@ -19,97 +19,97 @@ use crate::{
 };
 
 /// A KRPC error code and its text.
-type Refusal = (i64, &'static str);
+type KrpcError = (i64, &'static str);
 
-const QUERIES: Rate = Rate::per_second(DHT_SERVED_PER_SECOND, DHT_SERVED_PER_SECOND);
-const MALFORMED: Refusal = (203, "missing argument or bad token");
+const QUERY_RATE_LIMIT: Rate = Rate::per_second(DHT_SERVED_PER_SECOND, DHT_SERVED_PER_SECOND);
+const MALFORMED_ERROR: KrpcError = (203, "missing argument or bad token");
 
 /// The state of a node that answers queries. Times are ticks.
-pub(crate) struct Server {
+pub(crate) struct DhtServer {
     secret: Id,
     queries: RateLimiter,
     /// Addresses with the time of their announcement, oldest first.
-    announced: LruCache<Key, Vec<(SocketAddr, Tick)>>,
-    items: LruCache<Key, (Item, Tick)>,
+    announced: LruCache<DhtKey, Vec<(SocketAddr, Tick)>>,
+    items: LruCache<DhtKey, (MutableItem, Tick)>,
 }
 
-impl Server {
-    pub(crate) fn new(secret: Id, now: Tick) -> Server {
+impl DhtServer {
+    pub(crate) fn new(secret: Id, now: Tick) -> DhtServer {
         let capacity = |count| NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN);
-        Server {
+        DhtServer {
             secret,
-            queries: RateLimiter::new(QUERIES, now),
+            queries: RateLimiter::new(QUERY_RATE_LIMIT, now),
             announced: LruCache::new(capacity(DHT_SERVED_KEYS_MAX)),
             items: LruCache::new(capacity(DHT_SERVED_ITEMS_MAX)),
         }
     }
 
     /// The response to a query. `None` if the rate limit is exceeded.
-    pub(crate) fn answer(
+    pub(crate) fn answer_query(
         &mut self,
-        (name, query): (&str, &Body),
+        (name, query): (&str, &KrpcBody),
         from: SocketAddr,
         table: &RoutingTable,
         now: Tick,
-    ) -> Option<Result<Body, Refusal>> {
+    ) -> Option<Result<KrpcBody, KrpcError>> {
         if !self.queries.take(now) {
             return None;
         }
-        let own = Body { id: Some(table.own_id().into()), ..Body::default() };
+        let own = KrpcBody { id: Some(table.own_id().into()), ..KrpcBody::default() };
         let period = now.0 / millis(DHT_TOKEN_PERIOD);
-        let tokens = [period, period.wrapping_sub(1)].map(|period| self.token(from, period));
+        let tokens = [period, period.wrapping_sub(1)].map(|period| self.write_token(from, period));
         let has_token = query.token.as_ref().is_some_and(|token| tokens.contains(token));
         let key = query.info_hash.or(query.target).map(|key| *key);
-        let with_nodes = |key: &Key| {
-            let closest = table.closest(key, false).into_iter();
+        let with_nodes = |key: &DhtKey| {
+            let closest = table.closest_nodes(key, false).into_iter();
             let nodes =
                 closest.flat_map(|node| [node.id.to_vec(), octets::of_socket(node.address)]);
-            Body { nodes: Some(nodes.flatten().collect::<Vec<u8>>().into()), ..own.clone() }
+            KrpcBody { nodes: Some(nodes.flatten().collect::<Vec<u8>>().into()), ..own.clone() }
         };
         let token = Some(tokens[0].clone().into());
         Some(match (name, key) {
             ("ping", _) => Ok(own),
             ("find_node", Some(key)) => Ok(with_nodes(&key)),
             ("get_peers" | "get", Some(key)) => {
-                Ok(self.add_stored(&key, Body { token, ..with_nodes(&key) }, now))
+                Ok(self.add_stored_values(&key, KrpcBody { token, ..with_nodes(&key) }, now))
             }
             ("announce_peer", Some(key)) if has_token => {
                 let is_implied = query.implied_port.is_some_and(|flag| flag != 0);
                 let port = if is_implied { Some(from.port()) } else { query.port };
-                port.ok_or(MALFORMED).map(|port| {
-                    self.announce(key, SocketAddr::new(from.ip(), port), now);
+                port.ok_or(MALFORMED_ERROR).map(|port| {
+                    self.store_announcement(key, SocketAddr::new(from.ip(), port), now);
                     own
                 })
             }
-            ("put", _) if has_token => self.put(query, now).map(|()| own),
-            ("find_node" | "get_peers" | "get" | "announce_peer" | "put", _) => Err(MALFORMED),
+            ("put", _) if has_token => self.store_item(query, now).map(|()| own),
+            ("find_node" | "get_peers" | "get" | "announce_peer" | "put", _) => Err(MALFORMED_ERROR),
             _ => Err((204, "unknown method")),
         })
     }
 
     /// Adds what is stored under a key, and has not expired, to a response.
-    pub(crate) fn add_stored(&self, key: &Key, body: Body, now: Tick) -> Body {
-        if let Some(item) = self.item(key, now) {
-            return item.write(body);
+    pub(crate) fn add_stored_values(&self, key: &DhtKey, body: KrpcBody, now: Tick) -> KrpcBody {
+        if let Some(item) = self.stored_item(key, now) {
+            return item.add_to_body(body);
         }
         let rows = self.announced.peek(key).into_iter().flatten();
         let fresh = rows.filter(|(_, at)| now < *at + DHT_ANNOUNCEMENT_LIFE);
         let values: Vec<_> = fresh.map(|(address, _)| octets::of_socket(*address).into()).collect();
-        Body { values: (!values.is_empty()).then_some(values), ..body }
+        KrpcBody { values: (!values.is_empty()).then_some(values), ..body }
     }
 
-    fn token(&self, from: SocketAddr, period: u64) -> Vec<u8> {
+    fn write_token(&self, from: SocketAddr, period: u64) -> Vec<u8> {
         let ip = octets::of_socket(SocketAddr::new(from.ip(), 0));
         let parts = [self.secret.as_bytes(), &ip[..], &period.to_be_bytes()];
         Id::hash(&parts).as_bytes()[..8].to_vec()
     }
 
-    fn item(&self, key: &Key, now: Tick) -> Option<&Item> {
+    fn stored_item(&self, key: &DhtKey, now: Tick) -> Option<&MutableItem> {
         let (item, at) = self.items.peek(key)?;
         (now < *at + DHT_ITEM_LIFE).then_some(item)
     }
 
-    fn announce(&mut self, key: Key, address: SocketAddr, now: Tick) {
+    fn store_announcement(&mut self, key: DhtKey, address: SocketAddr, now: Tick) {
         let rows = self.announced.get_or_insert_mut(key, Vec::new);
         rows.retain(|(known, _)| *known != address);
         let has_ip = |(known, _): &(SocketAddr, Tick)| known.ip() == address.ip();
@@ -122,7 +122,7 @@ impl Server {
         rows.push((address, now));
     }
 
-    fn put(&mut self, query: &Body, now: Tick) -> Result<(), Refusal> {
+    fn store_item(&mut self, query: &KrpcBody, now: Tick) -> Result<(), KrpcError> {
         let salt = query.salt.as_ref().map_or(&[][..], |salt| salt);
         if query.v.as_ref().is_some_and(|value| value.len() > DHT_ITEM_BYTES_MAX) {
             return Err((205, "value too big"));
@@ -130,9 +130,9 @@ impl Server {
         if salt.len() > DHT_SALT_BYTES_MAX {
             return Err((207, "salt too big"));
         }
-        let item = Item::read(query, salt).ok_or((206, "invalid signature"))?;
-        let key = Item::key(&item.signer, salt);
-        if let Some(stored) = self.item(&key, now) {
+        let item = MutableItem::from_body(query, salt).ok_or((206, "invalid signature"))?;
+        let key = MutableItem::storage_key(&item.signer, salt);
+        if let Some(stored) = self.stored_item(&key, now) {
             if query.cas.is_some_and(|expected| expected != stored.sequence) {
                 return Err((301, "CAS mismatch"));
             }

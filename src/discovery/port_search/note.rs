@@ -15,22 +15,22 @@ pub(crate) mod fuzz;
 /// The salt of the item that holds a note (BEP 44).
 pub(crate) const SALT: &[u8] = b"djdns/1/search";
 
-const IS_SYMMETRIC: u8 = 1;
-const IS_OPEN: u8 = 2;
+const SYMMETRIC_FLAG: u8 = 1;
+const OPEN_FLAG: u8 = 2;
 
 /// A random number for one node's part in one search.
 pub(crate) type Nonce = [u8; 16];
 
 /// A node as DHT nodes see it (D9).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct NatEndpoint {
     pub address: SocketAddrV4,
     pub is_symmetric: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Note {
-    pub place: Place,
+pub(crate) struct SearchNote {
+    pub place: NatEndpoint,
     /// Whether the sender has opened its router for the probes.
     pub is_open: bool,
     pub date: Timestamp,
@@ -42,21 +42,21 @@ pub(crate) struct Note {
 
 /// A note for this node, with a valid signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Signed {
+pub(crate) struct VerifiedNote {
     pub(super) sender: PublicKey,
-    pub(super) note: Note,
+    pub(super) note: SearchNote,
 }
 
 /// The key of the item in which nodes at an IP address leave their note for a node. Anyone can derive it.
-pub(crate) fn item_key(from: Ipv4Addr, to: &PublicKey) -> SecretKey {
+pub(crate) fn derive_item_key(from: Ipv4Addr, to: &PublicKey) -> SecretKey {
     let seed = Id::hash(&[b"djdns/1/dht/search/", &from.octets(), to.as_bytes()]);
     SecretKey::from_seed(seed.as_bytes())
 }
 
-impl Note {
+impl SearchNote {
     pub(crate) fn sign(&self, sender: &SecretKey, to: &PublicKey) -> Vec<u8> {
-        let Place { address, is_symmetric } = self.place;
-        let flags = u8::from(is_symmetric) * IS_SYMMETRIC + u8::from(self.is_open) * IS_OPEN;
+        let NatEndpoint { address, is_symmetric } = self.place;
+        let flags = u8::from(is_symmetric) * SYMMETRIC_FLAG + u8::from(self.is_open) * OPEN_FLAG;
         let body = [
             &sender.public().as_bytes()[..],
             &address.ip().octets(),
@@ -72,25 +72,25 @@ impl Note {
     }
 }
 
-impl Signed {
+impl VerifiedNote {
     /// Reads the item of the nodes at `from`. `None` unless its note is signed for `own`, and names that IP address.
-    pub(crate) fn read(item: &[u8], from: Ipv4Addr, own: &PublicKey) -> Option<Signed> {
+    pub(crate) fn parse_and_verify(item: &[u8], from: Ipv4Addr, own: &PublicKey) -> Option<VerifiedNote> {
         let (body, signature) = item.split_last_chunk()?;
         let rest = &mut &*body;
-        let sender = PublicKey::admit(RawKey(take(rest)?)).ok()?;
-        let ip = Ipv4Addr::from(take::<4>(rest)?);
-        let address = SocketAddrV4::new(ip, u16::from_be_bytes(take(rest)?));
-        let [flags] = take(rest)?;
-        let note = Note {
-            place: Place { address, is_symmetric: flags & IS_SYMMETRIC != 0 },
-            is_open: flags & IS_OPEN != 0,
-            date: Timestamp(u64::from_be_bytes(take(rest)?)),
-            nonce: take(rest)?,
-            echo: Some(take(rest)?).filter(|echo| *echo != Nonce::default()),
-            proof: take(rest).map(TicketProof),
+        let sender = PublicKey::admit(RawKey(take_bytes(rest)?)).ok()?;
+        let ip = Ipv4Addr::from(take_bytes::<4>(rest)?);
+        let address = SocketAddrV4::new(ip, u16::from_be_bytes(take_bytes(rest)?));
+        let [flags] = take_bytes(rest)?;
+        let note = SearchNote {
+            place: NatEndpoint { address, is_symmetric: flags & SYMMETRIC_FLAG != 0 },
+            is_open: flags & OPEN_FLAG != 0,
+            date: Timestamp(u64::from_be_bytes(take_bytes(rest)?)),
+            nonce: take_bytes(rest)?,
+            echo: Some(take_bytes(rest)?).filter(|echo| *echo != Nonce::default()),
+            proof: take_bytes(rest).map(TicketProof),
         };
         sender.verify_port_search_note(own, body, &Signature(*signature)).ok()?;
-        (ip == from && sender != *own).then_some(Signed { sender, note })
+        (ip == from && sender != *own).then_some(VerifiedNote { sender, note })
     }
 
     pub(crate) fn sender(&self) -> PublicKey {
@@ -98,7 +98,7 @@ impl Signed {
     }
 }
 
-fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
+fn take_bytes<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     let (first, rest) = bytes.split_first_chunk()?;
     *bytes = rest;
     Some(*first)

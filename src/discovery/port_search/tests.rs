@@ -9,9 +9,9 @@ const PAGE: Id = Id::from_bytes([9; 32]);
 /// A node with one search partner at a time, and the record of its steps.
 struct Node {
     key: SecretKey,
-    place: Place,
-    ties: Ties,
-    searches: Searches,
+    place: NatEndpoint,
+    ties: PeerRelation,
+    searches: PortSearches,
     nonces: u8,
     /// Its last note, as the DHT stores it.
     item: Vec<u8>,
@@ -28,9 +28,9 @@ impl Node {
     fn new(n: u8, is_symmetric: bool) -> Node {
         Node {
             key: SecretKey::from_seed(&[n; 32]),
-            place: Place { address: SocketAddrV4::new([192, 0, 2, n].into(), 31415), is_symmetric },
-            ties: Ties { pages: vec![PAGE], ..Ties::default() },
-            searches: Searches::default(),
+            place: NatEndpoint { address: SocketAddrV4::new([192, 0, 2, n].into(), 31415), is_symmetric },
+            ties: PeerRelation { pages: vec![PAGE], ..PeerRelation::default() },
+            searches: PortSearches::default(),
             nonces: 0,
             item: Vec::new(),
             rings: 0,
@@ -52,26 +52,26 @@ impl Node {
         node
     }
 
-    fn act(&mut self, now: Tick, act: impl FnOnce(&mut Searches, &Ties, Own<'_>) -> bool) -> bool {
+    fn act(&mut self, now: Tick, act: impl FnOnce(&mut PortSearches, &PeerRelation, OwnSearchContext<'_>) -> bool) -> bool {
         self.nonces += 1;
         let mut nonce = [self.key.seed()[0]; 16];
         nonce[0] = self.nonces;
-        let own = Own { key: &self.key, place: self.place, nonce, date: date(now), now };
+        let own = OwnSearchContext { key: &self.key, place: self.place, nonce, date: date(now), now };
         act(&mut self.searches, &self.ties, own)
     }
 
     /// Offers a search, and publishes its note.
     fn offer(&mut self, to: &Node, now: Tick) -> bool {
-        self.searches.end(&to.key.public());
+        self.searches.end_search(&to.key.public());
         let has_begun =
-            self.act(now, |searches, ties, own| searches.offer(to.key.public(), ties, own));
+            self.act(now, |searches, ties, own| searches.offer_search(to.key.public(), ties, own));
         self.run(&[to], now, now.next());
         has_begun
     }
 
     fn hear(&mut self, from: &Node, now: Tick) -> bool {
-        let signed = Signed::read(&from.item, *from.place.address.ip(), &self.key.public());
-        signed.is_some_and(|signed| self.act(now, |searches, ties, own| searches.hear(signed, ties, own)))
+        let signed = VerifiedNote::parse_and_verify(&from.item, *from.place.address.ip(), &self.key.public());
+        signed.is_some_and(|signed| self.act(now, |searches, ties, own| searches.on_note(signed, ties, own)))
     }
 
     /// Carries out the steps of a span of time.
@@ -83,21 +83,21 @@ impl Node {
 
     fn step(&mut self, other: &Node, now: Tick) -> bool {
         let with = other.key.public();
-        match self.searches.step(&with, date(now), now) {
-            Step::Publish { note, ring } => {
+        match self.searches.next_step(&with, date(now), now) {
+            PortSearchStep::Publish { note, ring } => {
                 self.item = note.sign(&self.key, &with);
                 self.rings += usize::from(ring == Some(other.place.address));
             }
-            Step::Prepare(_) => {}
-            Step::Read(_) => _ = self.hear(other, now),
-            Step::Open(all) => self.opened.extend(all.into_iter().map(|to| (now, to))),
-            Step::Probe { to, count } => self.probed.extend(vec![(now, to); count]),
-            Step::Wait(until) => {
+            PortSearchStep::Prepare(_) => {}
+            PortSearchStep::Read(_) => _ = self.hear(other, now),
+            PortSearchStep::Open(all) => self.opened.extend(all.into_iter().map(|to| (now, to))),
+            PortSearchStep::Probe { to, count } => self.probed.extend(vec![(now, to); count]),
+            PortSearchStep::Wait(until) => {
                 assert!(until > now);
                 return false;
             }
-            Step::End => {
-                self.searches.end(&with);
+            PortSearchStep::End => {
+                self.searches.end_search(&with);
                 return false;
             }
         }
@@ -159,8 +159,8 @@ fn a_stranger_begins_no_search() {
     assert!(!ann.offer(&eve, now) && ann.item.is_empty());
     assert!(eve.offer(&ann, now) && !ann.hear(&eve, now));
     assert!(ben.offer(&ann, now));
-    let read = Signed::read(&ben.item, *ben.place.address.ip(), &ann.key.public()).unwrap();
-    eve.item = Note { place: eve.place, ..read.note }.sign(&eve.key, &ann.key.public());
+    let read = VerifiedNote::parse_and_verify(&ben.item, *ben.place.address.ip(), &ann.key.public()).unwrap();
+    eve.item = SearchNote { place: eve.place, ..read.note }.sign(&eve.key, &ann.key.public());
     assert!(!ann.hear(&eve, now));
     ann.ties.pages.clear();
     assert!(!ann.hear(&ben, now));
@@ -177,14 +177,14 @@ fn a_note_cannot_be_redirected() {
     let from = *ben.place.address.ip();
     let own = ann.key.public();
     let victim = Ipv4Addr::new(192, 0, 2, 3);
-    assert!(Signed::read(&ben.item, from, &own).is_some());
-    assert_eq!(Signed::read(&ben.item, victim, &own), None);
-    assert_eq!(Signed::read(&ben.item, from, &Node::new(3, true).key.public()), None);
+    assert!(VerifiedNote::parse_and_verify(&ben.item, from, &own).is_some());
+    assert_eq!(VerifiedNote::parse_and_verify(&ben.item, victim, &own), None);
+    assert_eq!(VerifiedNote::parse_and_verify(&ben.item, from, &Node::new(3, true).key.public()), None);
     for at in 0..ben.item.len() {
         let mut changed = ben.item.clone();
         changed[at] ^= 1;
-        assert_eq!([from, victim].map(|ip| Signed::read(&changed, ip, &own)), [None; 2], "{at}");
-        assert_eq!(Signed::read(&ben.item[..at], from, &own), None);
+        assert_eq!([from, victim].map(|ip| VerifiedNote::parse_and_verify(&changed, ip, &own)), [None; 2], "{at}");
+        assert_eq!(VerifiedNote::parse_and_verify(&ben.item[..at], from, &own), None);
     }
 }
 
@@ -255,7 +255,7 @@ fn searches_share_the_rate_and_take_turns() {
     }
     ann.run(&friends.each_ref(), Tick(0), Tick(1000));
     // The first friend has connected in another way.
-    ann.searches.end(&friends[0].key.public());
+    ann.searches.end_search(&friends[0].key.public());
     ann.run(&friends.each_ref(), Tick(1000), Tick(21_000));
     let turns = ann.opened.chunk_by(|packet, next| packet.1.ip() == next.1.ip()).map(<[_]>::len);
     assert_eq!((turns.collect(), most_in_a_second(&ann.opened)), (vec![100, 1000, 1000], 100));
@@ -269,7 +269,7 @@ fn the_budget_of_an_hour_holds() {
         let mut other = Node::guest(n, ann);
         other.nonces = ann.nonces;
         let has_begun = other.offer(ann, now) && ann.hear(&other, now);
-        ann.searches.end(&other.key.public());
+        ann.searches.end_search(&other.key.public());
         has_begun
     };
     assert_eq!((0..10).filter(|_| begins(&mut ann, 2, Tick(0))).count(), SEARCHES_OF_NODE_MAX);

@@ -15,16 +15,16 @@ use crate::{
     features::agents::{card::Card, exchange::Request, rows::Recipient},
     key::{PublicKey, RawKey},
     page::{codec, entry::Rdata},
-    peers::{Peers, Shared, ability::Family, petition_delivery::HostTasks},
+    peers::{PeersService, PeersContext, ability::RequestFamily, petition_delivery::HostTasks},
     runtime::spawn_blocking,
     sync::Input,
 };
 
-impl Peers {
+impl PeersService {
     /// Connects to the node of an agent, if that is possible. Must not be called on a thread of a runtime.
     pub fn reach(&self, place: &NodeContact) {
         let Some(shared) = self.shared.me.upgrade() else { return };
-        self.shared.runtime.block_on(shared.can_connect(place.key, place.beacon.clone()));
+        self.shared.runtime.block_on(shared.try_connect_in_background(place.key, place.beacon.clone()));
     }
 
     /// The cards of agents that their nodes send in time, oldest first. Must not be called on a thread of a runtime.
@@ -34,7 +34,7 @@ impl Peers {
         /// How long a search waits (choice: a handshake and a request).
         const PATIENCE: Duration = Duration::from_secs(2);
 
-        let connected = self.shared.able_peers(Family::Agents);
+        let connected = self.shared.peers_supporting(RequestFamily::Agents);
         let mut requests = JoinSet::new();
         for Recipient { agent, mut hints, .. } in agents.take(CARDS_MAX) {
             hints.retain(|place| place.key != self.shared.node.key());
@@ -54,21 +54,21 @@ impl Peers {
         cards
     }
 
-    /// As [`Peers::reach`], without waiting for the result.
+    /// As [`PeersService::reach`], without waiting for the result.
     pub(crate) fn dial_for_file(&self, place: &NodeContact) {
         let Some(shared) = self.shared.me.upgrade() else { return };
-        self.shared.runtime.spawn(shared.can_connect(place.key, place.beacon.clone()));
+        self.shared.runtime.spawn(shared.try_connect_in_background(place.key, place.beacon.clone()));
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Sends due requests for as long as the node runs. A slow node does not delay others.
     pub(crate) async fn exchange_mail(self: Arc<Self>) {
         let mut tasks = HostTasks::new(MAIL_HOSTS_AT_ONCE);
         let mut online_at = self.node.timestamp();
         loop {
             let looking = self.clone();
-            let busy = tasks.busy();
+            let busy = tasks.busy_hosts();
             let checked = self.node.timestamp();
 
             // Other nodes have kept the messages while this node was asleep or offline.
@@ -85,7 +85,7 @@ impl Shared {
                 by_host.entry(errand.host.key).or_default().push(errand);
             }
             for (host, errands) in by_host {
-                tasks.begin(host, self.clone().send_errands(host, errands));
+                tasks.spawn_unless_running(host, self.clone().send_errands(host, errands));
             }
             // Many changes at once are one look.
             tokio::time::sleep(MAIL_LOOKED_LEAST).await;
@@ -96,22 +96,22 @@ impl Shared {
             let woken = timeout(pause, self.node.agent_state().mail.notified());
             tokio::select! {
                 _ = woken => {}
-                () = tasks.ended() => {}
+                () = tasks.wait_for_any_task() => {}
             }
         }
     }
 
     async fn fetch_card(self: Arc<Self>, place: NodeContact, agent: RawKey) -> Option<Card> {
-        if !self.clone().can_connect(place.key, place.beacon).await {
+        if !self.clone().try_connect_in_background(place.key, place.beacon).await {
             return None;
         }
 
         let request = Request::CardOf(agent);
         let bytes_max = request.answer_bytes_max();
         let response = self
-            .ask_newer(
+            .request_if_supported(
                 &place.key,
-                Family::Agents,
+                RequestFamily::Agents,
                 request.encode(),
                 bytes_max,
                 MAIL_ANSWER_PATIENCE,
@@ -132,7 +132,7 @@ impl Shared {
         let hurried = if is_back { node.with_agents(Agents::hurry) } else { Ok(()) };
         hurried.and_then(|()| node.mail_due(busy)).unwrap_or_else(|failure| {
             let failure = failure.to_string();
-            if let Some(count) = self.log_limiter.count(&failure) {
+            if let Some(count) = self.log_limiter.count_and_check(&failure) {
                 tracing::warn!(count, "agents' messages cannot be sent for now: {failure}");
             }
             Vec::new()
@@ -142,13 +142,13 @@ impl Shared {
     /// Sends requests to one node in order, up to the first that gets no answer.
     async fn send_errands(self: Arc<Self>, host: PublicKey, errands: Vec<Errand>) {
         let beacon = errands.iter().find_map(|errand| errand.host.beacon.clone());
-        if !self.clone().can_connect(host, beacon).await {
+        if !self.clone().try_connect_in_background(host, beacon).await {
             return;
         }
         for errand in errands {
             let bytes = errand.request.encode();
             let most = errand.request.answer_bytes_max();
-            let answer = self.ask_newer(&host, Family::Agents, bytes, most, MAIL_ANSWER_PATIENCE);
+            let answer = self.request_if_supported(&host, RequestFamily::Agents, bytes, most, MAIL_ANSWER_PATIENCE);
             let Some(answer) = answer.await else { return };
             let shared = self.clone();
             let take = move || shared.take_mail_answer(&errand, &answer);
@@ -165,7 +165,7 @@ impl Shared {
         match taken {
             Ok(Ok(())) => true,
             Ok(Err(what)) => {
-                self.queue.push(Input::Misbehaved { peer: errand.host.key, what });
+                self.queue.push_input(Input::Misbehaved { peer: errand.host.key, what });
                 false
             }
             Err(failure) => {

@@ -31,7 +31,7 @@ use crate::{
     limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
     node::Node,
     page::rdata::Track,
-    peers::content::download::Download,
+    peers::content::download::DownloadHandle,
     random,
     runtime::{spawn_blocking_with_permit, spawn_blocking},
     store::content::Pin,
@@ -60,7 +60,7 @@ struct NodeSource {
     /// The piece that was read last: players read it in parts.
     piece: Mutex<(u32, Bytes)>,
     /// The fetch, if the content is not here, or if the disk has changed it.
-    arriving: OnceLock<Download>,
+    arriving: OnceLock<DownloadHandle>,
 }
 
 impl NodeSource {
@@ -99,7 +99,7 @@ impl Source for NodeSource {
                 // A browser has six connections, and absent covers must not occupy them.
                 None => Duration::ZERO,
             };
-            let download = self.arriving.get_or_init(|| peers.download(&self.track, Pin::None));
+            let download = self.arriving.get_or_init(|| peers.start_or_join_download(&self.track, Pin::None));
             download.read(at, most, patience).await
         })
     }

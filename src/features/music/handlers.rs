@@ -21,7 +21,7 @@ use crate::{
     limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
     node::{Node, Progress},
     page::{entry::Rdata, rdata::Track},
-    peers::{Peers, content::download::DownloadError},
+    peers::{PeersService, content::download::DownloadError},
     store::content::{ContentError, Pin},
     util::collect::CollectTree as _,
 };
@@ -185,7 +185,7 @@ fn no_file() -> Failure {
     )
 }
 
-fn peers(api: Api<'_>) -> Result<&Peers, Failure> {
+fn peers(api: Api<'_>) -> Result<&PeersService, Failure> {
     let running = api.daemon.ok_or(MusicError::NoDaemon)?;
     running.peers().ok_or_else(|| Failure::unreachable(PEERS_OFF_MESSAGE))
 }
@@ -199,8 +199,8 @@ fn listed(node: &Node, content: &Id) -> Result<Listed, Failure> {
 }
 
 /// Fetches a content, and returns when it is here.
-fn fetch(peers: &Peers, track: &Track, pin: Pin, progress: Progress) -> Result<Fetched, Failure> {
-    let download = peers.download(track, pin);
+fn fetch(peers: &PeersService, track: &Track, pin: Pin, progress: Progress) -> Result<Fetched, Failure> {
+    let download = peers.start_or_join_download(track, pin);
     let ended = download.wait_blocking(CONTENT_SOURCE_PATIENCE, &mut |bytes, _| {
         if bytes > 0 {
             progress("fetching", bytes, track.size);

@@ -30,7 +30,7 @@ use crate::{
     limits::*,
     network::PeerLook,
     page::{codec, entry::Rdata, rdata::Track},
-    peers::{Peers, Shared, ability::Family, content::download::Download},
+    peers::{PeersService, PeersContext, ability::RequestFamily, content::download::DownloadHandle},
     runtime::spawn_blocking,
     store::content::Pin,
     time::Tick,
@@ -52,11 +52,11 @@ struct Known {
     pause: Duration,
 }
 
-impl Peers {
+impl PeersService {
     /// The connected peers, their addresses, and how many of these tracks each has.
     pub async fn available(&self, tracks: Vec<Track>) -> Vec<(PublicKey, SocketAddr, usize)> {
         let peers = self.shared.connected_peers();
-        let able = self.shared.able_peers(Family::Content);
+        let able = self.shared.peers_supporting(RequestFamily::Content);
         let roots: Arc<[Id]> = tracks.iter().map(|track| track.root).collect();
         let mut asking = JoinSet::new();
         for PeerLook { key, address, .. } in peers {
@@ -84,7 +84,7 @@ impl Peers {
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Checks at intervals whether enough copies exist, and fetches this node's share.
     pub(crate) async fn keep_copies(self: Arc<Self>) {
         let mut known: BTreeMap<Id, Known> = BTreeMap::new();
@@ -193,10 +193,10 @@ impl Shared {
             if self.is_outdated(revision) {
                 break;
             }
-            let downloads: Vec<Download> =
-                batch.iter().map(|file| self.download(file, Pin::Copy)).collect();
+            let downloads: Vec<DownloadHandle> =
+                batch.iter().map(|file| self.start_or_join_download(file, Pin::Copy)).collect();
             for download in downloads {
-                match download.wait(CONTENT_ASKED_EVERY).await {
+                match download.wait_until_stored(CONTENT_ASKED_EVERY).await {
                     Ok(()) => has_fetched = true,
                     Err(_) => _ = failed.insert(download.transfer.track.content),
                 }
@@ -214,7 +214,7 @@ impl Shared {
     ) -> Vec<ReplicaHolder> {
         let roots: Arc<[Id]> = roots.into();
         let shared = self.clone();
-        let peers = self.able_peers(Family::Content);
+        let peers = self.peers_supporting(RequestFamily::Content);
         let ask = move |peer: PublicKey| {
             let asker = shared.clone();
             let roots = roots.clone();
@@ -244,7 +244,7 @@ impl Shared {
             let request = claims::encode_request(inventory_of(page, part));
             let most = claims::RESPONSE_BYTES_MAX;
             let bytes =
-                self.ask_newer(&peer, Family::Claims, request, most, CONTENT_PATIENCE).await?;
+                self.request_if_supported(&peer, RequestFamily::Claims, request, most, CONTENT_PATIENCE).await?;
             let response: ClaimsResponse = codec::decode(&bytes, most).ok()?;
             if response.claims.0.len() != part.len() {
                 return None;
@@ -264,7 +264,7 @@ impl Shared {
         let mut keeper = ReplicaHolder::new(peer, 0);
         for part in roots.chunks(CONTENT_INVENTORY_MAX) {
             let request = Request::Inventory(inventory_of(Id::ZERO, part));
-            let answer = self.ask_content(&peer, &request).await?;
+            let answer = self.send_content_request(&peer, &request).await?;
             let answer: Inventory = codec::decode(&answer, request.answer_bytes_max()).ok()?;
             let held = Pieces::read(&answer.held.0, part.len() as u32)?;
             let here = part.iter().enumerate().filter(|(n, _)| held.has(*n as u32));

@@ -39,7 +39,7 @@ use crate::{
         },
         limits::WEB_BUFFER_BYTES,
     },
-    http::upstream::Upstream,
+    http::upstream::BackendConnection,
     page::name::Name,
     util::mutex::lock,
 };
@@ -65,7 +65,7 @@ pub(crate) trait Application: Send + Sync + 'static {
 struct Session {
     application: Arc<dyn Application>,
     /// The connection of the last response, and whether another request may use it.
-    upstream: Mutex<Option<(Upstream, bool)>>,
+    upstream: Mutex<Option<(BackendConnection, bool)>>,
     /// The visitor's and the application's end of a WebSocket.
     tunnel: Mutex<Option<[OnUpgrade; 2]>>,
 }
@@ -151,7 +151,7 @@ impl Session {
             return Ok(response);
         }
         let stream = self.application.connect().await.map_err(ProxyError::Connection)?;
-        let mut upstream = Upstream::new(stream).await.map_err(|_| ProxyError::NoResponse)?;
+        let mut upstream = BackendConnection::new(stream).await.map_err(|_| ProxyError::NoResponse)?;
         let request = Request::from_parts(head, body.map_err(BodyError::from).boxed_unsync());
         let response = upstream.send(request).await.map_err(|_| ProxyError::NoResponse)?;
         *lock(&self.upstream) = Some((upstream, is_reusable));

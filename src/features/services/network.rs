@@ -33,7 +33,7 @@ use crate::{
     limits::*,
     network::{
         Network,
-        fault::{Code, close},
+        fault::{CloseCode, close_with_code},
         tls,
     },
     page::name::Name,
@@ -92,7 +92,7 @@ pub(crate) struct Services {
 
 impl Services {
     pub(crate) fn new(key: &SecretKey) -> Result<Services, tls::CryptoError> {
-        let crypto = tls::Crypto::with_protocol(key, ALPN)?;
+        let crypto = tls::PeerTlsConfigs::with_protocol(key, ALPN)?;
         let client = |is_relayed, window: u32, stream_window: u32| {
             let mut transport = transport(is_relayed, SERVICE_WINDOW_BYTES);
             transport
@@ -204,7 +204,7 @@ impl Usage {
             }
         };
         tokio::select! {
-            () = unused => close(&connection, Code::Enough, "it has no open streams"),
+            () = unused => close_with_code(&connection, CloseCode::Enough, "it has no open streams"),
             _ = connection.closed() => {}
         }
     }
@@ -216,7 +216,7 @@ impl Drop for InUse {
     }
 }
 
-impl crate::network::Shared {
+impl crate::network::NetworkState {
     pub(crate) fn services(&self) -> &Services {
         self.features.cell().get().expect("the state is made when the network opens")
     }

@@ -37,7 +37,7 @@ use crate::{
     network::Peer,
     node::Node,
     page::name::Name,
-    peers::{Peers, Shared},
+    peers::{PeersService, PeersContext},
     runtime::{self, AbortOnDropTask, spawn_blocking},
     sync::Replica,
 };
@@ -173,7 +173,7 @@ impl ServiceHost for LocalPorts {
     }
 }
 
-impl Peers {
+impl PeersService {
     /// Opens a stream to a service of another node. May be called on any runtime.
     pub(crate) async fn open_service(
         &self,
@@ -198,8 +198,8 @@ impl Peers {
     }
 }
 
-impl Shared {
-    /// [`Shared::reach`] with the node's beacon in the page of its service.
+impl PeersContext {
+    /// [`PeersContext::connect_by_key`] with the node's beacon in the page of its service.
     async fn reach_sharing_node(self: Arc<Self>, key: PublicKey, page: Id) -> Option<Peer> {
         let network = self.network()?;
         // A stranger's site can make a browser request many services, and must not use up the user's introductions.
@@ -211,6 +211,6 @@ impl Shared {
             let beacons = spawn_blocking(move || Replica::beacons(&*node, &page)).await.ok()?;
             beacon = beacons.into_iter().find(|beacon| beacon.key() == key);
         }
-        self.reach(key, beacon, kept).await
+        self.connect_by_key(key, beacon, kept).await
     }
 }

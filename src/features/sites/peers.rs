@@ -24,7 +24,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::codec,
-    peers::{Peers, Shared, ability::Family},
+    peers::{PeersService, PeersContext, ability::RequestFamily},
     runtime::{AbortOnDropTask, spawn_blocking},
     time::Tick,
     util::mutex::lock,
@@ -39,7 +39,7 @@ pub(crate) struct PartSources {
     sought: Mutex<BTreeSet<Id>>,
 }
 
-impl Peers {
+impl PeersService {
     /// Fetches and verifies a part of the site whose manifest has the root `site`. Works on any runtime.
     ///
     /// # Errors
@@ -52,13 +52,13 @@ impl Peers {
 
     /// Waits until a node connects.
     pub(crate) async fn next_peer(&self) {
-        self.shared.introductions.next_joined().await;
+        self.shared.introductions.wait_for_next_connection().await;
     }
 }
 
-impl Shared {
+impl PeersContext {
     async fn fetch_part(self: Arc<Self>, site: Id, part: Part) -> Result<Vec<u8>, MissingPart> {
-        let wait = self.transfers.download_wait(part.size.into(), clock::tick());
+        let wait = self.transfers.download_throttle_delay(part.size.into(), clock::tick());
         if !wait.is_zero() {
             sleep(wait).await;
         }
@@ -92,7 +92,7 @@ impl Shared {
         }
         let begun = clock::tick();
         loop {
-            let mut peers = self.able_peers(Family::Content);
+            let mut peers = self.peers_supporting(RequestFamily::Content);
             let connected = peers.len();
             peers.retain(|peer| !lock(excluded).contains(peer));
             if let Some(bytes) = self.part_from_any(peers, part, excluded).await {
@@ -103,7 +103,7 @@ impl Shared {
             }
             self.call_hosts_of_site(site);
             // A new peer may have it, or a peer may be fetching it too.
-            let _ = timeout(SITE_SOURCE_RETRY, self.introductions.next_joined()).await;
+            let _ = timeout(SITE_SOURCE_RETRY, self.introductions.wait_for_next_connection()).await;
         }
     }
 
@@ -119,7 +119,7 @@ impl Shared {
             let shared = self.clone();
             self.runtime.spawn(async move {
                 let request = Request::Holding(HoldingOf { root: part.root, hashes: false });
-                let bytes = shared.ask_content(&peer, &request).await?;
+                let bytes = shared.send_content_request(&peer, &request).await?;
                 let holding: Holding = codec::decode(&bytes, bytes.len()).ok()?;
                 (holding.size == u64::from(part.size) && holding.pieces()?.has(0)).then_some(peer)
             })
@@ -168,7 +168,7 @@ impl Shared {
         let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
         let begun = clock::tick();
         loop {
-            match PieceAnswer::decode(self.ask_content(peer, &request).await?)? {
+            match PieceAnswer::decode(self.send_content_request(peer, &request).await?)? {
                 PieceAnswer::Bytes(bytes) => return Some(bytes),
                 PieceAnswer::Later(wait) if clock::tick().since(begun) < CONTENT_PATIENCE => {
                     sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST))
@@ -184,7 +184,7 @@ impl Shared {
         if lock(&self.features.get_or_default::<PartSources>().sought).insert(site) {
             let shared = self.clone();
             self.runtime.spawn(async move {
-                let _ = timeout(SITE_SOURCE_PATIENCE, shared.seek_holders(site, || None)).await;
+                let _ = timeout(SITE_SOURCE_PATIENCE, shared.dial_holders_while_stalled(site, || None)).await;
                 lock(&shared.features.get_or_default::<PartSources>().sought).remove(&site);
             });
         }

@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     beacon::scope::is_global,
-    http::{Answering, Endpoint, plain, proxy::Proxied},
+    http::{EndpointFuture, FeatureEndpoint, plain_text_response, proxy::ReverseProxyMarker},
     id::Id,
     limits::REFUSAL_SAID_EVERY,
     page::{change::RecordUpdate, credential::Credential, name::Name, record::RecordType},
@@ -77,16 +77,16 @@ pub(crate) struct Dyndns {
     clock: Clock,
 }
 
-impl Endpoint for Dyndns {
-    fn has_path(&self, path: &str) -> bool {
+impl FeatureEndpoint for Dyndns {
+    fn serves_path(&self, path: &str) -> bool {
         PATHS.contains(&path)
     }
 
     /// Applies the request of `client`. The password proves the request, so `Host` is not checked: HTTP/1.0 has none.
-    fn answer<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> Answering<'a> {
+    fn handle_request<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> EndpointFuture<'a> {
         Box::pin(async move {
             let refusal = match self.update(request, client).await {
-                Ok(lines) => return plain(StatusCode::OK, lines),
+                Ok(lines) => return plain_text_response(StatusCode::OK, lines),
                 Err(refusal) => refusal,
             };
             // Some clients send their password only after a challenge.
@@ -178,7 +178,7 @@ fn list(request: &Request<Bytes>, names: &[&str]) -> Option<Vec<String>> {
 fn addresses(request: &Request<Bytes>, client: IpAddr) -> Result<Vec<IpAddr>, Refusal> {
     let Some(values) = list(request, &["myip", "myipv4", "myipv6"]) else {
         let client = client.to_canonical();
-        let is_public = is_global(client) && request.extensions().get::<Proxied>().is_none();
+        let is_public = is_global(client) && request.extensions().get::<ReverseProxyMarker>().is_none();
         return is_public.then(|| vec![client]).ok_or(Refusal::InnerAddress);
     };
     let parsed = values.iter().map(|value| address(value).ok_or(Refusal::Address));
@@ -248,7 +248,7 @@ impl Refusal {
             ) => (StatusCode::OK, "911", *hosts),
             Refusal::Update(hosts, _) => (StatusCode::OK, "nohost", *hosts),
         };
-        let mut response = plain(status, format!("{word}\n").repeat(lines));
+        let mut response = plain_text_response(status, format!("{word}\n").repeat(lines));
         let headers = response.headers_mut();
         let reason = self.to_string();
         if let Ok(reason) = HeaderValue::from_str(reason.lines().next().unwrap_or_default()) {

@@ -2,7 +2,7 @@
 
 /// Follows a chunked body as it arrives. hyper still checks the result.
 #[derive(Default)]
-pub(super) struct Chunks {
+pub(super) struct ChunkedBodyRepairer {
     /// The bytes that are left of a chunk's data.
     data: u64,
     /// The number with which the current line begins.
@@ -13,9 +13,9 @@ pub(super) struct Chunks {
     lacks_end: bool,
 }
 
-impl Chunks {
+impl ChunkedBodyRepairer {
     /// The next bytes of the body in mended form, or `None` if they need no change. No bytes mean the end of the connection.
-    pub(crate) fn mend(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn repair_bytes(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
         if bytes.is_empty() {
             return std::mem::take(&mut self.lacks_end).then(|| b"\r\n".to_vec());
         }
@@ -34,18 +34,18 @@ impl Chunks {
                 mended.push(b'\r');
                 copied = at;
             }
-            self.note(byte);
+            self.on_framing_byte(byte);
             at += 1;
         }
         (!mended.is_empty()).then(|| [&mended[..], &bytes[copied..]].concat())
     }
 
     /// Notes a byte outside of the data.
-    fn note(&mut self, byte: u8) {
+    fn on_framing_byte(&mut self, byte: u8) {
         if byte == b'\n' {
             let data = self.size.unwrap_or(0);
             let lacks_end = self.size == Some(0);
-            *self = Chunks { data, lacks_end, ..Chunks::default() };
+            *self = ChunkedBodyRepairer { data, lacks_end, ..ChunkedBodyRepairer::default() };
             return;
         }
         (self.has_return, self.lacks_end) = (byte == b'\r', false);
@@ -64,13 +64,13 @@ mod tests {
 
     #[test]
     fn only_the_framing_of_chunks_changes() {
-        let mut chunks = Chunks::default();
-        assert_eq!(chunks.mend(b"a;b\r\n\n\n\n\n\n"), None);
+        let mut chunks = ChunkedBodyRepairer::default();
+        assert_eq!(chunks.repair_bytes(b"a;b\r\n\n\n\n\n\n"), None);
         assert_eq!(
-            chunks.mend(b"\n\n\n\n\n\n1\n\n\n0\n").unwrap(),
+            chunks.repair_bytes(b"\n\n\n\n\n\n1\n\n\n0\n").unwrap(),
             b"\n\n\n\n\n\r\n1\r\n\n\r\n0\r\n"
         );
-        assert_eq!(chunks.mend(b"").unwrap(), b"\r\n");
-        assert_eq!(chunks.mend(b""), None);
+        assert_eq!(chunks.repair_bytes(b"").unwrap(), b"\r\n");
+        assert_eq!(chunks.repair_bytes(b""), None);
     }
 }

@@ -9,7 +9,7 @@ use crate::{limits::*, time::Tick};
 
 /// The counters of a relayed connection at one moment.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Sample {
+pub(super) struct HealthSample {
     /// Sent frames that the peer has to acknowledge.
     pub sent_frames: u64,
     /// Received acknowledgements.
@@ -25,7 +25,7 @@ pub(super) struct Sample {
 
 /// The condition of a relay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Condition {
+pub(super) enum RelayCondition {
     Good,
     /// It delays packets, or drops many.
     Poor,
@@ -36,19 +36,19 @@ pub(super) enum Condition {
 }
 
 #[derive(Default)]
-pub(super) struct Health {
-    last: Sample,
+pub(super) struct RelayHealthMonitor {
+    last: HealthSample,
     /// Since when an acknowledgement is missing, and since when the relay is down.
     waiting_since: Option<Tick>,
     down_since: Option<Tick>,
     /// Consecutive checks with a long round trip.
     slow: u32,
     /// When the count of losses began, and the counters then.
-    window: Option<(Tick, Sample)>,
+    window: Option<(Tick, HealthSample)>,
 }
 
-impl Health {
-    pub(super) fn check(&mut self, sample: Sample, now: Tick) -> Condition {
+impl RelayHealthMonitor {
+    pub(super) fn check(&mut self, sample: HealthSample, now: Tick) -> RelayCondition {
         let last = std::mem::replace(&mut self.last, sample);
         let has_lasted = |since: Tick, time: Duration| now.since(since) >= time;
         if sample.acks > last.acks {
@@ -63,7 +63,7 @@ impl Health {
         if sample.is_broken || self.waiting_since.is_some_and(|at| has_lasted(at, RELAY_STALLED)) {
             (self.slow, self.window) = (0, None);
             let is_lost = has_lasted(*self.down_since.get_or_insert(now), RELAY_GRACE);
-            return if is_lost { Condition::Lost } else { Condition::Down };
+            return if is_lost { RelayCondition::Lost } else { RelayCondition::Down };
         }
         self.down_since = None;
         let (since, first) = *self.window.get_or_insert((now, sample));
@@ -74,16 +74,16 @@ impl Health {
             self.window = Some((now, sample));
         }
         let is_lossy = is_counted && lost * 100 >= sent * RELAY_LOSS_PERCENT;
-        if is_lossy || self.slow >= RELAY_DELAY_CHECKS { Condition::Poor } else { Condition::Good }
+        if is_lossy || self.slow >= RELAY_DELAY_CHECKS { RelayCondition::Poor } else { RelayCondition::Good }
     }
 
     /// Forgets the delays and losses of the last relay.
-    pub(super) fn relay_changed(&mut self) {
+    pub(super) fn on_relay_changed(&mut self) {
         (self.slow, self.window) = (0, None);
     }
 
     /// Whether the peer has acknowledged all that was sent.
-    pub(super) fn is_answering(&self) -> bool {
+    pub(super) fn is_all_acknowledged(&self) -> bool {
         self.waiting_since.is_none() && self.down_since.is_none()
     }
 }
@@ -93,18 +93,18 @@ mod tests {
     use super::*;
 
     /// The first condition that is not good within a minute, and its second.
-    fn first_trouble(sample: impl Fn(u64) -> Sample) -> Option<(Condition, u64)> {
-        let mut health = Health::default();
+    fn first_trouble(sample: impl Fn(u64) -> HealthSample) -> Option<(RelayCondition, u64)> {
+        let mut health = RelayHealthMonitor::default();
         let mut all =
             (1..60).map(|second| (health.check(sample(second), Tick(second * 1000)), second));
-        all.find(|(condition, _)| *condition != Condition::Good)
+        all.find(|(condition, _)| *condition != RelayCondition::Good)
     }
 
-    fn busy(second: u64) -> Sample {
+    fn busy(second: u64) -> HealthSample {
         let count = second * 10;
         let round_trip = Duration::from_millis(300);
-        let counted = Sample { sent_frames: count, acks: count, ..Sample::default() };
-        Sample { sent_packets: count, round_trip, ..counted }
+        let counted = HealthSample { sent_frames: count, acks: count, ..HealthSample::default() };
+        HealthSample { sent_packets: count, round_trip, ..counted }
     }
 
     /// N11 accepts: a relay of an idle connection, one that loses a few packets, and one behind a slow line.
@@ -112,23 +112,23 @@ mod tests {
     fn a_working_relay_is_kept() {
         let long = Duration::from_secs(2);
         assert_eq!(first_trouble(|_| busy(1)), None);
-        assert_eq!(first_trouble(|at| Sample { lost_packets: at, ..busy(at) }), None);
-        let far = |at| Sample { round_trip: long, direct_round_trip: long / 2, ..busy(at) };
+        assert_eq!(first_trouble(|at| HealthSample { lost_packets: at, ..busy(at) }), None);
+        let far = |at| HealthSample { round_trip: long, direct_round_trip: long / 2, ..busy(at) };
         assert_eq!(first_trouble(far), None);
     }
 
     /// N11 refuses: a relay that drops everything, drops much, delays, or has left.
     #[test]
     fn a_failing_relay_is_noticed_in_seconds() {
-        let silent = |at: u64| Sample { acks: at.min(2), ..busy(at) };
-        assert_eq!(first_trouble(silent), Some((Condition::Down, 7)));
-        let lossy = |at| Sample { lost_packets: at * 3, ..busy(at) };
-        assert_eq!(first_trouble(lossy), Some((Condition::Poor, 6)));
-        let slow = |at| Sample { round_trip: Duration::from_secs(2), ..busy(at) };
-        assert_eq!(first_trouble(slow), Some((Condition::Poor, 3)));
-        let mut health = Health::default();
-        let left = Sample { is_broken: true, ..busy(1) };
-        assert_eq!(health.check(left, Tick(0)), Condition::Down);
-        assert_eq!(health.check(left, Tick(RELAY_GRACE.as_millis() as u64)), Condition::Lost);
+        let silent = |at: u64| HealthSample { acks: at.min(2), ..busy(at) };
+        assert_eq!(first_trouble(silent), Some((RelayCondition::Down, 7)));
+        let lossy = |at| HealthSample { lost_packets: at * 3, ..busy(at) };
+        assert_eq!(first_trouble(lossy), Some((RelayCondition::Poor, 6)));
+        let slow = |at| HealthSample { round_trip: Duration::from_secs(2), ..busy(at) };
+        assert_eq!(first_trouble(slow), Some((RelayCondition::Poor, 3)));
+        let mut health = RelayHealthMonitor::default();
+        let left = HealthSample { is_broken: true, ..busy(1) };
+        assert_eq!(health.check(left, Tick(0)), RelayCondition::Down);
+        assert_eq!(health.check(left, Tick(RELAY_GRACE.as_millis() as u64)), RelayCondition::Lost);
     }
 }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::wire::KeyBytes;
+use super::wire::UncheckedNodeKey;
 use crate::{
     limits::*,
     time::Tick,
@@ -39,7 +39,7 @@ pub(crate) struct RelayStats {
 
 /// The verdict on a packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum ForwardVerdict {
     Forward,
     OverLimit,
     /// Neither node has asked for this pair.
@@ -47,15 +47,15 @@ pub(super) enum Verdict {
 }
 
 /// The pairs of a relay, and its totals.
-pub(super) struct Quota {
+pub(super) struct RelayQuota {
     limits: RelayLimits,
     /// By the node that asked, and the other node.
-    pairs: BTreeMap<(KeyBytes, KeyBytes), Pair>,
+    pairs: BTreeMap<(UncheckedNodeKey, UncheckedNodeKey), RelayedPair>,
     own: Vec<RateLimiter>,
     strangers: Vec<RateLimiter>,
 }
 
-struct Pair {
+struct RelayedPair {
     is_own: bool,
     rate: Option<RateLimiter>,
     light: RateLimiter,
@@ -64,32 +64,32 @@ struct Pair {
 
 const DAY_SECONDS: u64 = 86_400;
 
-fn per_second(rate: u64, now: Tick) -> Option<RateLimiter> {
+fn new_rate_limiter(rate: u64, now: Tick) -> Option<RateLimiter> {
     (rate > 0).then(|| RateLimiter::new(Rate::per_second(rate.max(RELAY_BURST_MIN), rate), now))
 }
 
 impl RelayLimits {
-    fn of_pair(&self, is_own: bool, now: Tick) -> Option<RateLimiter> {
-        per_second(if is_own { self.pair_rate } else { self.stranger_pair_rate }, now)
+    fn pair_rate_limiter(&self, is_own: bool, now: Tick) -> Option<RateLimiter> {
+        new_rate_limiter(if is_own { self.pair_rate } else { self.stranger_pair_rate }, now)
     }
 }
 
-impl Pair {
-    fn is_forgotten(&self, now: Tick) -> bool {
+impl RelayedPair {
+    fn is_expired(&self, now: Tick) -> bool {
         now.since(self.used_at) >= RELAY_FORGOTTEN
     }
 }
 
-impl Quota {
-    pub(super) fn new(limits: RelayLimits, now: Tick) -> Quota {
+impl RelayQuota {
+    pub(super) fn new(limits: RelayLimits, now: Tick) -> RelayQuota {
         let daily = limits.stranger_daily;
         let daily = (daily > 0)
             .then(|| RateLimiter::new(Rate::per_second(daily, daily.div_ceil(DAY_SECONDS)), now));
-        Quota {
+        RelayQuota {
             limits,
             pairs: BTreeMap::new(),
-            own: per_second(limits.rate, now).into_iter().collect(),
-            strangers: per_second(limits.stranger_rate, now).into_iter().chain(daily).collect(),
+            own: new_rate_limiter(limits.rate, now).into_iter().collect(),
+            strangers: new_rate_limiter(limits.stranger_rate, now).into_iter().chain(daily).collect(),
         }
     }
 
@@ -97,14 +97,14 @@ impl Quota {
         self.limits
     }
 
-    pub(super) fn pairs(&self) -> usize {
+    pub(super) fn pair_count(&self) -> usize {
         self.pairs.len()
     }
 
     /// Adds a pair at the request of `from`. False: that node has too many. A pair counts only for the node that asked, so
     /// that strangers cannot use up the pairs of another node.
-    pub(super) fn open(&mut self, from: KeyBytes, to: KeyBytes, is_own: bool, now: Tick) -> bool {
-        if let Some(pair) = find(&mut self.pairs, from, to) {
+    pub(super) fn open_pair(&mut self, from: UncheckedNodeKey, to: UncheckedNodeKey, is_own: bool, now: Tick) -> bool {
+        if let Some(pair) = find_pair(&mut self.pairs, from, to) {
             pair.used_at = now;
             return true;
         }
@@ -114,20 +114,20 @@ impl Quota {
             return false;
         }
         let light = RateLimiter::new(Rate::per_second(RELAY_LIGHT_BURST, RELAY_LIGHT_RATE), now);
-        let rate = self.limits.of_pair(is_own, now);
-        self.pairs.insert((from, to), Pair { is_own, rate, light, used_at: now });
+        let rate = self.limits.pair_rate_limiter(is_own, now);
+        self.pairs.insert((from, to), RelayedPair { is_own, rate, light, used_at: now });
         true
     }
 
     /// Counts a packet between two nodes.
-    pub(super) fn pass(
+    pub(super) fn admit_packet(
         &mut self,
-        [from, to]: [KeyBytes; 2],
+        [from, to]: [UncheckedNodeKey; 2],
         bytes: u64,
         stats: &mut RelayStats,
         now: Tick,
-    ) -> Verdict {
-        let Some(pair) = find(&mut self.pairs, from, to) else { return Verdict::NoPair };
+    ) -> ForwardVerdict {
+        let Some(pair) = find_pair(&mut self.pairs, from, to) else { return ForwardVerdict::NoPair };
         pair.used_at = now;
         let (totals, forwarded) = match pair.is_own {
             true => (&mut self.own, &mut stats.own_bytes),
@@ -140,37 +140,37 @@ impl Quota {
         };
         if !(pair.rate.iter_mut().all(|rate| rate.has(bytes, now)) && totals.iter_mut().all(fits)) {
             stats.dropped_bytes += bytes;
-            return Verdict::OverLimit;
+            return ForwardVerdict::OverLimit;
         }
         let light = is_light.then_some(&mut pair.light);
         totals.iter_mut().chain(&mut pair.rate).chain(light).for_each(|limiter| limiter.spend(bytes));
         *forwarded += bytes;
-        Verdict::Forward
+        ForwardVerdict::Forward
     }
 
     /// Removes the pairs of a node that has left. Returns the other node of each.
-    pub(super) fn leave(&mut self, node: &KeyBytes) -> Vec<KeyBytes> {
+    pub(super) fn remove_node_pairs(&mut self, node: &UncheckedNodeKey) -> Vec<UncheckedNodeKey> {
         let left = self.pairs.extract_if(.., |(from, to), _| from == node || to == node);
         left.map(|((from, to), _)| if from == *node { to } else { from }).collect()
     }
 
     /// Forgets unused pairs, and decides again which pairs are of own nodes.
-    pub(super) fn refresh(&mut self, is_own: impl Fn(&KeyBytes) -> bool, now: Tick) {
-        self.pairs.retain(|_, pair| !pair.is_forgotten(now));
+    pub(super) fn refresh_pairs(&mut self, is_own: impl Fn(&UncheckedNodeKey) -> bool, now: Tick) {
+        self.pairs.retain(|_, pair| !pair.is_expired(now));
         for ((from, to), pair) in &mut self.pairs {
             let is_own = is_own(from) && is_own(to);
             if is_own != pair.is_own {
-                (pair.is_own, pair.rate) = (is_own, self.limits.of_pair(is_own, now));
+                (pair.is_own, pair.rate) = (is_own, self.limits.pair_rate_limiter(is_own, now));
             }
         }
     }
 }
 
-fn find(
-    pairs: &mut BTreeMap<(KeyBytes, KeyBytes), Pair>,
-    one: KeyBytes,
-    other: KeyBytes,
-) -> Option<&mut Pair> {
+fn find_pair(
+    pairs: &mut BTreeMap<(UncheckedNodeKey, UncheckedNodeKey), RelayedPair>,
+    one: UncheckedNodeKey,
+    other: UncheckedNodeKey,
+) -> Option<&mut RelayedPair> {
     let key = if pairs.contains_key(&(one, other)) { (one, other) } else { (other, one) };
     pairs.get_mut(&key)
 }
@@ -187,26 +187,26 @@ mod tests {
         stranger_daily: RELAY_STRANGER_DAILY,
     };
 
-    fn node(n: u16) -> KeyBytes {
+    fn node(n: u16) -> UncheckedNodeKey {
         let mut key = [0; 32];
         key[..2].copy_from_slice(&n.to_be_bytes());
         key
     }
 
     /// Sends packets until one is dropped. Returns the forwarded bytes.
-    fn flood(quota: &mut Quota, pair: [u16; 2], now: u64) -> u64 {
+    fn flood(quota: &mut RelayQuota, pair: [u16; 2], now: u64) -> u64 {
         let mut stats = RelayStats::default();
-        while quota.pass(pair.map(node), 1024, &mut stats, Tick(now)) == Verdict::Forward {}
+        while quota.admit_packet(pair.map(node), 1024, &mut stats, Tick(now)) == ForwardVerdict::Forward {}
         stats.own_bytes + stats.stranger_bytes
     }
 
     /// N11 accepts: a pair of own nodes at its full rate, while a thousand strangers send all that they can.
     #[test]
     fn strangers_take_nothing_from_own_nodes() {
-        let mut quota = Quota::new(LIMITS, Tick(0));
+        let mut quota = RelayQuota::new(LIMITS, Tick(0));
         let strangers = 10..1010;
-        assert!(strangers.clone().all(|n| quota.open(node(n), node(1), false, Tick(0))));
-        assert!(quota.open(node(1), node(2), true, Tick(0)));
+        assert!(strangers.clone().all(|n| quota.open_pair(node(n), node(1), false, Tick(0))));
+        assert!(quota.open_pair(node(1), node(2), true, Tick(0)));
         for now in [0, 1000, 2000] {
             let taken: u64 = strangers.clone().map(|n| flood(&mut quota, [n, 1], now)).sum();
             assert_eq!(taken, RELAY_STRANGER_RATE);
@@ -218,8 +218,8 @@ mod tests {
     #[test]
     fn downloads_leave_capacity_for_votes() {
         let daily = 64 << 20;
-        let mut quota = Quota::new(RelayLimits { stranger_daily: daily, ..LIMITS }, Tick(0));
-        assert!([1, 3].iter().all(|n| quota.open(node(*n), node(n + 1), false, Tick(0))));
+        let mut quota = RelayQuota::new(RelayLimits { stranger_daily: daily, ..LIMITS }, Tick(0));
+        assert!([1, 3].iter().all(|n| quota.open_pair(node(*n), node(n + 1), false, Tick(0))));
         assert_eq!(flood(&mut quota, [1, 2], 0), RELAY_STRANGER_PAIR_RATE);
         let taken: u64 = (1..1000).map(|second| flood(&mut quota, [1, 2], second * 1000)).sum();
         assert!((daily * 3 / 4..daily).contains(&taken), "{taken}");
@@ -229,20 +229,20 @@ mod tests {
     /// N11 refuses: packets of a pair that was not requested, has left or was unused, and too many pairs of one node.
     #[test]
     fn pairs_are_limited_and_forgotten() {
-        let mut quota = Quota::new(LIMITS, Tick(0));
+        let mut quota = RelayQuota::new(LIMITS, Tick(0));
         let mut stats = RelayStats::default();
-        assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, Tick(0)), Verdict::NoPair);
+        assert_eq!(quota.admit_packet([1, 2].map(node), 1, &mut stats, Tick(0)), ForwardVerdict::NoPair);
         let mut open = |is_own, to: std::ops::Range<u16>| {
-            to.filter(|n| quota.open(node(1), node(*n), is_own, Tick(0))).count()
+            to.filter(|n| quota.open_pair(node(1), node(*n), is_own, Tick(0))).count()
         };
         assert_eq!(open(false, 2..100), RELAY_STRANGER_PAIRS_MAX);
         assert_eq!(open(true, 100..200), RELAY_PAIRS_MAX - RELAY_STRANGER_PAIRS_MAX);
-        assert_eq!(quota.leave(&node(2)), [node(1)]);
-        assert_eq!(quota.pass([1, 2].map(node), 1, &mut stats, Tick(0)), Verdict::NoPair);
+        assert_eq!(quota.remove_node_pairs(&node(2)), [node(1)]);
+        assert_eq!(quota.admit_packet([1, 2].map(node), 1, &mut stats, Tick(0)), ForwardVerdict::NoPair);
         assert_eq!(flood(&mut quota, [3, 1], 1), RELAY_STRANGER_PAIR_RATE);
         let later = RELAY_FORGOTTEN.as_millis() as u64;
-        quota.refresh(|_| true, Tick(later));
-        assert_eq!(quota.pairs(), 1);
+        quota.refresh_pairs(|_| true, Tick(later));
+        assert_eq!(quota.pair_count(), 1);
         assert_eq!(flood(&mut quota, [3, 1], later), RELAY_PAIR_RATE, "it has joined a page");
     }
 }

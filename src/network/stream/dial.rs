@@ -31,7 +31,7 @@ use tokio_rustls::TlsConnector;
 use tokio_websockets::ClientBuilder;
 use tower_service::Service as _;
 
-use super::{Io, WebSocket, accept_value, limits};
+use super::{StreamIo, WebSocket, compute_websocket_accept, websocket_limits};
 use crate::{
     beacon::{scope::is_global, web_address::WebAddress},
     limits::*,
@@ -39,8 +39,8 @@ use crate::{
 };
 
 /// The head start of a proxy (choice). A laptop keeps its setting where the proxy does not exist.
-const DIRECT_AFTER: Duration = Duration::from_secs(3);
-const PROXY_FORMS: &str = "a proxy is written as http://HOST:PORT or socks5://HOST:PORT\n\
+const PROXY_HEAD_START: Duration = Duration::from_secs(3);
+const PROXY_FORMS_HINT: &str = "a proxy is written as http://HOST:PORT or socks5://HOST:PORT\n\
                            USER:PASSWORD@ may come before the host, with %40 for @ and %2F for /";
 
 /// The URL of a proxy. It is displayed without its credentials.
@@ -50,7 +50,7 @@ pub(crate) struct ProxyUrl(String);
 
 impl ProxyUrl {
     fn intercept(&self, to: &Uri) -> Option<Intercept> {
-        Matcher::builder().all(escaped(&self.0)).build().intercept(to)
+        Matcher::builder().all(escape_proxy_url(&self.0)).build().intercept(to)
     }
 }
 
@@ -59,13 +59,13 @@ impl TryFrom<String> for ProxyUrl {
 
     fn try_from(text: String) -> Result<ProxyUrl, &'static str> {
         let url = ProxyUrl(text);
-        let found = url.intercept(&Uri::from_static("https://example.org")).ok_or(PROXY_FORMS)?;
+        let found = url.intercept(&Uri::from_static("https://example.org")).ok_or(PROXY_FORMS_HINT)?;
 
         // After an unescaped character, a part of the password would be taken for the host.
         let host = url.0.rsplit('@').next().unwrap_or_default();
         let has_host = found.uri().authority().is_some_and(|found| host.contains(found.as_str()));
         let is_known = matches!(found.uri().scheme_str(), Some("http" | "socks5" | "socks5h"));
-        if has_host && is_known { Ok(url) } else { Err(PROXY_FORMS) }
+        if has_host && is_known { Ok(url) } else { Err(PROXY_FORMS_HINT) }
     }
 }
 
@@ -77,7 +77,7 @@ impl fmt::Display for ProxyUrl {
 }
 
 /// One attempt to open a stream.
-pub(crate) struct Dial {
+pub(crate) struct WebSocketDialer {
     pub address: WebAddress,
     /// A stranger's address must not lead into a private network.
     pub is_of_stranger: bool,
@@ -87,20 +87,20 @@ pub(crate) struct Dial {
     pub proxy: Option<ProxyUrl>,
 }
 
-impl Dial {
+impl WebSocketDialer {
     /// Returns the stream, and the address of the web server or proxy.
     pub(super) async fn open(&self) -> Result<(WebSocket, IpAddr), String> {
         let proxy = match &self.proxy {
             _ if self.is_of_stranger && self.verified_ip.is_none() => None,
             Some(proxy) => proxy.intercept(self.address.uri()),
-            None => environment_proxy(|name| std::env::var(name).ok(), self.address.uri()),
+            None => proxy_from_environment(|name| std::env::var(name).ok(), self.address.uri()),
         };
-        let Some(proxy) = proxy else { return self.open_by(None).await };
+        let Some(proxy) = proxy else { return self.open_via(None).await };
 
-        let mut proxied = pin!(self.open_by(Some(proxy)));
+        let mut proxied = pin!(self.open_via(Some(proxy)));
         let mut direct = pin!(async {
-            sleep(DIRECT_AFTER).await;
-            self.open_by(None).await
+            sleep(PROXY_HEAD_START).await;
+            self.open_via(None).await
         });
         tokio::select! {
             result = &mut proxied => match result {
@@ -111,13 +111,13 @@ impl Dial {
         }
     }
 
-    async fn open_by(&self, proxy: Option<Intercept>) -> Result<(WebSocket, IpAddr), String> {
+    async fn open_via(&self, proxy: Option<Intercept>) -> Result<(WebSocket, IpAddr), String> {
         let opening = Box::pin(async {
             let tcp = match &proxy {
-                Some(proxy) => tunnel(proxy, self.proxy_target()?).await.context("the proxy")?,
-                None => self.connect().await?,
+                Some(proxy) => open_proxy_tunnel(proxy, self.proxy_target()?).await.context("the proxy")?,
+                None => self.connect_tcp().await?,
             };
-            self.upgrade(tcp).await
+            self.upgrade_to_websocket(tcp).await
         });
 
         match timeout(STREAM_OPEN_TIMEOUT, opening).await {
@@ -137,7 +137,7 @@ impl Dial {
     }
 
     /// Tries the addresses of the host in parallel, each a little later than the last (RFC 8305).
-    async fn connect(&self) -> anyhow::Result<TcpStream> {
+    async fn connect_tcp(&self) -> anyhow::Result<TcpStream> {
         let found = lookup_host((self.address.host(), self.address.port())).await;
         let mut addresses: Vec<SocketAddr> = found.context("its name does not resolve")?.collect();
         addresses.retain(|address| !self.is_of_stranger || is_global(address.ip().to_canonical()));
@@ -156,7 +156,7 @@ impl Dial {
         Ok(select_ok(attempts).await?.0)
     }
 
-    async fn upgrade(&self, tcp: TcpStream) -> anyhow::Result<(WebSocket, IpAddr)> {
+    async fn upgrade_to_websocket(&self, tcp: TcpStream) -> anyhow::Result<(WebSocket, IpAddr)> {
         tcp.set_nodelay(true)?;
         let ip = tcp.peer_addr()?.ip();
 
@@ -175,7 +175,7 @@ impl Dial {
 }
 
 /// The opening handshake (RFC 6455 section 4.1). The client of tokio-websockets panics on an overlong `Sec-WebSocket-Accept`.
-async fn request_websocket(address: &WebAddress, io: Box<dyn Io>) -> anyhow::Result<WebSocket> {
+async fn request_websocket(address: &WebAddress, io: Box<dyn StreamIo>) -> anyhow::Result<WebSocket> {
     let mut nonce = [0; 16];
     ring::default_provider().secure_random.fill(&mut nonce).map_err(rustls::Error::from)?;
     let key = data_encoding::BASE64.encode(&nonce);
@@ -197,7 +197,7 @@ async fn request_websocket(address: &WebAddress, io: Box<dyn Io>) -> anyhow::Res
             bail!("it responds with the status {}", response.status());
         }
         if response.headers().get(header::SEC_WEBSOCKET_ACCEPT)
-            != accept_value(key.as_bytes()).as_ref()
+            != compute_websocket_accept(key.as_bytes()).as_ref()
         {
             bail!("its response has a wrong Sec-WebSocket-Accept");
         }
@@ -206,27 +206,27 @@ async fn request_websocket(address: &WebAddress, io: Box<dyn Io>) -> anyhow::Res
     let (upgraded, ()) =
         tokio::try_join!(exchange, async { Ok(connection.with_upgrades().await?) })?;
 
-    let io: Box<dyn Io> = Box::new(TokioIo::new(upgraded));
-    Ok(ClientBuilder::new().limits(limits()).take_over(io))
+    let io: Box<dyn StreamIo> = Box::new(TokioIo::new(upgraded));
+    Ok(ClientBuilder::new().limits(websocket_limits()).take_over(io))
 }
 
 /// The proxy of the environment. As in curl, an empty variable counts as unset.
-fn environment_proxy(variable: impl Fn(&str) -> Option<String>, to: &Uri) -> Option<Intercept> {
+fn proxy_from_environment(variable: impl Fn(&str) -> Option<String>, to: &Uri) -> Option<Intercept> {
     let first = |names: &[&str]| {
         names.iter().filter_map(|name| variable(name)).find(|value| !value.is_empty())
     };
     let proxy = first(&["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"])?;
     let exceptions = first(&["NO_PROXY", "no_proxy"]).unwrap_or_default();
-    Matcher::builder().all(escaped(&proxy)).no(exceptions).build().intercept(to)
+    Matcher::builder().all(escape_proxy_url(&proxy)).no(exceptions).build().intercept(to)
 }
 
 /// Users of Windows domains write `DOMAIN\user`, which is no valid part of a URL.
-fn escaped(proxy: &str) -> String {
+fn escape_proxy_url(proxy: &str) -> String {
     proxy.replace('\\', "%5C")
 }
 
 /// The proxy gets the name unresolved, because this network may have no resolver.
-async fn tunnel(proxy: &Intercept, to: Uri) -> anyhow::Result<TcpStream> {
+async fn open_proxy_tunnel(proxy: &Intercept, to: Uri) -> anyhow::Result<TcpStream> {
     let mut tcp = HttpConnector::new();
     tcp.enforce_http(false);
 
@@ -247,7 +247,7 @@ async fn tunnel(proxy: &Intercept, to: Uri) -> anyhow::Result<TcpStream> {
             }
             socks.call(to).await?
         }
-        _ => bail!(PROXY_FORMS),
+        _ => bail!(PROXY_FORMS_HINT),
     };
     Ok(stream.into_inner())
 }
@@ -272,7 +272,7 @@ mod tests {
         let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let at = server.local_addr().unwrap();
         let proxy = ProxyUrl::try_from(format!("http://{at}")).ok();
-        let dial = Dial {
+        let dial = WebSocketDialer {
             address: format!("https://{at}").parse().unwrap(),
             is_of_stranger: true,
             verified_ip: None,
@@ -285,7 +285,7 @@ mod tests {
     fn a_proxy_never_resolves_the_name_of_a_stranger() {
         let target = |is_of_stranger| {
             let address = "https://club.example".parse().unwrap();
-            let dial = Dial {
+            let dial = WebSocketDialer {
                 address,
                 is_of_stranger,
                 verified_ip: Some([192, 0, 2, 1].into()),
@@ -304,9 +304,9 @@ mod tests {
             _ => Some(String::new()),
         };
 
-        let proxy = environment_proxy(variable, &Uri::from_static("https://club.example")).unwrap();
+        let proxy = proxy_from_environment(variable, &Uri::from_static("https://club.example")).unwrap();
         assert_eq!(proxy.raw_auth(), Some((r"OFFICE\ann", "secret")));
-        assert!(environment_proxy(variable, &Uri::from_static("https://near.example")).is_none());
+        assert!(proxy_from_environment(variable, &Uri::from_static("https://near.example")).is_none());
     }
 
     #[tokio::test]

@@ -17,14 +17,14 @@ use quinn::{
 use tokio::sync::mpsc;
 
 use crate::{
-    beacon::scope::rate_limit_subnet, limits::*, network::canonical, os::open_files,
+    beacon::scope::rate_limit_subnet, limits::*, network::unmap_ipv4_address, os::open_files,
     sync::introduction::STREAM_PORT, util::mutex::lock,
 };
 
 /// All addresses are of the discard prefix (RFC 6666), which leads to no machine.
-pub(super) const LOCAL: SocketAddr = address(0);
+pub(super) const ENDPOINT_ADDRESS: SocketAddr = virtual_address(0);
 
-const fn address(number: u64) -> SocketAddr {
+const fn virtual_address(number: u64) -> SocketAddr {
     SocketAddr::new(IpAddr::V6(Ipv6Addr::from_bits(0x100 << 112 | number as u128)), STREAM_PORT)
 }
 
@@ -53,30 +53,30 @@ struct OpenStream {
 }
 
 /// The place of a stream, until it is dropped. `outgoing` ends if another visitor takes the place.
-pub(super) struct Registered {
+pub(super) struct StreamRegistration {
     pub address: SocketAddr,
     pub outgoing: mpsc::Receiver<Bytes>,
 }
 
 impl OpenStreams {
-    fn add(&mut self, ip: IpAddr, is_inbound: bool) -> Registered {
+    fn add(&mut self, ip: IpAddr, is_inbound: bool) -> StreamRegistration {
         self.issued += 1;
-        let address = address(self.issued);
+        let address = virtual_address(self.issued);
         let (sender, outgoing) = mpsc::channel(STREAM_QUEUE_PACKETS);
         self.all
             .insert(address, OpenStream { ip, is_inbound, is_connected: false, outgoing: sender });
-        Registered { address, outgoing }
+        StreamRegistration { address, outgoing }
     }
 
     /// The inbound streams without a connection.
-    fn unfinished(&self) -> impl Iterator<Item = (SocketAddr, IpAddr)> {
+    fn unconnected_inbound(&self) -> impl Iterator<Item = (SocketAddr, IpAddr)> {
         let unfinished =
             self.all.iter().filter(|(_, stream)| stream.is_inbound && !stream.is_connected);
         unfinished.map(|(at, stream)| (*at, stream.ip))
     }
 
-    fn count_of(&self, visitor: IpAddr) -> usize {
-        self.unfinished().filter(|(_, ip)| rate_limit_subnet(*ip) == rate_limit_subnet(visitor)).count()
+    fn count_from_address(&self, visitor: IpAddr) -> usize {
+        self.unconnected_inbound().filter(|(_, ip)| rate_limit_subnet(*ip) == rate_limit_subnet(visitor)).count()
     }
 }
 
@@ -89,27 +89,27 @@ impl StreamSocket {
         StreamSocket { streams: Mutex::default(), inbox: Mutex::new(inbox), to_inbox, inbound_max }
     }
 
-    fn open_streams(&self) -> MutexGuard<'_, OpenStreams> {
+    fn lock_streams(&self) -> MutexGuard<'_, OpenStreams> {
         let mut streams = lock(&self.streams);
         streams.all.retain(|_, stream| !stream.outgoing.is_closed());
         streams
     }
 
-    pub(super) fn add_outbound(&self, ip: IpAddr) -> Registered {
-        self.open_streams().add(ip, false)
+    pub(super) fn add_outbound(&self, ip: IpAddr) -> StreamRegistration {
+        self.lock_streams().add(ip, false)
     }
 
     /// `None` if the visitor has too many unfinished streams. If all places are taken, the visitor with the most streams loses its newest.
-    pub(super) fn add_inbound(&self, visitor: IpAddr) -> Option<Registered> {
-        let mut streams = self.open_streams();
-        let own = streams.count_of(visitor);
+    pub(super) fn add_inbound(&self, visitor: IpAddr) -> Option<StreamRegistration> {
+        let mut streams = self.lock_streams();
+        let own = streams.count_from_address(visitor);
         if own >= NETWORK_PER_ADDRESS_MAX {
             return None;
         }
 
-        if streams.unfinished().count() >= self.inbound_max {
+        if streams.unconnected_inbound().count() >= self.inbound_max {
             let (most, newest) =
-                streams.unfinished().map(|(at, ip)| (streams.count_of(ip), at)).max()?;
+                streams.unconnected_inbound().map(|(at, ip)| (streams.count_from_address(ip), at)).max()?;
             if most <= own + 1 {
                 return None;
             }
@@ -119,20 +119,20 @@ impl StreamSocket {
     }
 
     /// Notes that a connection was accepted at this address. An address without a stream is ignored.
-    pub(crate) fn note_connected(&self, address: SocketAddr) {
+    pub(crate) fn mark_connected(&self, address: SocketAddr) {
         lock(&self.streams).all.entry(address).and_modify(|stream| stream.is_connected = true);
     }
 
     /// The address of a connection as it is shown outside this module. An address of UDP stays.
-    pub(crate) fn shown(&self, address: SocketAddr) -> SocketAddr {
+    pub(crate) fn display_address(&self, address: SocketAddr) -> SocketAddr {
         match lock(&self.streams).all.get(&address) {
             Some(stream) => SocketAddr::new(stream.ip.to_canonical(), STREAM_PORT),
-            None => canonical(address),
+            None => unmap_ipv4_address(address),
         }
     }
 
     /// Waits for space, in turn with the other streams.
-    pub(super) async fn deliver(&self, from: SocketAddr, packet: Bytes) {
+    pub(super) async fn deliver_packet(&self, from: SocketAddr, packet: Bytes) {
         // The receiver is a part of this socket.
         let _ = self.to_inbox.send((from, packet)).await;
     }
@@ -179,7 +179,7 @@ impl AsyncUdpSocket for StreamSocket {
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
-        Ok(LOCAL)
+        Ok(ENDPOINT_ADDRESS)
     }
 
     fn may_fragment(&self) -> bool {
@@ -214,7 +214,7 @@ mod tests {
             let stream = socket
                 .add_inbound([192, 0, 2, 1].into())
                 .expect("the visitor has no unfinished stream");
-            socket.note_connected(stream.address);
+            socket.mark_connected(stream.address);
             streams.push(stream);
         }
         assert!(streams.iter().all(|stream| !stream.outgoing.is_closed()));

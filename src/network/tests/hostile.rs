@@ -16,7 +16,7 @@ use crate::{
         NETWORK_ANSWER_BYTES_USUAL, NETWORK_ANSWERS_BYTES, NETWORK_ANSWERS_BYTES_PER_PEER,
         NETWORK_NOT_UNDERSTOOD_MAX,
     },
-    network::wire::{AnswerHead, Fault, NOTICES, NoticeHead, RequestHead, Status},
+    network::wire::{AnswerHead, Fault, NOTICE_STREAM_MARKER, NoticeHead, RequestHead, Status},
     time::Clock,
 };
 
@@ -77,7 +77,7 @@ struct Raw {
 async fn connect(n: u8, to: SocketAddr, window: u32) -> (Endpoint, Connection) {
     let mut transport = TransportConfig::default();
     transport.stream_receive_window(window.into()).receive_window(window.into());
-    let mut config = quinn::ClientConfig::new(tls::Crypto::of(&secret(n)).unwrap().client);
+    let mut config = quinn::ClientConfig::new(tls::PeerTlsConfigs::new(&secret(n)).unwrap().client);
     config.transport_config(Arc::new(transport));
     let endpoint = Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
     let connection = endpoint.connect_with(config, to, "x").unwrap().await.unwrap();
@@ -92,7 +92,7 @@ async fn raw(to: SocketAddr, window: u32) -> Raw {
 async fn raw_of(n: u8, to: SocketAddr, window: u32) -> Raw {
     let (endpoint, connection) = connect(n, to, window).await;
     let mut notices = connection.open_uni().await.unwrap();
-    notices.write_all(&[NOTICES]).await.unwrap();
+    notices.write_all(&[NOTICE_STREAM_MARKER]).await.unwrap();
     let mut theirs = connection.accept_uni().await.unwrap();
     theirs.read_exact(&mut [0]).await.unwrap();
     Raw { connection, notices, theirs, _endpoint: endpoint }
@@ -179,7 +179,7 @@ async fn protocol_violations_are_reported() {
 
     let what = named(async |to, _| {
         let raw = raw(to, 1 << 20).await;
-        raw.connection.open_uni().await.unwrap().write_all(&[NOTICES]).await.unwrap();
+        raw.connection.open_uni().await.unwrap().write_all(&[NOTICE_STREAM_MARKER]).await.unwrap();
         raw.connection.closed().await;
     });
     assert_eq!(what.await, Misbehaviour::Notices);
@@ -306,7 +306,7 @@ async fn the_slowest_reader_is_disconnected() {
         let is_stuck = || {
             let under_way = live.reading.under_way.load(Ordering::Relaxed);
             under_way == 2
-                && live.reading.unread(Clock(ticks).now()) > Some(Duration::from_millis(100))
+                && live.reading.time_since_last_read(Clock(ticks).now()) > Some(Duration::from_millis(100))
         };
         while held() < NETWORK_ANSWERS_BYTES_PER_PEER || !is_stuck() {
             tokio::time::sleep(Duration::from_millis(5)).await;

@@ -154,7 +154,7 @@ async fn new_strangers_do_not_displace_an_own_relay() {
     let alice = node(1);
     let bob = node(2);
     let own = relay(3, &[&alice, &bob]).await;
-    alice.network.set_own_nodes(Arc::new(move |key| *key == own.key));
+    alice.network.set_own_node_predicate(Arc::new(move |key| *key == own.key));
     own.network.set_relay_limits(Some(RelayLimits { stranger_daily: 1, ..UNLIMITED }));
     assert_eq!(alice.connect_relayed(&bob).await, None);
     own.network.set_relay_limits(Some(UNLIMITED));
@@ -170,9 +170,9 @@ async fn only_own_relays_get_reserved_handshakes() {
     let alice = node(1);
     let bob = node_with(2, How { bounds, ..How::default() });
     let _relay = relay(3, &[&alice, &bob]).await;
-    bob.network.set_own_nodes(Arc::new(move |key| *key == alice.key));
+    bob.network.set_own_node_predicate(Arc::new(move |key| *key == alice.key));
     assert_eq!(alice.connect_relayed(&bob).await, None);
-    bob.network.set_own_nodes(Arc::new(|_| true));
+    bob.network.set_own_node_predicate(Arc::new(|_| true));
     assert!(alice.connect_relayed(&bob).await.is_some());
 }
 
@@ -235,7 +235,7 @@ async fn strangers_are_slowed_down() {
     let begun = ticks();
     assert_eq!(alice.ask(&bob.key, &number(250_000), 250_000).await.unwrap().len(), 250_000);
     assert!(ticks() - begun >= 1500);
-    relay.network.set_own_nodes(Arc::new(|_| true));
+    relay.network.set_own_node_predicate(Arc::new(|_| true));
     let dropped = relay.network.relay_stats().dropped_bytes;
     assert_eq!(alice.ask(&bob.key, &number(250_000), 250_000).await.unwrap().len(), 250_000);
     let stats = relay.network.relay_stats();

@@ -15,14 +15,14 @@ async fn a_found_socket_lasts_as_long_as_it_is_used() {
     let socket = prober.network.probe_from_new_socket(to).await.unwrap();
     let found = socket.local_addr().unwrap();
     drop(responder);
-    prober.network.connect_from(socket, &secret(1), (to.into(), opener.key)).await.unwrap();
+    prober.network.connect_from_socket(socket, &secret(1), (to.into(), opener.key)).await.unwrap();
     let peer = Peer { key: prober.key, address: found, outbound: false };
     assert_eq!(opener.event().await, Event::Joined(peer));
     assert_eq!(opener.ask(&prober.key, b"ehello", 10).await, Ok(b"hello".to_vec()));
     let source = || prober.network.0.endpoint_for(to.into()).unwrap().local_addr().unwrap();
     assert_eq!(source(), found);
 
-    let traffic = prober.network.traffic();
+    let traffic = prober.network.traffic_bytes();
     opener.network.close(&prober.key, "enough");
     let closed = timeout(SURELY, async {
         while UdpSocket::bind(found).is_err() {
@@ -32,5 +32,5 @@ async fn a_found_socket_lasts_as_long_as_it_is_used() {
     let (closed, late) = join(closed, prober.network.probe_from_new_socket(to)).await;
     assert!(closed.is_ok() && late.is_none());
     assert_eq!(source(), prober.address());
-    assert!(traffic.0 > 0 && prober.network.traffic() >= traffic);
+    assert!(traffic.0 > 0 && prober.network.traffic_bytes() >= traffic);
 }

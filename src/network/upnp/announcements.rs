@@ -12,7 +12,7 @@ use std::{
 use socket2::{Domain, Socket, Type};
 use tokio::{net::UdpSocket, time::sleep};
 
-use super::{SSDP, SSDP_PORT, pcp};
+use super::{SSDP_GROUP, SSDP_PORT, pcp};
 use crate::{
     id::Id,
     limits::{
@@ -25,40 +25,40 @@ use crate::{
 };
 
 /// The destination of announcements by PCP and NAT-PMP (RFC 6887 section 14.1.3).
-const ALL_HOSTS: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 1);
+const ALL_HOSTS_GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 1);
 const PCP_CLIENT_PORT: u16 = 5350;
 /// The renewals that the announcements of one protocol may cause.
-const RENEWALS: Rate = Rate::one_per(ANNOUNCED_RESTARTS, ANNOUNCED_RESTARTS_EVERY);
+const RENEWAL_RATE: Rate = Rate::one_per(ANNOUNCED_RESTARTS, ANNOUNCED_RESTARTS_EVERY);
 
 /// Calls `restarted` whenever the router may have lost its mappings. `own` is this machine's address on the router's
 /// network. UPnP works without the address of the `router`. Never returns.
-pub(super) async fn listen(
+pub(super) async fn watch_for_router_restarts(
     own: Ipv4Addr,
     router: Option<IpAddr>,
     clock: Clock,
     restarted: impl Fn() + Sync,
 ) {
-    let mut history = History::new(clock.now());
+    let mut history = SsdpRestartDetector::new(clock.now());
     let by_ssdp = |datagram: &[u8], _| history.is_restart(datagram, clock.now());
-    let mut renewals = RateLimiter::new(RENEWALS, Tick::START);
+    let mut renewals = RateLimiter::new(RENEWAL_RATE, Tick::START);
     let by_pcp = |datagram: &[u8], from| {
         Some(from) == router && pcp::is_announcement(datagram) && renewals.take(clock.now())
     };
     tokio::join!(
-        listen_at(SSDP, SSDP_PORT, own, by_ssdp, &restarted),
-        listen_at(ALL_HOSTS, PCP_CLIENT_PORT, own, by_pcp, &restarted),
+        listen_on_group(SSDP_GROUP, SSDP_PORT, own, by_ssdp, &restarted),
+        listen_on_group(ALL_HOSTS_GROUP, PCP_CLIENT_PORT, own, by_pcp, &restarted),
     );
     std::future::pending::<()>().await;
 }
 
-async fn listen_at(
+async fn listen_on_group(
     group: Ipv4Addr,
     port: u16,
     own: Ipv4Addr,
     mut is_restart: impl FnMut(&[u8], IpAddr) -> bool,
     restarted: &(impl Fn() + Sync),
 ) {
-    let socket = match join(group, port, own) {
+    let socket = match join_multicast_group(group, port, own) {
         Ok(socket) => socket,
         Err(error) => {
             return tracing::debug!("cannot receive router announcements at port {port}: {error}");
@@ -77,7 +77,7 @@ async fn listen_at(
 
 /// A socket that shares its port with other programs. It is bound to the group, so it takes no unicast from them.
 /// Windows binds only addresses of interfaces.
-fn join(group: Ipv4Addr, port: u16, own: Ipv4Addr) -> io::Result<UdpSocket> {
+fn join_multicast_group(group: Ipv4Addr, port: u16, own: Ipv4Addr) -> io::Result<UdpSocket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, None)?;
     sockets::share_broadcasts(&socket)?;
     socket.set_nonblocking(true)?;
@@ -88,7 +88,7 @@ fn join(group: Ipv4Addr, port: u16, own: Ipv4Addr) -> io::Result<UdpSocket> {
 }
 
 /// Distinguishes the SSDP announcements after a restart from the periodic ones. Times are in ticks.
-struct History {
+struct SsdpRestartDetector {
     /// Hashes of the location and boot id of recent announcements.
     known: VecDeque<Id>,
     /// When the last burst of announcements began, and how long after the burst before it.
@@ -97,13 +97,13 @@ struct History {
     renewals: RateLimiter,
 }
 
-impl History {
-    fn new(ticks: Tick) -> History {
-        History {
+impl SsdpRestartDetector {
+    fn new(ticks: Tick) -> SsdpRestartDetector {
+        SsdpRestartDetector {
             known: VecDeque::new(),
             burst: ticks,
             interval: Duration::ZERO,
-            renewals: RateLimiter::new(RENEWALS, Tick::START),
+            renewals: RateLimiter::new(RENEWAL_RATE, Tick::START),
         }
     }
 
@@ -163,7 +163,7 @@ mod tests {
 
     #[test]
     fn a_new_boot_id_or_a_goodbye_is_a_restart() {
-        let mut history = History::new(Tick(0));
+        let mut history = SsdpRestartDetector::new(Tick(0));
         let goodbye = notify("InternetGatewayDevice", "byebye", "");
         let television = notify("MediaRenderer", "byebye", "");
         let steps = [
@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn without_a_boot_id_the_interval_shows_a_restart() {
-        let mut history = History::new(Tick(0));
+        let mut history = SsdpRestartDetector::new(Tick(0));
         let alive = notify("InternetGatewayDevice", "alive", "");
         let seconds = [10, 11, 110, 210, 211, 310, 410, 450, 451, 550, 650];
         let restarts = seconds.into_iter().filter(|at| history.is_restart(&alive, Tick(at * 1000)));
@@ -193,7 +193,7 @@ mod tests {
 
     #[test]
     fn endless_restarts_cause_few_renewals() {
-        let mut history = History::new(Tick(0));
+        let mut history = SsdpRestartDetector::new(Tick(0));
         let renewals =
             (0..86_400 / 30).filter(|n| history.is_restart(&alive(*n), Tick(n * 30_000)));
         assert!((48..=60).contains(&renewals.count()));

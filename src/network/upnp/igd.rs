@@ -15,15 +15,15 @@ use igd_next::{
 };
 use tokio::time::timeout;
 
-use super::{NoMapping, Routers, check_outside};
+use super::{NoMapping, Routers, check_external_address};
 use crate::limits::MAPPING_LEASE;
 
 /// The description that the router shows in its list of mappings.
-const DESCRIPTION: &str = "djdns";
+const MAPPING_DESCRIPTION: &str = "djdns";
 
 /// A router that responded to a search.
 #[derive(Clone)]
-pub(super) struct Gateway(igd_next::aio::Gateway<Tokio>);
+pub(super) struct IgdRouter(igd_next::aio::Gateway<Tokio>);
 
 /// The options of a search from this address.
 pub(super) fn search_options(from: IpAddr, routers: &Routers) -> SearchOptions {
@@ -36,60 +36,60 @@ pub(super) fn search_options(from: IpAddr, routers: &Routers) -> SearchOptions {
     options
 }
 
-impl Gateway {
-    pub(crate) async fn search(socket: SocketAddr, routers: &Routers) -> Result<Gateway, NoMapping> {
+impl IgdRouter {
+    pub(crate) async fn discover(socket: SocketAddr, routers: &Routers) -> Result<IgdRouter, NoMapping> {
         let from = if socket.is_ipv4() { socket.ip() } else { Ipv4Addr::UNSPECIFIED.into() };
         let found = Box::pin(search_gateway(search_options(from, routers))).await;
-        found.map(Gateway).map_err(|_| NoMapping::NoRouter)
+        found.map(IgdRouter).map_err(|_| NoMapping::NoRouter)
     }
 
     /// Creates or renews a mapping, at the external port `preferred` if it is free. `step` is the timeout of each
     /// request. Returns the external address.
-    pub(crate) async fn map(
+    pub(crate) async fn map_port(
         &self,
         socket: SocketAddr,
         preferred: u16,
         step: Duration,
     ) -> Result<SocketAddr, NoMapping> {
-        let inside = self.inside(socket)?;
-        let ip = within(step, self.0.get_external_ip()).await?.map_err(no_address)?;
-        check_outside(ip)?;
+        let inside = self.internal_address(socket)?;
+        let ip = with_timeout(step, self.0.get_external_ip()).await?.map_err(from_external_ip_error)?;
+        check_external_address(ip)?;
         for port in [preferred].into_iter().chain(Some(socket.port()).filter(|p| *p != preferred)) {
-            match within(step, self.add(inside, port)).await? {
+            match with_timeout(step, self.add_mapping(inside, port)).await? {
                 Ok(()) => return Ok(SocketAddr::new(ip, port)),
-                Err(AddPortError::RequestError(error)) if !is_fault(&error) => {
-                    return Err(failure(&error));
+                Err(AddPortError::RequestError(error)) if !is_soap_fault(&error) => {
+                    return Err(from_request_error(&error));
                 }
                 // Routers report a port that is taken with various codes.
                 Err(_) => {}
             }
         }
-        let any = self.0.add_any_port(UDP, inside, lease(), DESCRIPTION);
-        match within(step, any).await? {
-            Ok(0) => Err(NoMapping::exhausted()),
+        let any = self.0.add_any_port(UDP, inside, lease_seconds(), MAPPING_DESCRIPTION);
+        match with_timeout(step, any).await? {
+            Ok(0) => Err(NoMapping::no_free_port()),
             Ok(port) => Ok(SocketAddr::new(ip, port)),
             Err(AddAnyPortError::ActionNotAuthorized) => Err(NoMapping::forbidden()),
-            Err(AddAnyPortError::RequestError(error)) => Err(failure(&error)),
-            Err(_) => Err(NoMapping::exhausted()),
+            Err(AddAnyPortError::RequestError(error)) => Err(from_request_error(&error)),
+            Err(_) => Err(NoMapping::no_free_port()),
         }
     }
 
     /// Deletes a mapping. After a failure it expires by its lease.
-    pub(crate) async fn delete(&self, port: u16) {
+    pub(crate) async fn delete_mapping(&self, port: u16) {
         let _ = self.0.remove_port(UDP, port).await;
     }
 
-    async fn add(&self, inside: SocketAddr, port: u16) -> Result<(), AddPortError> {
-        match self.0.add_port(UDP, port, inside, lease(), DESCRIPTION).await {
+    async fn add_mapping(&self, inside: SocketAddr, port: u16) -> Result<(), AddPortError> {
+        match self.0.add_port(UDP, port, inside, lease_seconds(), MAPPING_DESCRIPTION).await {
             Err(AddPortError::OnlyPermanentLeasesSupported) => {
-                self.0.add_port(UDP, port, inside, 0, DESCRIPTION).await
+                self.0.add_port(UDP, port, inside, 0, MAPPING_DESCRIPTION).await
             }
             added => added,
         }
     }
 
     /// The address of the socket towards the router. Connecting a UDP socket sends nothing.
-    fn inside(&self, socket: SocketAddr) -> Result<SocketAddr, NoMapping> {
+    fn internal_address(&self, socket: SocketAddr) -> Result<SocketAddr, NoMapping> {
         if !socket.ip().is_unspecified() {
             return Ok(socket);
         }
@@ -103,41 +103,41 @@ impl Gateway {
     }
 }
 
-pub(super) fn lease() -> u32 {
+pub(super) fn lease_seconds() -> u32 {
     MAPPING_LEASE.as_secs() as u32
 }
 
-pub(super) async fn within<T>(
+pub(super) async fn with_timeout<T>(
     step: Duration,
     request: impl Future<Output = T>,
 ) -> Result<T, NoMapping> {
     timeout(step, Box::pin(request)).await.map_err(|_| NoMapping::Slow)
 }
 
-fn is_fault(error: &RequestError) -> bool {
+fn is_soap_fault(error: &RequestError) -> bool {
     matches!(error, RequestError::ErrorCode(..))
 }
 
 /// Why the router names no external address. Without a public one, miniupnpd responds with an empty element, and
 /// other routers with "action failed".
-fn no_address(error: GetExternalIpError) -> NoMapping {
+fn from_external_ip_error(error: GetExternalIpError) -> NoMapping {
     match error {
         GetExternalIpError::ActionNotAuthorized => NoMapping::forbidden(),
-        GetExternalIpError::RequestError(RequestError::ErrorCode(501, _)) => NoMapping::unnamed(),
+        GetExternalIpError::RequestError(RequestError::ErrorCode(501, _)) => NoMapping::no_external_address(),
         GetExternalIpError::RequestError(RequestError::InvalidResponse(text))
             if text.contains("GetExternalIPAddressResponse") =>
         {
-            NoMapping::unnamed()
+            NoMapping::no_external_address()
         }
-        GetExternalIpError::RequestError(error) => failure(&error),
+        GetExternalIpError::RequestError(error) => from_request_error(&error),
     }
 }
 
-pub(super) fn failure(error: &RequestError) -> NoMapping {
+pub(super) fn from_request_error(error: &RequestError) -> NoMapping {
     match error {
         RequestError::ErrorCode(code, _) => NoMapping::Refused(format!("UPnP error {code}")),
         RequestError::UnsupportedAction(_) => NoMapping::forbidden(),
-        RequestError::InvalidResponse(_) | RequestError::Utf8Error(_) => NoMapping::unreadable(),
+        RequestError::InvalidResponse(_) | RequestError::Utf8Error(_) => NoMapping::malformed_response(),
         _ => NoMapping::NoRouter,
     }
 }

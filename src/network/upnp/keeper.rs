@@ -12,10 +12,10 @@ use tokio::{
 };
 
 use super::{
-    NoMapping, Routers, Settings, State, Target, Targets, announcements,
-    igd::Gateway,
-    pcp::{Client, Denial, Grant, Protocol},
-    pinhole::Firewall,
+    NoMapping, Routers, MappingSettings, State, MappingTarget, MappingTargets, announcements,
+    igd::IgdRouter,
+    pcp::{PcpClient, MappingDenial, GrantedMapping, MappingProtocol},
+    pinhole::RouterFirewall,
 };
 use crate::{
     limits::{MAPPING_DOUBT, MAPPING_LOOK, MAPPING_POLL, MAPPING_QUICK_RETRIES, PINHOLE_RETRY},
@@ -23,22 +23,22 @@ use crate::{
 };
 
 /// Keeps both mappings until `stop` fires, and then deletes them. `states` are for IPv4 and IPv6.
-pub(super) async fn run(
-    settings: Settings,
-    mut targets: watch::Receiver<Targets>,
+pub(super) async fn maintain_mappings(
+    settings: MappingSettings,
+    mut targets: watch::Receiver<MappingTargets>,
     states: [watch::Sender<State>; 2],
     mut stop: oneshot::Receiver<()>,
 ) {
-    let [mut v4, mut v6] = states.map(Keeper::new);
+    let [mut v4, mut v6] = states.map(MappingMaintainer::new);
     v4.port = settings.port;
     loop {
         let current = *targets.borrow_and_update();
-        let signals = Signals::default();
+        let signals = RenewalSignals::default();
         let keep = async {
             tokio::join!(
-                v4.keep(current.v4, &settings, &signals),
-                v6.keep(current.v6, &settings, &signals),
-                signals.listen(current.v4, &settings),
+                v4.maintain_mapping(current.v4, &settings, &signals),
+                v6.maintain_mapping(current.v6, &settings, &signals),
+                signals.listen_for_announcements(current.v4, &settings),
             )
         };
         tokio::select! {
@@ -47,12 +47,12 @@ pub(super) async fn run(
             _ = &mut stop => break,
         }
     }
-    tokio::join!(v4.delete(), v6.delete());
+    tokio::join!(v4.delete_mapping(), v6.delete_mapping());
 }
 
 /// The state that the keepers of both families share.
 #[derive(Default)]
-struct Signals {
+struct RenewalSignals {
     /// Each is notified when the router may have lost its mappings.
     v4: Notify,
     v6: Notify,
@@ -60,10 +60,10 @@ struct Signals {
     is_v4_polled: AtomicBool,
 }
 
-impl Signals {
+impl RenewalSignals {
     /// Listens to the router's announcements. Never returns.
-    async fn listen(&self, target: Option<Target>, settings: &Settings) {
-        let Some(Target { inside: SocketAddr::V4(own), router }) = target else {
+    async fn listen_for_announcements(&self, target: Option<MappingTarget>, settings: &MappingSettings) {
+        let Some(MappingTarget { inside: SocketAddr::V4(own), router }) = target else {
             return std::future::pending().await;
         };
         // Where the system names no gateway, a private address shows that there is a router.
@@ -74,60 +74,60 @@ impl Signals {
         }
         let restarted = || [&self.v4, &self.v6].into_iter().for_each(Notify::notify_one);
         let router = router.map(|router| router.ip());
-        announcements::listen(*own.ip(), router, Clock(settings.ticks), restarted).await;
+        announcements::watch_for_router_restarts(*own.ip(), router, Clock(settings.ticks), restarted).await;
     }
 }
 
 /// A mapping on a router.
-enum Lease {
-    Pcp(Client, Protocol, Grant),
-    Upnp(Gateway, SocketAddr),
-    Pinhole(Firewall, u16, SocketAddr),
+enum MappingLease {
+    Pcp(PcpClient, MappingProtocol, GrantedMapping),
+    Upnp(IgdRouter, SocketAddr),
+    Pinhole(RouterFirewall, u16, SocketAddr),
 }
 
-impl Lease {
-    fn outside(&self) -> SocketAddr {
+impl MappingLease {
+    fn external_address(&self) -> SocketAddr {
         match self {
-            Lease::Pcp(.., grant) => grant.outside,
-            Lease::Upnp(_, outside) | Lease::Pinhole(.., outside) => *outside,
+            MappingLease::Pcp(.., grant) => grant.outside,
+            MappingLease::Upnp(_, outside) | MappingLease::Pinhole(.., outside) => *outside,
         }
     }
 
-    fn grant(&self) -> Option<Grant> {
+    fn pcp_grant(&self) -> Option<GrantedMapping> {
         match self {
-            Lease::Pcp(.., grant) => Some(*grant),
-            Lease::Upnp(..) | Lease::Pinhole(..) => None,
+            MappingLease::Pcp(.., grant) => Some(*grant),
+            MappingLease::Upnp(..) | MappingLease::Pinhole(..) => None,
         }
     }
 }
 
 /// Keeps the mapping of one address family.
-struct Keeper {
+struct MappingMaintainer {
     state: watch::Sender<State>,
-    target: Option<Target>,
-    lease: Option<Lease>,
+    target: Option<MappingTarget>,
+    lease: Option<MappingLease>,
     /// The external port of the last mapping.
     port: Option<u16>,
     /// The router that the last search found. A search takes ten times the bytes of a request.
-    gateway: Option<Gateway>,
+    gateway: Option<IgdRouter>,
     /// The last error of the PCP server, and the end of its lifetime.
     pcp_error: Option<(NoMapping, Tick)>,
 }
 
-impl Keeper {
-    fn new(state: watch::Sender<State>) -> Keeper {
-        Keeper { state, target: None, lease: None, port: None, gateway: None, pcp_error: None }
+impl MappingMaintainer {
+    fn new(state: watch::Sender<State>) -> MappingMaintainer {
+        MappingMaintainer { state, target: None, lease: None, port: None, gateway: None, pcp_error: None }
     }
 
     /// Creates and renews the mapping. May be cancelled at any point.
-    async fn keep(&mut self, target: Option<Target>, settings: &Settings, signals: &Signals) {
+    async fn maintain_mapping(&mut self, target: Option<MappingTarget>, settings: &MappingSettings, signals: &RenewalSignals) {
         if std::mem::replace(&mut self.target, target) != target {
             // The machine is in another network. The old mapping expires by its lease.
             (self.lease, self.gateway) = (None, None);
-            publish(&self.state, State::Asking);
+            publish_state(&self.state, State::Asking);
         }
         let Some(target) = target else {
-            return publish(&self.state, State::None(NoMapping::NoAddress));
+            return publish_state(&self.state, State::None(NoMapping::NoAddress));
         };
         let routers = &settings.routers;
         let is_v6 = target.is_pinhole();
@@ -136,9 +136,9 @@ impl Keeper {
         let mut backoff = Backoff::new(retry_max);
         self.pcp_error = None;
         loop {
-            let before = self.lease.as_ref().and_then(Lease::grant);
-            self.attempt(target, settings).await;
-            let grant = self.lease.as_ref().and_then(Lease::grant);
+            let before = self.lease.as_ref().and_then(MappingLease::pcp_grant);
+            self.request_and_publish(target, settings).await;
+            let grant = self.lease.as_ref().and_then(MappingLease::pcp_grant);
             if !is_v6 {
                 let was_polled = signals.is_v4_polled.swap(grant.is_some(), Ordering::Relaxed);
                 let epochs = before.zip(grant).map(|(before, now)| (before.epoch, now.epoch));
@@ -147,11 +147,11 @@ impl Keeper {
                 }
             }
             let pause = if self.lease.is_some() {
-                backoff.succeeded();
+                backoff.on_success();
                 let is_covered = is_v6 && signals.is_v4_polled.load(Ordering::Relaxed);
                 renewal_pause(grant, is_covered, routers)
             } else {
-                backoff.failed()
+                backoff.next_delay()
             };
             if timeout(pause, restarted.notified()).await.is_ok() {
                 backoff.reset();
@@ -161,34 +161,34 @@ impl Keeper {
     }
 
     /// Requests the mapping once, and publishes the result.
-    async fn attempt(&mut self, target: Target, settings: &Settings) {
+    async fn request_and_publish(&mut self, target: MappingTarget, settings: &MappingSettings) {
         let state = self.state.clone();
         let had_lease = self.lease.is_some();
         let result = {
-            let mut request = Box::pin(self.request(target, settings));
+            let mut request = Box::pin(self.request_by_any_protocol(target, settings));
             tokio::select! {
                 result = &mut request => result,
                 () = sleep(MAPPING_DOUBT), if had_lease => {
-                    publish(&state, State::Asking);
+                    publish_state(&state, State::Asking);
                     request.await
                 }
             }
         };
-        let outside = result.as_ref().map(Lease::outside).map_err(NoMapping::clone);
+        let outside = result.as_ref().map(MappingLease::external_address).map_err(NoMapping::clone);
         self.lease = result.ok();
         if let (Ok(outside), false) = (&outside, target.is_pinhole()) {
             self.port = Some(outside.port());
         }
-        publish(&state, outside.map_or_else(State::None, State::At));
+        publish_state(&state, outside.map_or_else(State::None, State::At));
     }
 
     /// Tries each protocol, beginning with the protocol of the current mapping.
-    async fn request(&mut self, target: Target, settings: &Settings) -> Result<Lease, NoMapping> {
+    async fn request_by_any_protocol(&mut self, target: MappingTarget, settings: &MappingSettings) -> Result<MappingLease, NoMapping> {
         // `None` is UPnP.
-        let mut protocols = vec![Some(Protocol::Pcp), Some(Protocol::NatPmp), None];
-        protocols.retain(|protocol| !target.is_pinhole() || *protocol != Some(Protocol::NatPmp));
+        let mut protocols = vec![Some(MappingProtocol::Pcp), Some(MappingProtocol::NatPmp), None];
+        protocols.retain(|protocol| !target.is_pinhole() || *protocol != Some(MappingProtocol::NatPmp));
         match &self.lease {
-            Some(Lease::Pcp(_, current, _)) => protocols.sort_by_key(|p| *p != Some(*current)),
+            Some(MappingLease::Pcp(_, current, _)) => protocols.sort_by_key(|p| *p != Some(*current)),
             Some(_) => protocols.rotate_right(1),
             None => {}
         }
@@ -197,16 +197,16 @@ impl Keeper {
         for protocol in protocols {
             let result = match (protocol, target.router) {
                 (Some(protocol), Some(server)) => {
-                    let client = Client::new(target.inside, server, &settings.secret);
+                    let client = PcpClient::new(target.inside, server, &settings.secret);
                     self.map_by_pcp(client, protocol, port, Clock(settings.ticks)).await
                 }
                 (Some(_), None) => continue,
-                (None, _) if target.is_pinhole() => self.pinhole(target, &settings.routers).await,
+                (None, _) if target.is_pinhole() => self.open_pinhole(target, &settings.routers).await,
                 (None, _) => self.map_by_upnp(target.inside, port, &settings.routers).await,
             };
             match result {
                 Ok(lease) => return Ok(lease),
-                Err(why) if detail(&why) >= detail(&failure) => failure = why,
+                Err(why) if rank_failure_detail(&why) >= rank_failure_detail(&failure) => failure = why,
                 Err(_) => {}
             }
         }
@@ -216,21 +216,21 @@ impl Keeper {
     /// A PCP request is not repeated during the lifetime of its error (RFC 6887 section 8.3).
     async fn map_by_pcp(
         &mut self,
-        client: Client,
-        protocol: Protocol,
+        client: PcpClient,
+        protocol: MappingProtocol,
         port: u16,
         clock: Clock,
-    ) -> Result<Lease, NoMapping> {
-        if let (Protocol::Pcp, Some((why, until))) = (protocol, &self.pcp_error)
+    ) -> Result<MappingLease, NoMapping> {
+        if let (MappingProtocol::Pcp, Some((why, until))) = (protocol, &self.pcp_error)
             && clock.now() < *until
         {
             return Err(why.clone());
         }
-        let ip = self.lease.as_ref().map(|lease| lease.outside().ip());
-        match client.map(protocol, ip, port).await {
-            Ok(grant) => Ok(Lease::Pcp(client, protocol, grant)),
-            Err(Denial { why, lifetime }) => {
-                if protocol == Protocol::Pcp {
+        let ip = self.lease.as_ref().map(|lease| lease.external_address().ip());
+        match client.request_mapping(protocol, ip, port).await {
+            Ok(grant) => Ok(MappingLease::Pcp(client, protocol, grant)),
+            Err(MappingDenial { why, lifetime }) => {
+                if protocol == MappingProtocol::Pcp {
                     self.pcp_error = Some((why.clone(), clock.now() + lifetime));
                 }
                 Err(why)
@@ -243,63 +243,63 @@ impl Keeper {
         inside: SocketAddr,
         port: u16,
         routers: &Routers,
-    ) -> Result<Lease, NoMapping> {
+    ) -> Result<MappingLease, NoMapping> {
         if let Some(gateway) = self.gateway.clone() {
-            match gateway.map(inside, port, routers.step_time).await {
-                Ok(outside) => return Ok(Lease::Upnp(gateway, outside)),
+            match gateway.map_port(inside, port, routers.step_time).await {
+                Ok(outside) => return Ok(MappingLease::Upnp(gateway, outside)),
                 // After a restart the router may have other URLs.
-                Err(why) if detail(&why) < detail(&NoMapping::forbidden()) => self.gateway = None,
+                Err(why) if rank_failure_detail(&why) < rank_failure_detail(&NoMapping::forbidden()) => self.gateway = None,
                 Err(why) => return Err(why),
             }
         }
-        let gateway = self.gateway.insert(Gateway::search(inside, routers).await?).clone();
-        let outside = gateway.map(inside, port, routers.step_time).await?;
-        Ok(Lease::Upnp(gateway, outside))
+        let gateway = self.gateway.insert(IgdRouter::discover(inside, routers).await?).clone();
+        let outside = gateway.map_port(inside, port, routers.step_time).await?;
+        Ok(MappingLease::Upnp(gateway, outside))
     }
 
-    async fn pinhole(&self, target: Target, routers: &Routers) -> Result<Lease, NoMapping> {
-        if let Some(Lease::Pinhole(firewall, ..)) = &self.lease
-            && let Ok(id) = firewall.open(routers).await
+    async fn open_pinhole(&self, target: MappingTarget, routers: &Routers) -> Result<MappingLease, NoMapping> {
+        if let Some(MappingLease::Pinhole(firewall, ..)) = &self.lease
+            && let Ok(id) = firewall.open_pinhole(routers).await
         {
-            return Ok(Lease::Pinhole(firewall.clone(), id, target.inside));
+            return Ok(MappingLease::Pinhole(firewall.clone(), id, target.inside));
         }
         let (SocketAddr::V6(inside), Some(SocketAddr::V6(router))) = (target.inside, target.router)
         else {
             return Err(NoMapping::NoRouter);
         };
-        let firewall = Firewall::search(inside, router, routers).await?;
-        let id = firewall.open(routers).await?;
-        Ok(Lease::Pinhole(firewall, id, target.inside))
+        let firewall = RouterFirewall::discover(inside, router, routers).await?;
+        let id = firewall.open_pinhole(routers).await?;
+        Ok(MappingLease::Pinhole(firewall, id, target.inside))
     }
 
-    async fn delete(&self) {
+    async fn delete_mapping(&self) {
         match &self.lease {
-            Some(Lease::Pcp(client, protocol, _)) => client.delete(*protocol).await,
-            Some(Lease::Upnp(gateway, outside)) => Box::pin(gateway.delete(outside.port())).await,
-            Some(Lease::Pinhole(firewall, id, _)) => Box::pin(firewall.close(*id)).await,
+            Some(MappingLease::Pcp(client, protocol, _)) => client.delete_mapping(*protocol).await,
+            Some(MappingLease::Upnp(gateway, outside)) => Box::pin(gateway.delete_mapping(outside.port())).await,
+            Some(MappingLease::Pinhole(firewall, id, _)) => Box::pin(firewall.close_pinhole(*id)).await,
             None => {}
         }
     }
 }
 
-fn publish(sender: &watch::Sender<State>, state: State) {
+fn publish_state(sender: &watch::Sender<State>, state: State) {
     sender.send_if_modified(|old| std::mem::replace(old, state.clone()) != state);
 }
 
 /// How much detail a failure has for the user. The failure with the most detail is reported.
-fn detail(why: &NoMapping) -> u8 {
+fn rank_failure_detail(why: &NoMapping) -> u8 {
     match why {
         NoMapping::NoAddress => 0,
         NoMapping::NoRouter => 1,
         NoMapping::Slow => 2,
-        why if *why == NoMapping::unreadable() => 3,
+        why if *why == NoMapping::malformed_response() => 3,
         NoMapping::Refused(_) => 4,
         NoMapping::NotOutside(ip) => 5 + u8::from(!ip.is_unspecified()),
     }
 }
 
 /// The time until a mapping is renewed. Only PCP and NAT-PMP, which have a grant, are cheap enough for polling.
-fn renewal_pause(grant: Option<Grant>, is_covered: bool, routers: &Routers) -> Duration {
+fn renewal_pause(grant: Option<GrantedMapping>, is_covered: bool, routers: &Routers) -> Duration {
     let Some(grant) = grant else { return routers.renewed_after };
     let poll = if is_covered { Duration::MAX } else { MAPPING_POLL };
     (grant.lifetime / 2).max(MAPPING_LOOK).min(poll).min(routers.renewed_after)
@@ -321,12 +321,12 @@ impl Backoff {
         self.pause = MAPPING_LOOK;
     }
 
-    fn succeeded(&mut self) {
+    fn on_success(&mut self) {
         self.reset();
         self.quick_retries = MAPPING_QUICK_RETRIES;
     }
 
-    fn failed(&mut self) -> Duration {
+    fn next_delay(&mut self) -> Duration {
         let pause = self.pause.min(self.max);
         match self.quick_retries.checked_sub(1) {
             Some(left) => self.quick_retries = left,
@@ -344,10 +344,10 @@ mod tests {
     fn retries_back_off_unless_a_mapping_was_just_lost() {
         let mut backoff = Backoff::new(Duration::from_secs(100));
         let seconds = |backoff: &mut Backoff, count| -> Vec<u64> {
-            (0..count).map(|_| backoff.failed().as_secs()).collect()
+            (0..count).map(|_| backoff.next_delay().as_secs()).collect()
         };
         assert_eq!(seconds(&mut backoff, 6), [10, 20, 40, 80, 100, 100]);
-        backoff.succeeded();
+        backoff.on_success();
         assert_eq!(seconds(&mut backoff, 23), [&[10; 21][..], &[20, 40]].concat());
     }
 
@@ -355,8 +355,8 @@ mod tests {
     async fn pcp_suggests_its_address_and_obeys_errors() {
         let router = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
         let inside = "127.0.0.1:31415".parse().unwrap();
-        let client = Client::new(inside, router.local_addr().unwrap(), &[1; 32]);
-        let mut keeper = Keeper::new(watch::channel(State::Asking).0);
+        let client = PcpClient::new(inside, router.local_addr().unwrap(), &[1; 32]);
+        let mut keeper = MappingMaintainer::new(watch::channel(State::Asking).0);
         // Returns the suggested address. The response has a lifetime of 30 s.
         let respond = async |result: u8| {
             let mut message = [0; 60];
@@ -368,8 +368,8 @@ mod tests {
             router.send_to(&message, from).await.unwrap();
             suggested
         };
-        let map = async |keeper: &mut Keeper, ticks: fn() -> u64| {
-            keeper.map_by_pcp(client, Protocol::Pcp, 31415, Clock(ticks)).await
+        let map = async |keeper: &mut MappingMaintainer, ticks: fn() -> u64| {
+            keeper.map_by_pcp(client, MappingProtocol::Pcp, 31415, Clock(ticks)).await
         };
         let (lease, suggested) = tokio::join!(map(&mut keeper, || 0), respond(0));
         assert_eq!(suggested, [0; 4]);
@@ -386,7 +386,7 @@ mod tests {
         let pause = |lifetime: Option<u64>, is_covered| {
             let outside = "203.0.113.7:1".parse().unwrap();
             let grant =
-                |seconds| Grant { outside, lifetime: Duration::from_secs(seconds), epoch: 0 };
+                |seconds| GrantedMapping { outside, lifetime: Duration::from_secs(seconds), epoch: 0 };
             renewal_pause(lifetime.map(grant), is_covered, &Routers::default()).as_secs()
         };
         assert_eq!(pause(None, false), 1800);

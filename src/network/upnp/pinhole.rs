@@ -23,29 +23,29 @@ use tokio::net::TcpSocket;
 
 use super::{
     NoMapping, Routers, SSDP_PORT,
-    igd::{failure, lease, search_options, within},
+    igd::{from_request_error, lease_seconds, search_options, with_timeout},
 };
 use crate::limits::PINHOLE_RESPONSE_BYTES_MAX;
 
 tokio::task_local! {
-    /// The address from which [`BoundClient`] connects. A [`Provider`] has no state.
+    /// The address from which [`BoundHttpClient`] connects. A [`Provider`] has no state.
     static SOURCE: SocketAddr;
 }
 
 /// A router with an IPv6 firewall, and the socket for which it is asked.
 #[derive(Clone)]
-pub(super) struct Firewall {
-    gateway: Gateway<BoundClient>,
+pub(super) struct RouterFirewall {
+    gateway: Gateway<BoundHttpClient>,
     inside: SocketAddrV6,
 }
 
-impl Firewall {
+impl RouterFirewall {
     /// Searches on the link of the router at this address.
-    pub(crate) async fn search(
+    pub(crate) async fn discover(
         inside: SocketAddrV6,
         router: SocketAddrV6,
         routers: &Routers,
-    ) -> Result<Firewall, NoMapping> {
+    ) -> Result<RouterFirewall, NoMapping> {
         let mut options = search_options((*inside.ip()).into(), routers);
         options.broadcast_address =
             SocketAddrV6::new(IPV6_SSDP_LINK_LOCAL, SSDP_PORT, 0, router.scope_id()).into();
@@ -61,36 +61,36 @@ impl Firewall {
             control_schema_url: String::new(),
             control_schema: HashMap::new(),
             service_type: String::new(),
-            provider: BoundClient,
+            provider: BoundHttpClient,
         };
-        Ok(Firewall { gateway, inside })
+        Ok(RouterFirewall { gateway, inside })
     }
 
     /// Opens the pinhole, or extends its lease. Returns its id.
-    pub(crate) async fn open(&self, routers: &Routers) -> Result<u16, NoMapping> {
-        let request = self.gateway.add_pinhole(UDP, self.inside, lease());
-        match within(routers.step_time, SOURCE.scope(self.source(), request)).await? {
+    pub(crate) async fn open_pinhole(&self, routers: &Routers) -> Result<u16, NoMapping> {
+        let request = self.gateway.add_pinhole(UDP, self.inside, lease_seconds());
+        match with_timeout(routers.step_time, SOURCE.scope(self.source_address(), request)).await? {
             Ok(id) => Ok(id),
-            Err(PinholeError::RequestError(error)) => Err(failure(&error)),
-            Err(PinholeError::PinholeSpaceExhausted) => Err(NoMapping::exhausted()),
+            Err(PinholeError::RequestError(error)) => Err(from_request_error(&error)),
+            Err(PinholeError::PinholeSpaceExhausted) => Err(NoMapping::no_free_port()),
             Err(_) => Err(NoMapping::forbidden()),
         }
     }
 
     /// Closes a pinhole. After a failure it expires by its lease.
-    pub(crate) async fn close(&self, id: u16) {
-        let _ = SOURCE.scope(self.source(), self.gateway.remove_pinhole(id)).await;
+    pub(crate) async fn close_pinhole(&self, id: u16) {
+        let _ = SOURCE.scope(self.source_address(), self.gateway.remove_pinhole(id)).await;
     }
 
-    fn source(&self) -> SocketAddr {
+    fn source_address(&self) -> SocketAddr {
         SocketAddr::new((*self.inside.ip()).into(), 0)
     }
 }
 
 #[derive(Clone)]
-struct BoundClient;
+struct BoundHttpClient;
 
-impl Provider for BoundClient {
+impl Provider for BoundHttpClient {
     async fn send_async(url: &str, action: &str, body: &str) -> Result<String, RequestError> {
         let invalid = || RequestError::InvalidResponse(String::new());
         let target = url.strip_prefix("http://").ok_or_else(invalid)?;

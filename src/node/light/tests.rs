@@ -12,7 +12,7 @@ use crate::{
     limits::{BUCKET_BYTES_MAX, LIGHT_ABOVE_BYTES},
     node::retention::{QUERIED_PAGE_LIMITS, policy::RetentionLimits},
     page::{codec, entry::Rdata, record::RecordType},
-    peers::{Options, Peers, remembered},
+    peers::{PeersOptions, PeersService, load_address_book},
     sync::{Event, Input, Pace, Want, Wish, message::Request},
     time::Timestamp,
 };
@@ -465,7 +465,7 @@ fn a_query_waits_for_its_bucket_over_the_network() {
         let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).unwrap();
         let at = socket.local_addr().unwrap().to_string();
-        let options = Options {
+        let options = PeersOptions {
             contacts,
             lan: Lan::Off,
             port_mapping: None,
@@ -474,11 +474,11 @@ fn a_query_waits_for_its_bucket_over_the_network() {
         };
         let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
         (
-            Peers::start(
+            PeersService::start(
                 runtime.spawner(),
                 node,
                 vec![socket],
-                remembered(node),
+                load_address_book(node),
                 options,
                 Default::default(),
                 network,

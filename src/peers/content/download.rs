@@ -11,25 +11,25 @@ use tokio::{
     time::sleep,
 };
 
-use super::{Ask, Pin, Progress, Track, Transfer};
+use super::{Ask, Pin, ContentFetchStatus, Track, ContentTransfer};
 use crate::{
     clock,
     limits::{CONTENT_PIECE_BYTES, CONTENT_SILENCE},
-    peers::{Peers, Shared},
+    peers::{PeersService, PeersContext},
     time::Tick,
     util::mutex::lock,
 };
 
 /// How long a transfer goes on without a reader. A player that seeks opens another connection (choice).
-const LINGER: Duration = Duration::from_secs(5);
+const NO_READER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long connected peers may take to say whether they have a content (choice).
-const RESPONSE_PATIENCE: Duration = Duration::from_secs(5);
+const AVAILABILITY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval at which a reader checks its transfer (choice: a bar that moves).
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// When a transfer last gave reason to wait for it.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Activity {
+pub(super) struct TransferActivity {
     /// When a peer last had the content.
     source_at: Tick,
     /// When bytes of a piece last arrived, or the transfer last waited for a place.
@@ -38,10 +38,10 @@ pub(super) struct Activity {
     pub is_absent: bool,
 }
 
-impl Activity {
+impl TransferActivity {
     /// Whether a reader gives up that has waited `since`, and waits `patience` for a source.
     fn has_stalled(self, since: Tick, patience: Duration, now: Tick) -> bool {
-        let for_source = if self.is_absent { patience } else { patience.max(RESPONSE_PATIENCE) };
+        let for_source = if self.is_absent { patience } else { patience.max(AVAILABILITY_TIMEOUT) };
         now.since(self.source_at.max(since)) > for_source
             || now.since(self.advanced_at.max(since)) > patience.max(CONTENT_SILENCE)
     }
@@ -57,13 +57,13 @@ pub(crate) enum DownloadError {
 }
 
 /// A reader's interest in a transfer.
-pub(crate) struct Download {
-    pub transfer: Arc<Transfer>,
-    progress: watch::Receiver<Progress>,
+pub(crate) struct DownloadHandle {
+    pub transfer: Arc<ContentTransfer>,
+    progress: watch::Receiver<ContentFetchStatus>,
 }
 
-impl Download {
-    /// [`Transfer::read`], which waits at most `patience` for a source.
+impl DownloadHandle {
+    /// [`ContentTransfer::read`], which waits at most `patience` for a source.
     pub(crate) async fn read(
         &self,
         at: u64,
@@ -72,22 +72,22 @@ impl Download {
     ) -> Result<Bytes, String> {
         tokio::select! {
             read = self.transfer.read(at, most) => read,
-            Err(error) = self.wait(patience) => Err(error.to_string()),
+            Err(error) = self.wait_until_stored(patience) => Err(error.to_string()),
         }
     }
 
     /// Waits until the content is stored.
-    pub(crate) async fn wait(&self, patience: Duration) -> Result<(), DownloadError> {
+    pub(crate) async fn wait_until_stored(&self, patience: Duration) -> Result<(), DownloadError> {
         let since = clock::tick();
         loop {
-            match self.outcome(since, patience) {
+            match self.check_outcome(since, patience) {
                 Some(outcome) => return outcome,
                 None => sleep(CHECK_INTERVAL).await,
             }
         }
     }
 
-    /// [`Download::wait`] for a thread. `goes_on` gets the bytes that are here, and the time since any arrived.
+    /// [`DownloadHandle::wait_until_stored`] for a thread. `goes_on` gets the bytes that are here, and the time since any arrived.
     pub(crate) fn wait_blocking(
         &self,
         patience: Duration,
@@ -95,51 +95,51 @@ impl Download {
     ) -> Result<(), DownloadError> {
         let since = clock::tick();
         loop {
-            if let Some(outcome) = self.outcome(since, patience) {
+            if let Some(outcome) = self.check_outcome(since, patience) {
                 return outcome;
             }
 
-            let bytes = u64::from(self.transfer.held().unwrap_or(0)) * CONTENT_PIECE_BYTES as u64;
+            let bytes = u64::from(self.transfer.stored_piece_count().unwrap_or(0)) * CONTENT_PIECE_BYTES as u64;
             let advanced_at = lock(&self.transfer.activity).advanced_at.max(since);
             if !goes_on(bytes.min(self.transfer.track.size), clock::tick().since(advanced_at)) {
-                return Err(self.stalled());
+                return Err(self.stalled_error());
             }
             clock::pause(CHECK_INTERVAL);
         }
     }
 
-    fn outcome(&self, since: Tick, patience: Duration) -> Option<Result<(), DownloadError>> {
+    fn check_outcome(&self, since: Tick, patience: Duration) -> Option<Result<(), DownloadError>> {
         let progress = self.progress.borrow().clone();
         let activity = *lock(&self.transfer.activity);
         // Storing a large file takes time, and needs no source.
         let is_whole =
             || self.transfer.partial.get().is_some_and(|partial| partial.pieces().is_whole());
         match progress {
-            Progress::Done => Some(Ok(())),
-            Progress::Failed(why) => Some(Err(DownloadError::Failed(why))),
+            ContentFetchStatus::Done => Some(Ok(())),
+            ContentFetchStatus::Failed(why) => Some(Err(DownloadError::Failed(why))),
             _ if activity.has_stalled(since, patience, clock::tick()) && !is_whole() => {
-                Some(Err(self.stalled()))
+                Some(Err(self.stalled_error()))
             }
             _ => None,
         }
     }
 
-    fn stalled(&self) -> DownloadError {
+    fn stalled_error(&self) -> DownloadError {
         DownloadError::Stalled(match &*self.progress.borrow() {
-            Progress::Waiting(why) => why.clone(),
+            ContentFetchStatus::Waiting(why) => why.clone(),
             _ => "no peer is sending the rest of the file".to_owned(),
         })
     }
 }
 
-impl Transfer {
-    fn new(track: Track, pin: Pin) -> Transfer {
-        Transfer {
+impl ContentTransfer {
+    fn new(track: Track, pin: Pin) -> ContentTransfer {
+        ContentTransfer {
             track,
             pin,
             partial: OnceLock::new(),
             plan: Mutex::default(),
-            state: watch::Sender::new(Progress::Waiting("no peer has responded yet".to_owned())),
+            state: watch::Sender::new(ContentFetchStatus::Waiting("no peer has responded yet".to_owned())),
             liars: Mutex::default(),
             moved: Notify::new(),
             cancelled: Notify::new(),
@@ -147,7 +147,7 @@ impl Transfer {
         }
     }
 
-    pub(super) fn note_source(&self) {
+    pub(super) fn record_source_seen(&self) {
         let mut activity = lock(&self.activity);
         activity.source_at = clock::tick();
         activity.is_absent = false;
@@ -157,7 +157,7 @@ impl Transfer {
     pub(super) fn next_requests(&self, has_place: bool, now: Tick) -> Vec<Ask> {
         let Some(plan) = &mut *lock(&self.plan) else { return Vec::new() };
         if plan.peers().next().is_some() {
-            self.note_source();
+            self.record_source_seen();
         }
         if !has_place {
             lock(&self.activity).advanced_at = now;
@@ -167,50 +167,50 @@ impl Transfer {
     }
 }
 
-impl Peers {
-    pub(crate) fn download(&self, track: &Track, pin: Pin) -> Download {
-        self.shared.download(track, pin)
+impl PeersService {
+    pub(crate) fn start_or_join_download(&self, track: &Track, pin: Pin) -> DownloadHandle {
+        self.shared.start_or_join_download(track, pin)
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Begins to fetch a content, or joins its transfer.
-    pub(crate) fn download(&self, track: &Track, pin: Pin) -> Download {
+    pub(crate) fn start_or_join_download(&self, track: &Track, pin: Pin) -> DownloadHandle {
         let mut running = lock(&self.transfers.running);
         let transfer = running.entry(track.content).or_insert_with(|| {
-            let transfer = Arc::new(Transfer::new(track.clone(), pin));
+            let transfer = Arc::new(ContentTransfer::new(track.clone(), pin));
             if let Some(shared) = self.me.upgrade() {
                 self.runtime.spawn(shared.drive_transfer(transfer.clone()));
             }
             transfer
         });
-        Download { transfer: transfer.clone(), progress: transfer.progress() }
+        DownloadHandle { transfer: transfer.clone(), progress: transfer.progress() }
     }
 
-    async fn drive_transfer(self: Arc<Self>, transfer: Arc<Transfer>) {
+    async fn drive_transfer(self: Arc<Self>, transfer: Arc<ContentTransfer>) {
         let content = transfer.track.content;
         let ended = tokio::select! {
-            ended = self.run(&transfer) => ended,
-            never = self.seek_holders(content, || transfer.held()) => match never {},
+            ended = self.run_content_fetch(&transfer) => ended,
+            never = self.dial_holders_while_stalled(content, || transfer.stored_piece_count()) => match never {},
             () = transfer.cancelled.notified() => Err("the fetch was stopped".to_owned()),
-            () = self.until_abandoned(&transfer) => Err("nothing reads it any more".to_owned()),
+            () = self.wait_until_abandoned(&transfer) => Err("nothing reads it any more".to_owned()),
         };
 
         lock(&self.transfers.running).retain(|_, other| !Arc::ptr_eq(other, &transfer));
-        transfer.set(match ended {
-            Ok(()) => Progress::Done,
+        transfer.set_status(match ended {
+            Ok(()) => ContentFetchStatus::Done,
             Err(why) => {
                 tracing::info!(content = %content.short(), "content not fetched: {why}");
-                Progress::Failed(why)
+                ContentFetchStatus::Failed(why)
             }
         });
     }
 
     /// Returns when a transfer has no reader, and no reader can join it any more.
-    async fn until_abandoned(&self, transfer: &Transfer) {
+    async fn wait_until_abandoned(&self, transfer: &ContentTransfer) {
         loop {
             transfer.state.closed().await;
-            sleep(LINGER).await;
+            sleep(NO_READER_TIMEOUT).await;
 
             let mut running = lock(&self.transfers.running);
             if transfer.state.is_closed() {

@@ -20,30 +20,30 @@ use crate::{
     config::dht::{DhtNode, USUAL},
     discovery::{
         self,
-        dht::{Dht, is_global, message, v4},
+        dht::{Dht, is_global, message, as_ipv4},
     },
     dns::{Resolver, Wanted, answer::Part, query_name::QueryName},
     limits::*,
     node::dht_memory::PublicDhtPermission,
     page::{name::Name, record::RecordType},
-    peers::{Peers, Shared, ability::Family, lock},
+    peers::{PeersService, PeersContext, ability::RequestFamily, lock},
     util::octets,
 };
 
 /// The notice that the user gets once, when the node enters the public DHT.
-const NOTICE: &str = "this machine now uses BitTorrent's public DHT to find friends on other networks\n\
+const PUBLIC_DHT_NOTICE: &str = "this machine now uses BitTorrent's public DHT to find friends on other networks\n\
                       Strangers can see its address and key there. To forbid this, set `dht = \"off\"` below [peers]";
 
 /// The daemon's upstream resolvers. The system's resolver may be this daemon, which would answer from pages.
 #[derive(Clone)]
-pub(crate) struct Upstreams {
+pub(crate) struct BootstrapResolver {
     pub resolver: Arc<dyn Resolver>,
     /// The runtime to which the resolver's sockets and timers belong.
     pub runtime: Handle,
 }
 
-impl Upstreams {
-    async fn addresses_of(&self, host: &str, qtype: RecordType) -> Vec<IpAddr> {
+impl BootstrapResolver {
+    async fn resolve_host(&self, host: &str, qtype: RecordType) -> Vec<IpAddr> {
         let Ok(name) = Name::parse(host) else { return Vec::new() };
         let name = QueryName::from(&name);
         let wanted = Wanted { name, qtype, dnssec_ok: false, checking_disabled: false };
@@ -55,17 +55,17 @@ impl Upstreams {
     }
 }
 
-impl Peers {
+impl PeersService {
     /// Provides the resolvers for the names of the DHT's public entries.
-    pub(crate) fn set_upstreams(&self, upstreams: Upstreams) {
+    pub(crate) fn set_bootstrap_resolver(&self, upstreams: BootstrapResolver) {
         self.shared.dht.upstreams.send_replace(Some(upstreams));
     }
 
     /// Permits entering the public DHT. Returns the notice for the user, the first time that the permission has an effect.
-    pub(crate) fn permit_dht(&self) -> Result<Option<&'static str>, Failure> {
+    pub(crate) fn permit_public_dht(&self) -> Result<Option<&'static str>, Failure> {
         let shared = &self.shared;
         let has_effect =
-            shared.dht.settings.as_ref().is_some_and(|own| shared.has_public_entries(own));
+            shared.dht.settings.as_ref().is_some_and(|own| shared.uses_default_bootstrap_hosts(own));
         let permission = if has_effect { PublicDhtPermission::Explained } else { PublicDhtPermission::Given };
         let before = shared.node.update_dht_memory(|memory| {
             let before = memory.permission;
@@ -78,11 +78,11 @@ impl Peers {
         }
         shared.dht.wake();
         shared.dht.wake_ipv6.notify_one();
-        Ok((has_effect && before != PublicDhtPermission::Explained).then_some(NOTICE))
+        Ok((has_effect && before != PublicDhtPermission::Explained).then_some(PUBLIC_DHT_NOTICE))
     }
 }
 
-impl Shared {
+impl PeersContext {
     /// Whether this node may send queries to DHT nodes that it learns of or remembers.
     pub(super) fn may_use_dht(&self, settings: &DhtSettings) -> bool {
         let memory = self.node.dht_memory();
@@ -93,7 +93,7 @@ impl Shared {
     }
 
     /// Whether the shipped entries apply: no entry is configured, and other machines can be peers.
-    fn has_public_entries(&self, settings: &DhtSettings) -> bool {
+    fn uses_default_bootstrap_hosts(&self, settings: &DhtSettings) -> bool {
         let listening = self.listen_addresses();
         settings.nodes.is_empty()
             && !settings.address.ip().is_loopback()
@@ -101,7 +101,7 @@ impl Shared {
     }
 
     /// Joins through configured, handed-on and remembered nodes. False: no node has responded.
-    pub(super) async fn join_by_known_nodes(&self, settings: &DhtSettings, dht: &Dht) -> bool {
+    pub(super) async fn join_dht_via_known_nodes(&self, settings: &DhtSettings, dht: &Dht) -> bool {
         let mut nodes = Vec::new();
         for node in &settings.nodes {
             match node {
@@ -110,15 +110,15 @@ impl Shared {
                     let found = lookup_host((name.to_string(), *port)).await;
                     let found =
                         found.inspect_err(|error| tracing::debug!(%name, %error, "not found"));
-                    nodes.extend(found.into_iter().flatten().filter_map(v4));
+                    nodes.extend(found.into_iter().flatten().filter_map(as_ipv4));
                 }
             }
         }
-        let own = own_addresses(settings.address);
+        let own = own_dht_addresses(settings.address);
         let state = self.dht.state();
         let is_own =
             |node: &SocketAddrV4| state.serves_at == Some(node.port()) && own.contains(node.ip());
-        nodes.extend(self.dht_nodes_of_peers().await.into_iter().filter(|node| !is_own(node)));
+        nodes.extend(self.request_dht_nodes_from_peers().await.into_iter().filter(|node| !is_own(node)));
         let memory = self.node.dht_memory();
         // A peer must not lead this node into the public DHT, unless an older version had joined it.
         let was_public = memory.nodes.iter().any(|node| node.port() != DHT_PORT);
@@ -130,50 +130,50 @@ impl Shared {
         let mut seen = BTreeSet::new();
         nodes.retain(|node| seen.insert(*node));
         nodes.truncate(DHT_REMEMBERED_MAX);
-        self.join_through(dht, nodes.into_iter().map(SocketAddr::V4).collect()).await
+        self.join_dht_via(dht, nodes.into_iter().map(SocketAddr::V4).collect()).await
     }
 
     /// Joins through the shipped entries, if that is permitted. False: no node has responded.
-    pub(super) async fn join_by_public_entries(&self, settings: &DhtSettings, dht: &Dht) -> bool {
-        let Some(nodes) = self.public_entries(settings, RecordType::A).await else { return false };
+    pub(super) async fn join_dht_via_bootstrap_hosts(&self, settings: &DhtSettings, dht: &Dht) -> bool {
+        let Some(nodes) = self.resolve_bootstrap_hosts(settings, RecordType::A).await else { return false };
         dht.set_private(false);
         if nodes.is_empty() {
             lock(&self.dht.state).trouble = Some(DhtState::NoBootstrap);
             return false;
         }
-        self.join_through(dht, nodes).await
+        self.join_dht_via(dht, nodes).await
     }
 
     /// The addresses of the shipped entries, of type A or AAAA. `None` if they must not be used.
-    pub(super) async fn public_entries(
+    pub(super) async fn resolve_bootstrap_hosts(
         &self,
         settings: &DhtSettings,
         qtype: RecordType,
     ) -> Option<Vec<SocketAddr>> {
-        if !self.may_use_public_entries(settings) {
+        if !self.may_use_bootstrap_hosts(settings) {
             return None;
         }
         if self.node.dht_memory().permission == PublicDhtPermission::Given {
-            self.remember_dht(|memory| memory.permission = PublicDhtPermission::Explained);
-            tracing::warn!("{NOTICE}");
+            self.update_stored_dht_state(|memory| memory.permission = PublicDhtPermission::Explained);
+            tracing::warn!("{PUBLIC_DHT_NOTICE}");
         }
         let mut upstreams = self.dht.upstreams.subscribe();
         let provided = async { upstreams.wait_for(Option::is_some).await.ok()?.clone() };
         let upstreams = &timeout(DHT_JOIN_TIME, provided).await.ok()??;
         let resolve = |(host, port)| async move {
             let ips =
-                upstreams.addresses_of(host, qtype).await.into_iter().filter(|ip| is_global(*ip));
+                upstreams.resolve_host(host, qtype).await.into_iter().filter(|ip| is_global(*ip));
             ips.take(DHT_ENTRY_ADDRESSES).map(|ip| SocketAddr::new(ip, port)).collect::<Vec<_>>()
         };
         Some(join_all(DHT_ENTRIES.map(resolve)).await.concat())
     }
 
-    pub(super) fn may_use_public_entries(&self, settings: &DhtSettings) -> bool {
-        self.node.dht_memory().permission != PublicDhtPermission::None && self.has_public_entries(settings)
+    pub(super) fn may_use_bootstrap_hosts(&self, settings: &DhtSettings) -> bool {
+        self.node.dht_memory().permission != PublicDhtPermission::None && self.uses_default_bootstrap_hosts(settings)
     }
 
-    async fn join_through(&self, dht: &Dht, nodes: Vec<SocketAddr>) -> bool {
-        dht.set_entries(nodes);
+    async fn join_dht_via(&self, dht: &Dht, nodes: Vec<SocketAddr>) -> bool {
+        dht.set_bootstrap_nodes(nodes);
         let before = dht.nodes().await.len();
         // A whole lookup in the public DHT takes long, and a few nodes are enough to begin.
         let has_enough = async {
@@ -187,13 +187,13 @@ impl Shared {
         }
     }
 
-    async fn dht_nodes_of_peers(&self) -> Vec<SocketAddrV4> {
-        let peers = self.able_peers(Family::Meeting);
+    async fn request_dht_nodes_from_peers(&self) -> Vec<SocketAddrV4> {
+        let peers = self.peers_supporting(RequestFamily::Meeting);
         let looks = self.connected_peers();
         let ask = async |peer| {
             let request = message::Request::Nodes(DHT_HANDED_MAX as u8).encode();
             let patience = INTRODUCTION_PATIENCE;
-            let answer = self.ask_newer(peer, Family::Meeting, request, 256, patience).await?;
+            let answer = self.request_if_supported(peer, RequestFamily::Meeting, request, 256, patience).await?;
             let look = looks.iter().find(|look| look.key == *peer)?;
             Some(message::read_nodes(&answer, look.address))
         };
@@ -205,7 +205,7 @@ impl Shared {
     }
 
     /// Answers a request about the DHT. `None` if it is malformed.
-    pub(in crate::peers) fn serve_dht(&self, request: &[u8]) -> Option<Vec<u8>> {
+    pub(in crate::peers) fn answer_dht_request(&self, request: &[u8]) -> Option<Vec<u8>> {
         let message::Request::Nodes(wanted) = message::Request::decode(request)?;
         let state = self.dht.state();
         let itself = state.serves_at.map(|port| SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port));
@@ -216,7 +216,7 @@ impl Shared {
 }
 
 /// The addresses of this machine at which the DHT listens.
-pub(super) fn own_addresses(listening: SocketAddrV4) -> Vec<Ipv4Addr> {
+pub(super) fn own_dht_addresses(listening: SocketAddrV4) -> Vec<Ipv4Addr> {
     let own = discovery::own_addresses(&[listening.into()]);
-    own.into_iter().filter_map(v4).map(|address| *address.ip()).collect()
+    own.into_iter().filter_map(as_ipv4).map(|address| *address.ip()).collect()
 }

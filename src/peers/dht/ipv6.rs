@@ -10,12 +10,12 @@ use super::DhtSettings;
 use crate::{
     beacon::Beacon,
     clock,
-    discovery::dht::{Dht, Role, topic::Topic},
+    discovery::dht::{Dht, DhtRole, topic::Topic},
     id::Id,
     limits::*,
     page::record::RecordType,
     peers::{
-        Shared, lock,
+        PeersContext, lock,
         reachability::{RouterKind, is_global},
     },
     random,
@@ -23,7 +23,7 @@ use crate::{
     util::backoff::Backoff,
 };
 
-impl Shared {
+impl PeersContext {
     /// Never returns.
     pub(super) async fn run_ipv6_dht(&self, settings: &DhtSettings) {
         let mut joined: Option<Dht> = None;
@@ -34,13 +34,13 @@ impl Shared {
             let now = clock::tick();
             let slot = Topic::slot(clock::now());
             let reachability = self.reachability();
-            let port = self.global_ipv6().map(|address| address.port());
+            let port = self.global_ipv6_address().map(|address| address.port());
             let is_open =
-                reachability.router_kind == RouterKind::Open && reachability.is_expected();
+                reachability.router_kind == RouterKind::Open && reachability.is_likely_reachable();
             let offered =
                 port.filter(|_| is_open && !self.has_only_ipv6() && announced != Some(slot));
             let is_seeking = self.has_only_ipv6() && self.introducers().len() < INTRODUCERS_WANTED;
-            if offered.is_none() && !is_seeking || !self.may_use_public_entries(settings) {
+            if offered.is_none() && !is_seeking || !self.may_use_bootstrap_hosts(settings) {
                 (searches, tries_at) = (0, Tick::START);
             } else if now >= tries_at {
                 let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).pause(searches);
@@ -72,11 +72,11 @@ impl Shared {
         {
             return Some(dht);
         }
-        let entries = self.public_entries(settings, RecordType::AAAA).await?;
+        let entries = self.resolve_bootstrap_hosts(settings, RecordType::AAAA).await?;
         let address = (Ipv6Addr::UNSPECIFIED, 0).into();
         let seed = Id::from_bytes(random::bytes());
-        let dht = Dht::bind(address, Role::Client, seed, Clock(clock::ticks)).ok()?;
-        dht.set_entries(entries);
+        let dht = Dht::bind(address, DhtRole::Client, seed, Clock(clock::ticks)).ok()?;
+        dht.set_bootstrap_nodes(entries);
         let has_joined = dht.has_joined().await;
         tracing::debug!(has_joined, "tried to join the IPv6 DHT");
         has_joined.then_some(dht)
@@ -85,17 +85,17 @@ impl Shared {
     /// Whether this machine has a global IPv6 address, and no IPv4 address.
     pub(in crate::peers) fn has_only_ipv6(&self) -> bool {
         let is_ipv6 = |own: Beacon| own.addresses().iter().all(SocketAddr::is_ipv6);
-        self.global_ipv6().is_some() && self.own_beacon().is_some_and(is_ipv6)
+        self.global_ipv6_address().is_some() && self.own_beacon().is_some_and(is_ipv6)
     }
 
     /// Whether a machine without IPv4 has only just begun to look for introducers.
-    pub(in crate::peers) fn is_entering_ipv6(&self) -> bool {
+    pub(in crate::peers) fn is_bootstrapping_ipv6(&self) -> bool {
         let since = lock(&self.dht.state).entering_since;
         let passed = since.map(|since| clock::tick().since(since));
         self.has_only_ipv6() && passed.is_some_and(|passed| passed < INVITATION_PATIENCE)
     }
 
-    fn global_ipv6(&self) -> Option<SocketAddr> {
+    fn global_ipv6_address(&self) -> Option<SocketAddr> {
         self.own_beacon()?.addresses().iter().copied().find(|at| at.is_ipv6() && is_global(at))
     }
 }

@@ -17,7 +17,7 @@ use crate::{
     beacon::{Beacon, Short},
     clock,
     discovery::dht::{
-        Dht, Priority,
+        Dht, JobPriority,
         agenda::{Facts, PageFacts, Task},
         topic::Topic,
     },
@@ -25,15 +25,15 @@ use crate::{
     key::PublicKey,
     limits::*,
     network::{Network, Peer},
-    peers::{Shared, doorbell::Callee, lock, reachability::is_global},
+    peers::{PeersContext, doorbell::DialTarget, lock, reachability::is_global},
     random,
     sync::{How, Input, Replica, Want},
     util::collect::CollectTree as _,
 };
 
-impl Shared {
+impl PeersContext {
     /// The facts on which the agenda decides, and the number of peers of each page. It asks the sync engine, so it may block.
-    pub(super) fn dht_facts(&self) -> Option<(Facts, BTreeMap<Id, usize>)> {
+    pub(super) fn collect_agenda_inputs(&self) -> Option<(Facts, BTreeMap<Id, usize>)> {
         let (peers, sources, wants_helpers) = self.query_engine(PEERS_LOOK_PATIENCE, |engine| {
             let sources = engine
                 .sources()
@@ -50,7 +50,7 @@ impl Shared {
         let mut sought = Vec::new();
         for (page, why, count, seeks_hosts) in sources {
             // The parents' hosts lead to the pages of a tree, which may be thousands (N14).
-            if !is_used(why, kept.get(&page).copied()) || self.node.is_chosen_only_by_tree(&page) {
+            if !is_page_in_use(why, kept.get(&page).copied()) || self.node.is_chosen_only_by_tree(&page) {
                 continue;
             }
             let held = self.node.page(&page);
@@ -103,7 +103,7 @@ impl Shared {
     }
 
     /// Carries out a task. Returns it if it is an announcement that has failed.
-    pub(super) async fn do_in_dht(self: Arc<Self>, dht: Dht, task: Task) -> Option<Task> {
+    pub(super) async fn execute_dht_task(self: Arc<Self>, dht: Dht, task: Task) -> Option<Task> {
         let done = timeout(DHT_TASK_TIME, async {
             match task {
                 Task::Announce(topic, port) => return dht.announce(topic, port).await,
@@ -113,11 +113,11 @@ impl Shared {
                         self.publish_introducers(&dht).await?;
                     }
                 }
-                Task::Find(Topic::Page(page)) => self.find_members(&dht, page).await,
+                Task::Find(Topic::Page(page)) => self.find_page_peers(&dht, page).await,
                 Task::Find(topic) => self.find_reachable_nodes(&dht, topic).await,
                 Task::FindBeacon(key) => {
                     if let Some(beacon) = dht.beacon_of(&key, clock::now()).await {
-                        self.queue.push(Input::Found { beacon, how: How::Dht });
+                        self.queue.push_input(Input::Found { beacon, how: How::Dht });
                     }
                 }
             }
@@ -129,23 +129,23 @@ impl Shared {
     }
 
     /// Searches once for a page and for the newest beacons of its nodes, if this node uses the DHT (D11).
-    pub(in crate::peers) fn find_in_dht(self: &Arc<Self>, page: Id, nodes: &[Beacon]) {
-        let Some(dht) = self.dht.joined() else { return };
+    pub(in crate::peers) fn search_dht_for_page(self: &Arc<Self>, page: Id, nodes: &[Beacon]) {
+        let Some(dht) = self.dht.joined_dht() else { return };
 
         let beacons = nodes.iter().map(|beacon| Task::FindBeacon(beacon.key()));
         for task in beacons.chain([Task::Find(Topic::Page(page))]) {
-            self.runtime.spawn(self.clone().do_in_dht(dht.clone(), task));
+            self.runtime.spawn(self.clone().execute_dht_task(dht.clone(), task));
         }
     }
 
     /// Offers the nodes that announced a page to the sync engine.
-    async fn find_members(&self, dht: &Dht, page: Id) {
+    async fn find_page_peers(&self, dht: &Dht, page: Id) {
         let mut found = 0;
         dht.find(Topic::Page(page), |address| {
-            let may_try = found < DHT_TRIED_MAX && !self.doorbell.rests(address, clock::tick());
-            if may_try && self.is_new(&address.into()) {
+            let may_try = found < DHT_TRIED_MAX && !self.doorbell.is_backing_off(address, clock::tick());
+            if may_try && self.is_new_address(&address.into()) {
                 found += 1;
-                self.queue.run(move |engine| engine.on_dht_announcement(&page, address.into()));
+                self.queue.try_push_closure(move |engine| engine.on_dht_announcement(&page, address.into()));
             }
         })
         .await;
@@ -155,9 +155,9 @@ impl Shared {
     pub(super) async fn find_reachable_nodes(&self, dht: &Dht, topic: Topic) {
         let mut found = Vec::new();
         let now = clock::tick();
-        dht.find_at(topic.key(), Priority::Routine, |address| {
+        dht.find_peers_under_key(topic.key(), JobPriority::Routine, |address| {
             let silent_until = lock(&self.dht.silent).peek(&address).copied();
-            let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new(&address);
+            let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new_address(&address);
             if is_new && found.len() < DHT_TRIED_MAX {
                 found.push(address);
             }
@@ -166,10 +166,10 @@ impl Shared {
         let Some(network) = self.network() else { return };
         let answered = &AtomicUsize::new(0);
         let try_one = |address| async move {
-            if network.probe(address, random::bytes()).await {
+            if network.probe_reachability(address, random::bytes()).await {
                 // Each connection costs keep-alives, so a few are enough.
                 if answered.fetch_add(1, Ordering::Relaxed) < INTRODUCERS_WANTED {
-                    self.try_address(address);
+                    self.offer_address_to_engine(address);
                 }
             } else {
                 lock(&self.dht.silent).put(address, now + DHT_SILENT_REMEMBERED);
@@ -179,10 +179,10 @@ impl Shared {
     }
 
     /// Lets the sync engine connect to an address that the DHT named. False: this node or a peer is there.
-    pub(in crate::peers) fn try_address(&self, address: SocketAddr) -> bool {
-        let is_new = self.is_new(&address);
+    pub(in crate::peers) fn offer_address_to_engine(&self, address: SocketAddr) -> bool {
+        let is_new = self.is_new_address(&address);
         if is_new {
-            self.queue.push(Input::FoundAt { address, how: How::Dht });
+            self.queue.push_input(Input::FoundAt { address, how: How::Dht });
         }
         is_new
     }
@@ -194,7 +194,7 @@ impl Shared {
         peers.iter().flatten().any(|peer| peer.address == *address || Some(peer.key) == named)
     }
 
-    fn is_new(&self, address: &SocketAddr) -> bool {
+    fn is_new_address(&self, address: &SocketAddr) -> bool {
         let is_own = self.own_beacon().is_some_and(|own| own.addresses().contains(address));
         !is_own && address.port() >= INTRODUCTION_PORT_MIN && !self.has_peer_at(address)
     }
@@ -207,7 +207,7 @@ impl Shared {
         &self,
         short: &Short,
     ) -> Result<Peer, Option<SocketAddr>> {
-        let (Some(dht), Some(me)) = (self.dht.joined(), self.me.upgrade()) else {
+        let (Some(dht), Some(me)) = (self.dht.joined_dht(), self.me.upgrade()) else {
             return Err(None);
         };
         let mut calls = JoinSet::new();
@@ -218,14 +218,14 @@ impl Shared {
         let found = dht.find(Topic::Node(short.id()), |address| {
             silent.get_or_insert(address.into());
             if calls.len() < SHORT_BEACON_RINGS {
-                self.meet(Callee::at(address.into()), true);
+                self.start_rendezvous(DialTarget::from_address(address.into()), true);
             }
             if calls.len() < DHT_CLAIMS_MAX {
                 let shared = me.clone();
                 let places = places.clone();
                 calls.spawn(async move {
                     let _place = places.acquire_owned().await;
-                    shared.connect_if_meant(address.into(), &short).await
+                    shared.connect_if_key_matches(address.into(), &short).await
                 });
             }
         });
@@ -241,7 +241,7 @@ impl Shared {
             .ok_or(Some(silent))
     }
 
-    async fn connect_if_meant(&self, address: SocketAddr, short: &Short) -> Option<Peer> {
+    async fn connect_if_key_matches(&self, address: SocketAddr, short: &Short) -> Option<Peer> {
         let was_there = self.is_connected_at(&address);
         let peer = self.dial(&[address], None, 0).await.ok()?;
         let is_meant = short.matches(&peer.key);
@@ -257,7 +257,7 @@ impl Shared {
 }
 
 /// Whether a person uses a page: it is wanted for this reason, or kept for this one.
-fn is_used(wanted: Option<Want>, kept: Option<Kept>) -> bool {
+fn is_page_in_use(wanted: Option<Want>, kept: Option<Kept>) -> bool {
     match wanted {
         Some(wanted) => wanted != Want::Resolve,
         None => !matches!(kept, None | Some(Kept::Asked | Kept::Hosted | Kept::Demonstration)),
@@ -271,8 +271,8 @@ mod tests {
     /// D3 refuses: pages that only DNS queries want, and demonstrations.
     #[test]
     fn only_pages_that_a_person_uses_are_looked_for() {
-        assert!(is_used(Some(Want::Anchor), None) && is_used(Some(Want::Link), None));
-        assert!(!is_used(Some(Want::Resolve), None) && !is_used(None, None));
+        assert!(is_page_in_use(Some(Want::Anchor), None) && is_page_in_use(Some(Want::Link), None));
+        assert!(!is_page_in_use(Some(Want::Resolve), None) && !is_page_in_use(None, None));
         for (kept, expect) in [
             (Kept::Trusted, true),
             (Kept::Way, true),
@@ -280,7 +280,7 @@ mod tests {
             (Kept::Asked, false),
             (Kept::Demonstration, false),
         ] {
-            assert_eq!(is_used(None, Some(kept)), expect, "{kept:?}");
+            assert_eq!(is_page_in_use(None, Some(kept)), expect, "{kept:?}");
         }
     }
 }

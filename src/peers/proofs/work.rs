@@ -32,7 +32,7 @@ use crate::{
         log::replay::Cause,
         retention::choice::PageChooser,
     },
-    peers::{Peers, Shared, ability::Family, wanted::Reason},
+    peers::{PeersService, PeersContext, ability::RequestFamily, wanted::FetchReason},
     sync::{
         Pace, Replica, ResponseProgress,
         proofs::{PeerRequestFn, known_seal},
@@ -49,11 +49,11 @@ const PEERS_MAX: usize = 8;
 /// The time that a peer gets in the background before it has sent anything (choice).
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest turn of one peer, as a multiple of its first timeout (choice: half an hour in the background).
-const TURN_FACTOR: u32 = 60;
+const PEER_TIME_LIMIT_FACTOR: u32 = 60;
 
 /// What a page needs from its peers.
 #[derive(PartialEq, Eq)]
-pub(super) struct Work {
+pub(super) struct PendingProofWork {
     pub is_chosen: bool,
     /// The known seal of a missing page, which no peer's ladder has proved.
     unproved: Option<KnownSeal>,
@@ -65,8 +65,8 @@ pub(super) struct Work {
     to_recall: Option<u64>,
 }
 
-impl Work {
-    pub(crate) fn of(node: &Node, page: &Id) -> Option<Work> {
+impl PendingProofWork {
+    pub(crate) fn for_page(node: &Node, page: &Id) -> Option<PendingProofWork> {
         let unproved = known_seals::find_unproved_seal(&node.lock_state(), page).map(|(_, known)| known);
         let unproved = unproved.filter(|_| node.light_choice(page) != Some(true));
 
@@ -82,44 +82,44 @@ impl Work {
         }
 
         let is_chosen = node.who_chose_page(page) == PageChooser::User;
-        Some(Work { is_chosen, unproved, to_compare, hole, to_recall })
+        Some(PendingProofWork { is_chosen, unproved, to_compare, hole, to_recall })
     }
 }
 
 /// Returns whether the page needs nothing more.
-pub(super) fn attempt(shared: &Arc<Shared>, page: &Id) -> bool {
+pub(super) fn attempt_pending_work(shared: &Arc<PeersContext>, page: &Id) -> bool {
     let node = &shared.node;
     recall::rebuild_requested_milestone(node, page);
 
-    let Some(work) = Work::of(node, page) else { return true };
-    if shared.policy_in_force(page).pace == Pace::Paused {
+    let Some(work) = PendingProofWork::for_page(node, page) else { return true };
+    if shared.effective_sync_policy(page).pace == Pace::Paused {
         return false;
     }
 
     let peers = PagePeers { shared, page: *page, timeout: BACKGROUND_TIMEOUT };
     if let Some(known) = work.unproved {
-        peers.replay_up_to(known);
+        peers.fetch_history_up_to(known);
     }
     if work.hole.is_some() {
-        peers.fill_holes();
+        peers.fetch_skipped_history();
     }
     for known in work.to_compare {
         let before = known_seals::compare_with_stored_copy(node, page, known);
-        let is_other = match peers.compare(known) {
+        let is_other = match peers.compare_with_known_seal(known) {
             KnownSealAgreement::Contradicts => true,
             // A copy of the same history would have caught up since the last attempt.
             KnownSealAgreement::Behind => before == Some(KnownSealAgreement::Behind) && !peers.is_downloading(),
             KnownSealAgreement::Agrees | KnownSealAgreement::Unproved => false,
         };
         if is_other {
-            follow_link(shared, page, known);
+            replace_copy_contradicting_link(shared, page, known);
         }
     }
-    Work::of(node, page).is_none()
+    PendingProofWork::for_page(node, page).is_none()
 }
 
 /// Replaces a copy that contradicts its link, unless the user has chosen it.
-fn follow_link(shared: &Shared, page: &Id, known: KnownSeal) {
+fn replace_copy_contradicting_link(shared: &PeersContext, page: &Id, known: KnownSeal) {
     let node = &shared.node;
     let state = node.lock_state();
     let Some(name) = state.page_name(page).cloned() else { return };
@@ -146,8 +146,8 @@ fn follow_link(shared: &Shared, page: &Id, known: KnownSeal) {
             if is_from_file && let Err(failure) = known_seals::reset_to_last_user_seal(node, page) {
                 tracing::warn!(page = %name, %failure, "the known seal of the removed copy stays");
             }
-            shared.forget_failure(page);
-            shared.urge(Reason::Query, Lacking { page: *page, name });
+            shared.clear_fetch_failure(page);
+            shared.request_page_urgently(FetchReason::Query, Lacking { page: *page, name });
         }
         Err(error) => tracing::warn!(page = %name, %error, "the copy could not be removed"),
     }
@@ -155,21 +155,21 @@ fn follow_link(shared: &Shared, page: &Id, known: KnownSeal) {
 
 /// The connected peers that have a page.
 pub(crate) struct PagePeers<'s> {
-    shared: &'s Arc<Shared>,
+    shared: &'s Arc<PeersContext>,
     page: Id,
     /// The time that each peer gets before it has sent anything.
     timeout: Duration,
 }
 
-impl Peers {
-    pub(crate) fn of_page(&self, page: Id, timeout: Duration) -> PagePeers<'_> {
+impl PeersService {
+    pub(crate) fn page_peers(&self, page: Id, timeout: Duration) -> PagePeers<'_> {
         PagePeers { shared: &self.shared, page, timeout }
     }
 }
 
 impl PagePeers<'_> {
     /// Compares the stored copy with a known seal, and remembers the result.
-    pub(crate) fn compare(&self, known: KnownSeal) -> KnownSealAgreement {
+    pub(crate) fn compare_with_known_seal(&self, known: KnownSeal) -> KnownSealAgreement {
         let node = &*self.shared.node;
         let before = known_seals::compare_with_stored_copy(node, &self.page, known);
         if before == Some(KnownSealAgreement::Agrees) {
@@ -177,7 +177,7 @@ impl PagePeers<'_> {
         }
 
         let mut result = None;
-        self.ask_in_turn(&mut |source| {
+        self.try_each_peer(&mut |source| {
             let found = match (Replica::held(node, &self.page), node.light_copy(&self.page)) {
                 (Some(held), _) => known_seal::compare_full_copy(&held, known, source),
                 (_, Some(copy)) => known_seal::compare_light_copy(&copy, known, source),
@@ -196,7 +196,7 @@ impl PagePeers<'_> {
     }
 
     /// Whether a peer proves these seals of a stored page in one ladder.
-    pub(crate) fn prove(&self, seals: &[KnownSeal]) -> bool {
+    pub(crate) fn prove_seals(&self, seals: &[KnownSeal]) -> bool {
         let node = &self.shared.node;
         let (genesis, seats) =
             match (Replica::held(&**node, &self.page), node.light_copy(&self.page)) {
@@ -207,12 +207,12 @@ impl PagePeers<'_> {
                 _ => return false,
             };
 
-        self.ask_in_turn(&mut |source| {
+        self.try_each_peer(&mut |source| {
             known_seal::fetch_ladder(genesis, seals, &seats, source).is_some()
         })
     }
 
-    pub(crate) fn fill_holes(&self) {
+    pub(crate) fn fetch_skipped_history(&self) {
         let node = &self.shared.node;
         let Some(page) = node.page(&self.page) else { return };
         let mut backfill = match Backfill::new(node, page) {
@@ -221,7 +221,7 @@ impl PagePeers<'_> {
         };
 
         let mut has_asked = false;
-        self.ask_in_turn(&mut |source| {
+        self.try_each_peer(&mut |source| {
             has_asked = true;
             backfill.fill_from_peer(source);
             !backfill.needs_source()
@@ -233,13 +233,13 @@ impl PagePeers<'_> {
     }
 
     /// Fetches a missing page by its history. The sync engine continues from the known seal.
-    fn replay_up_to(&self, known: KnownSeal) {
+    fn fetch_history_up_to(&self, known: KnownSeal) {
         let page = self.page;
         if self.is_downloading() {
             return;
         }
 
-        self.ask_in_turn(&mut |source| {
+        self.try_each_peer(&mut |source| {
             let node = self.shared.node.clone();
             let Some((replayed, log)) = backfill::fetch_history_up_to(&node, &page, known, source) else {
                 return false;
@@ -267,15 +267,15 @@ impl PagePeers<'_> {
     }
 
     /// Runs `exchange` with each peer until it returns true.
-    fn ask_in_turn(&self, exchange: &mut dyn FnMut(PeerRequestFn) -> bool) -> bool {
+    fn try_each_peer(&self, exchange: &mut dyn FnMut(PeerRequestFn) -> bool) -> bool {
         let rate = self.shared.node.wishes.of(&self.page).bytes_per_second_max;
 
         for peer in self.best_peers() {
             let mut deadline = clock::tick() + self.timeout;
-            let mut latest = clock::tick() + self.timeout * TURN_FACTOR;
+            let mut latest = clock::tick() + self.timeout * PEER_TIME_LIMIT_FACTOR;
             let mut source = |request: Vec<u8>, bytes_max: usize| {
                 let patience = deadline.min(latest).since(clock::tick()).min(self.timeout * 4);
-                let response = self.ask(peer, request, bytes_max, patience, latest)?;
+                let response = self.send_request(peer, request, bytes_max, patience, latest)?;
                 let millis_at = |rate: u64| response.len() as u64 * 1000 / rate.max(1);
 
                 // The user's bandwidth limit (N8) does not count against the peer.
@@ -311,7 +311,7 @@ impl PagePeers<'_> {
         peers
     }
 
-    fn ask(
+    fn send_request(
         &self,
         peer: PublicKey,
         request: Vec<u8>,
@@ -331,19 +331,19 @@ impl PagePeers<'_> {
                 counted.store(progress.received_bytes, Ordering::Relaxed);
             };
             let family = match RequestKind::from_request(&request)? {
-                RequestKind::Proofs => Family::Proofs,
-                RequestKind::Ladder => Family::Ladders,
-                RequestKind::SmallPage => Family::SmallPages,
+                RequestKind::Proofs => RequestFamily::Proofs,
+                RequestKind::Ladder => RequestFamily::Ladders,
+                RequestKind::SmallPage => RequestFamily::SmallPages,
                 _ => {
                     let network = shared.network()?;
                     return network
-                        .ask_with_progress(&peer, request, bytes_max, patience, &on_progress)
+                        .request_with_progress(&peer, request, bytes_max, patience, &on_progress)
                         .await
                         .ok();
                 }
             };
             shared
-                .ask_newer_with_progress(&peer, family, request, bytes_max, patience, &on_progress)
+                .request_if_supported_with_progress(&peer, family, request, bytes_max, patience, &on_progress)
                 .await
         };
 

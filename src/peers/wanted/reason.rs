@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::{dns::Lacking, id::Id, limits::*, sync::LookupTerms, util::backoff::Backoff};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reason {
+pub(crate) enum FetchReason {
     /// A DNS query or a command needs a name in it.
     Query,
     /// It is above a hosted page (D11).
@@ -24,59 +24,59 @@ pub(crate) enum Reason {
 
 /// A page, and the terms on which one reason wants it.
 #[derive(Clone, Debug)]
-pub(crate) struct Demand {
+pub(crate) struct PageDemand {
     pub page: Id,
     pub terms: LookupTerms,
 }
 
-impl Demand {
-    pub(crate) fn within(mut self, bytes_max: u64) -> Demand {
+impl PageDemand {
+    pub(crate) fn with_size_limit(mut self, bytes_max: u64) -> PageDemand {
         self.terms.bytes_max = Some(bytes_max);
         self
     }
 }
 
-impl Reason {
-    pub(crate) fn demand(self, Lacking { page, name }: Lacking) -> Demand {
-        let is_queried = matches!(self, Reason::Query | Reason::Parent);
+impl FetchReason {
+    pub(crate) fn demand_for_page(self, Lacking { page, name }: Lacking) -> PageDemand {
+        let is_queried = matches!(self, FetchReason::Query | FetchReason::Parent);
         let bytes_max = match self {
-            Reason::Comparison | Reason::Chosen => None,
-            Reason::Subpage => Some(KEPT_SUBPAGE_BYTES_MAX),
+            FetchReason::Comparison | FetchReason::Chosen => None,
+            FetchReason::Subpage => Some(KEPT_SUBPAGE_BYTES_MAX),
             _ => Some(ASKED_PAGE_BYTES_MAX),
         };
 
         let terms = LookupTerms {
             name,
-            takes_any_name: self == Reason::Successor,
+            takes_any_name: self == FetchReason::Successor,
             bytes_max,
-            needs_whole: !is_queried && self != Reason::Subpage,
+            needs_whole: !is_queried && self != FetchReason::Subpage,
             is_queried,
             is_lasting: !is_queried,
         };
-        Demand { page, terms }
+        PageDemand { page, terms }
     }
 
     /// The time without progress after which a try has failed.
     pub(super) fn timeout(self) -> Option<Duration> {
-        matches!(self, Reason::Query | Reason::Parent | Reason::Tree).then_some(MISS_SOUGHT)
+        matches!(self, FetchReason::Query | FetchReason::Parent | FetchReason::Tree).then_some(MISS_SOUGHT)
     }
 
     pub(super) fn backoff(self) -> Backoff {
         match self {
-            Reason::Query | Reason::Parent => Backoff::new(MISS_RETRY_FIRST, MISS_RETRY_MAX),
-            Reason::Tree | Reason::Successor => Backoff::new(TREE_RETRY, TREE_RETRY_MAX),
-            Reason::Subpage => Backoff::new(SUBPAGE_RETRY, SUBPAGE_RETRY),
-            Reason::Comparison | Reason::Chosen => Backoff::new(Duration::ZERO, Duration::ZERO),
+            FetchReason::Query | FetchReason::Parent => Backoff::new(MISS_RETRY_FIRST, MISS_RETRY_MAX),
+            FetchReason::Tree | FetchReason::Successor => Backoff::new(TREE_RETRY, TREE_RETRY_MAX),
+            FetchReason::Subpage => Backoff::new(SUBPAGE_RETRY, SUBPAGE_RETRY),
+            FetchReason::Comparison | FetchReason::Chosen => Backoff::new(Duration::ZERO, Duration::ZERO),
         }
     }
 
     /// Whether the next try begins by itself after a pause.
-    pub(super) fn is_retried(self) -> bool {
-        matches!(self, Reason::Parent | Reason::Tree | Reason::Successor)
+    pub(super) fn retries_automatically(self) -> bool {
+        matches!(self, FetchReason::Parent | FetchReason::Tree | FetchReason::Successor)
     }
 
     /// How long after a pause its failures still lengthen the next pause.
-    pub(super) fn remembered_for(self) -> Duration {
-        if self == Reason::Query { MISS_RETRY_MAX } else { Duration::ZERO }
+    pub(super) fn failure_retention(self) -> Duration {
+        if self == FetchReason::Query { MISS_RETRY_MAX } else { Duration::ZERO }
     }
 }

@@ -7,7 +7,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Demand, Reason};
+use super::{PageDemand, FetchReason};
 use crate::{
     clock,
     content::budget::RetentionPriority,
@@ -16,7 +16,7 @@ use crate::{
     limits::*,
     node::successors::successor_size_limit,
     page::Page,
-    peers::{Shared, moment},
+    peers::{PeersContext, current_moment},
     time::Tick,
     util::collect::CollectTree as _,
 };
@@ -34,14 +34,14 @@ struct Pass {
 }
 
 /// Selects again after each change of a page.
-pub(in crate::peers) async fn run(shared: Arc<Shared>) {
+pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
     let mut successors = Vec::new();
     loop {
         let started = clock::tick();
         let selecting = shared.clone();
         let pass = spawn_blocking(move || {
             let has_queue = select_subpages(&selecting);
-            select(&selecting, Reason::Parent, selecting.follow_parents());
+            set_wanted_pages(&selecting, FetchReason::Parent, selecting.report_parents_and_list_missing());
             Pass {
                 has_queue,
                 successors: select_successors(&selecting, &successors),
@@ -59,21 +59,21 @@ pub(in crate::peers) async fn run(shared: Arc<Shared>) {
     }
 }
 
-fn select(shared: &Shared, reason: Reason, pages: Vec<Lacking>) {
-    let demands = pages.into_iter().map(|page| reason.demand(page)).collect();
-    shared.change_wanted(|wanted| wanted.select(reason, demands, clock::tick()));
+fn set_wanted_pages(shared: &PeersContext, reason: FetchReason, pages: Vec<Lacking>) {
+    let demands = pages.into_iter().map(|page| reason.demand_for_page(page)).collect();
+    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(reason, demands, clock::tick()));
 }
 
 /// Returns whether missing subpages wait for their turn.
-fn select_subpages(shared: &Shared) -> bool {
+fn select_subpages(shared: &PeersContext) -> bool {
     let links = shared.node.links_of_hosted_pages();
-    shared.handed.load().link_hosts().set_links(links.iter().map(|link| link.page), moment());
+    shared.handed.load().link_hosts().set_links(links.iter().map(|link| link.page), current_moment());
 
-    let refused = shared.wanted().resting(Reason::Subpage).into_iter().collect_tree();
+    let refused = shared.lock_wanted_pages().pages_in_backoff(FetchReason::Subpage).into_iter().collect_tree();
     let missing = shared.node.choose_subpages(links, &refused);
     let has_queue = missing.len() > SUBPAGE_SEARCHES_MAX;
 
-    select(shared, Reason::Subpage, take_turn(missing, clock::tick()));
+    set_wanted_pages(shared, FetchReason::Subpage, take_turn(missing, clock::tick()));
     has_queue
 }
 
@@ -90,25 +90,25 @@ fn take_turn<T>(mut missing: Vec<T>, now: Tick) -> Vec<T> {
 }
 
 /// Returns whether a page is missing.
-fn select_trees(shared: &Shared) -> bool {
+fn select_trees(shared: &PeersContext) -> bool {
     let mut demands = Vec::new();
     for (link, bytes_max) in shared.node.select_tree_pages().missing {
-        demands.push(Reason::Tree.demand(link).within(bytes_max));
+        demands.push(FetchReason::Tree.demand_for_page(link).with_size_limit(bytes_max));
     }
 
     let is_missing = !demands.is_empty();
     if is_missing && shared.node.make_space(0, RetentionPriority::Spare).is_err() {
         demands.clear();
     }
-    shared.change_wanted(|wanted| wanted.select(Reason::Tree, demands, clock::tick()));
+    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(FetchReason::Tree, demands, clock::tick()));
     is_missing
 }
 
 /// Returns the endorsed successors. The pages in `earlier` that have lost their endorsements are removed.
-fn select_successors(shared: &Shared, earlier: &[Id]) -> Vec<Id> {
+fn select_successors(shared: &PeersContext, earlier: &[Id]) -> Vec<Id> {
     let node = &shared.node;
     node.release_interim_anchors();
-    let compared = shared.wanted().compared().into_iter().collect_tree();
+    let compared = shared.lock_wanted_pages().pages_under_comparison().into_iter().collect_tree();
     node.remove_oversized_successors(&compared);
 
     // A declined successor stays for its card, until other pages need the space.
@@ -119,10 +119,10 @@ fn select_successors(shared: &Shared, earlier: &[Id]) -> Vec<Id> {
         endorsed.push(id);
         let is_stored = node.page(&id).is_some() || node.loading.is_pending(&id) || node.is_damaged(&id);
         if !is_stored && let Some(old) = node.page(&old) {
-            demands.push(successor(old.page(), id).within(successor_size_limit(old.page())));
+            demands.push(successor_demand(old.page(), id).with_size_limit(successor_size_limit(old.page())));
         }
     }
-    shared.change_wanted(|wanted| wanted.select(Reason::Successor, demands, clock::tick()));
+    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(FetchReason::Successor, demands, clock::tick()));
 
     for id in earlier.iter().filter(|id| !endorsed.contains(id)) {
         node.remove_unused_comparison_page(id);
@@ -130,8 +130,8 @@ fn select_successors(shared: &Shared, earlier: &[Id]) -> Vec<Id> {
     endorsed
 }
 
-pub(in crate::peers) fn successor(old: &Page, page: Id) -> Demand {
-    Reason::Successor.demand(Lacking { page, name: old.name().clone() })
+pub(in crate::peers) fn successor_demand(old: &Page, page: Id) -> PageDemand {
+    FetchReason::Successor.demand_for_page(Lacking { page, name: old.name().clone() })
 }
 
 #[cfg(test)]

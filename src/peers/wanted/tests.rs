@@ -11,32 +11,32 @@ fn page(n: usize) -> Id {
     Id::hash(&[&n.to_be_bytes()])
 }
 
-fn demand(reason: Reason, n: usize, name: &str) -> Demand {
-    reason.demand(Lacking { page: page(n), name: Name::parse(name).unwrap() })
+fn demand(reason: FetchReason, n: usize, name: &str) -> PageDemand {
+    reason.demand_for_page(Lacking { page: page(n), name: Name::parse(name).unwrap() })
 }
 
 /// The size limit of each changed lookup. `None` for a lookup that ends.
 fn step(wanted: &mut WantedPages, now: Tick) -> Vec<Option<u64>> {
-    let changes = wanted.step(&|_| None, now).into_iter();
+    let changes = wanted.take_lookup_changes(&|_| None, now).into_iter();
     changes.map(|(_, terms)| Some(terms?.bytes_max.unwrap_or(u64::MAX))).collect()
 }
 
 #[test]
 fn a_page_with_two_reasons_survives_the_end_of_one() {
-    use Reason::*;
+    use FetchReason::*;
     let reasons = [Query, Parent, Subpage, Tree, Successor, Comparison, Chosen];
     for wide in reasons {
         for narrow in reasons.into_iter().filter(|reason| *reason != wide) {
             let mut wanted = WantedPages::default();
-            wanted.select(wide, vec![demand(wide, 1, "ct").within(900)], NOW);
-            wanted.select(narrow, vec![demand(narrow, 1, "ct").within(5)], NOW);
+            wanted.replace_pages_for_reason(wide, vec![demand(wide, 1, "ct").with_size_limit(900)], NOW);
+            wanted.replace_pages_for_reason(narrow, vec![demand(narrow, 1, "ct").with_size_limit(5)], NOW);
             assert_eq!(step(&mut wanted, NOW), [Some(900)]);
 
-            wanted.select(wide, Vec::new(), NOW);
+            wanted.replace_pages_for_reason(wide, Vec::new(), NOW);
             assert_eq!(step(&mut wanted, NOW), [Some(5)]);
-            wanted.end(&page(1), &[narrow]);
+            wanted.remove_reasons(&page(1), &[narrow]);
             assert_eq!(step(&mut wanted, NOW), [None]);
-            assert!(wanted.pages.is_empty() && wanted.step_at().is_none());
+            assert!(wanted.pages.is_empty() && wanted.next_step_at().is_none());
         }
     }
 }
@@ -44,47 +44,47 @@ fn a_page_with_two_reasons_survives_the_end_of_one() {
 #[test]
 fn a_small_limit_does_not_fail_a_later_query() {
     let mut wanted = WantedPages::default();
-    wanted.select(Reason::Subpage, vec![demand(Reason::Subpage, 1, "ct")], NOW);
+    wanted.replace_pages_for_reason(FetchReason::Subpage, vec![demand(FetchReason::Subpage, 1, "ct")], NOW);
     step(&mut wanted, NOW);
-    wanted.query(demand(Reason::Query, 1, "ct"), NOW);
+    wanted.request_for_query(demand(FetchReason::Query, 1, "ct"), NOW);
     wanted.on_failed(&page(1), NOW);
     assert_eq!(step(&mut wanted, NOW), [Some(ASKED_PAGE_BYTES_MAX)]);
 
-    wanted.select(Reason::Subpage, Vec::new(), NOW);
-    assert_eq!(wanted.resting(Reason::Subpage), [page(1)]);
+    wanted.replace_pages_for_reason(FetchReason::Subpage, Vec::new(), NOW);
+    assert_eq!(wanted.pages_in_backoff(FetchReason::Subpage), [page(1)]);
     step(&mut wanted, NOW + SUBPAGE_RETRY);
-    assert_eq!(wanted.resting(Reason::Subpage), []);
+    assert_eq!(wanted.pages_in_backoff(FetchReason::Subpage), []);
 }
 
 #[test]
 fn queries_share_a_search_and_its_growing_pauses() {
     let mut wanted = WantedPages::default();
-    let query = || demand(Reason::Query, 1, "wrong");
+    let query = || demand(FetchReason::Query, 1, "wrong");
     let mut now = NOW;
     for seconds in [15, 30, 60, 120, 120] {
-        assert!(wanted.query(query(), now) && !wanted.query(query(), now));
-        assert!(wanted.may_wait(&page(1), now) && !wanted.may_wait(&page(1), now + MISS_HOPE));
+        assert!(wanted.request_for_query(query(), now) && !wanted.request_for_query(query(), now));
+        assert!(wanted.may_query_wait(&page(1), now) && !wanted.may_query_wait(&page(1), now + MISS_HOPE));
         step(&mut wanted, now);
         now += MISS_SOUGHT;
         assert_eq!(step(&mut wanted, now), [None]);
 
         now += Duration::from_secs(seconds);
-        assert!(!wanted.query(query(), now - Duration::from_millis(1)));
+        assert!(!wanted.request_for_query(query(), now - Duration::from_millis(1)));
         assert_eq!(step(&mut wanted, now), []);
     }
-    assert!(wanted.query(demand(Reason::Query, 1, "ct"), now - Duration::from_secs(1)));
+    assert!(wanted.request_for_query(demand(FetchReason::Query, 1, "ct"), now - Duration::from_secs(1)));
 }
 
 #[test]
 fn waiting_queries_and_failures_are_limited() {
     let mut wanted = WantedPages::default();
-    assert_eq!((0..999).filter(|_| wanted.enter(page(0))).count(), MISS_WAITING_PER_PAGE_MAX);
-    wanted.leave(&page(0));
-    assert!(wanted.enter(page(0)));
+    assert_eq!((0..999).filter(|_| wanted.try_add_waiter(page(0))).count(), MISS_WAITING_PER_PAGE_MAX);
+    wanted.remove_waiter(&page(0));
+    assert!(wanted.try_add_waiter(page(0)));
 
     for n in 0..MISS_REMEMBERED_MAX + 100 {
-        wanted.enter(page(n));
-        wanted.query(demand(Reason::Query, n, "ct"), NOW);
+        wanted.try_add_waiter(page(n));
+        wanted.request_for_query(demand(FetchReason::Query, n, "ct"), NOW);
         step(&mut wanted, NOW);
         wanted.on_failed(&page(n), NOW);
     }
@@ -96,25 +96,25 @@ fn waiting_queries_and_failures_are_limited() {
 fn dead_links_block_no_query() {
     let mut wanted = WantedPages::default();
     for n in 0..200 {
-        wanted.query(demand(Reason::Query, n, &format!("n{n}.dead")), Tick(n as u64));
+        wanted.request_for_query(demand(FetchReason::Query, n, &format!("n{n}.dead")), Tick(n as u64));
     }
 
-    assert!(wanted.query(demand(Reason::Query, 900, "ff.ct"), Tick(200)));
-    assert_eq!(wanted.resting(Reason::Query), [page(0)]);
-    assert!(wanted.query(demand(Reason::Query, 901, "sibling.dead"), Tick(4000)));
-    assert_eq!(wanted.searched().len(), MISS_SOUGHT_MAX);
+    assert!(wanted.request_for_query(demand(FetchReason::Query, 900, "ff.ct"), Tick(200)));
+    assert_eq!(wanted.pages_in_backoff(FetchReason::Query), [page(0)]);
+    assert!(wanted.request_for_query(demand(FetchReason::Query, 901, "sibling.dead"), Tick(4000)));
+    assert_eq!(wanted.pages_being_searched().len(), MISS_SOUGHT_MAX);
 }
 
 #[test]
 fn dead_links_keep_no_page_of_a_tree_from_its_turn() {
     let mut wanted = WantedPages::default();
-    wanted.select(Reason::Tree, (0..200).map(|n| demand(Reason::Tree, n, "ct")).collect(), NOW);
+    wanted.replace_pages_for_reason(FetchReason::Tree, (0..200).map(|n| demand(FetchReason::Tree, n, "ct")).collect(), NOW);
 
     let mut tried = HashSet::new();
     for second in 0..200 {
         step(&mut wanted, Tick(second * 1000));
-        assert!(wanted.searched().len() <= TREE_LOOKUPS_MAX);
-        tried.extend(wanted.searched());
+        assert!(wanted.pages_being_searched().len() <= TREE_LOOKUPS_MAX);
+        tried.extend(wanted.pages_being_searched());
     }
     assert_eq!(tried.len(), 200);
 }
@@ -122,13 +122,13 @@ fn dead_links_keep_no_page_of_a_tree_from_its_turn() {
 #[test]
 fn a_stalled_download_is_retried_after_a_pause() {
     let mut wanted = WantedPages::default();
-    wanted.select(Reason::Tree, vec![demand(Reason::Tree, 1, "ct").within(99)], NOW);
+    wanted.replace_pages_for_reason(FetchReason::Tree, vec![demand(FetchReason::Tree, 1, "ct").with_size_limit(99)], NOW);
     step(&mut wanted, NOW);
 
-    assert_eq!(wanted.step(&|_| Some(9), NOW + MISS_SOUGHT), []);
+    assert_eq!(wanted.take_lookup_changes(&|_| Some(9), NOW + MISS_SOUGHT), []);
     let stalled = NOW + MISS_SOUGHT * 2;
-    assert_eq!(wanted.step(&|_| Some(9), stalled), [(page(1), None)]);
-    assert_eq!(wanted.step_at(), Some(stalled + TREE_RETRY));
+    assert_eq!(wanted.take_lookup_changes(&|_| Some(9), stalled), [(page(1), None)]);
+    assert_eq!(wanted.next_step_at(), Some(stalled + TREE_RETRY));
     assert_eq!(step(&mut wanted, stalled + TREE_RETRY), [Some(99)]);
 }
 
@@ -136,8 +136,8 @@ fn a_stalled_download_is_retried_after_a_pause() {
 fn a_comparison_ends_after_its_last_request() {
     let mut wanted = WantedPages::default();
     for (n, now) in [(1, NOW), (2, NOW), (2, Tick(5))] {
-        wanted.urge(Reason::Comparison, demand(Reason::Comparison, n, "ct"), now);
+        wanted.request_urgently(FetchReason::Comparison, demand(FetchReason::Comparison, n, "ct"), now);
     }
-    assert_eq!(wanted.end_comparisons(NOW + CANDIDATE_KEPT), [page(1)]);
-    assert_eq!(wanted.searched(), [page(2)]);
+    assert_eq!(wanted.expire_comparisons(NOW + CANDIDATE_KEPT), [page(1)]);
+    assert_eq!(wanted.pages_being_searched(), [page(2)]);
 }

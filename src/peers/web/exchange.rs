@@ -13,7 +13,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::codec::{self, tagged},
-    peers::{Shared, ability::Family},
+    peers::{PeersContext, ability::RequestFamily},
     runtime::spawn_blocking,
     sync::{WebAddressSource, introduction::ConnectionPath},
     util::backoff::Backoff,
@@ -21,7 +21,7 @@ use crate::{
 
 const RESPONSE_BYTES_MAX: usize = 2048;
 /// The pauses between the requests to one peer (choice). A new peer may soon join a page, or learn an address.
-const BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(1800));
+const REQUEST_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(1800));
 
 tagged! {
     pub enum RawRequest {
@@ -31,10 +31,10 @@ tagged! {
 }
 
 /// The node's own address or none, and the addresses of other nodes.
-type Response = (Vec<WebAddress>, Vec<WebAddress>);
+type WebAddressesResponse = (Vec<WebAddress>, Vec<WebAddress>);
 
-pub(in crate::peers) fn respond(
-    shared: &Shared,
+pub(in crate::peers) fn answer_address_request(
+    shared: &PeersContext,
     peer: &PublicKey,
     request: &[u8],
 ) -> Option<Vec<u8>> {
@@ -42,37 +42,37 @@ pub(in crate::peers) fn respond(
 
     // The addresses would tell a stranger which clubs this node is in.
     let count = if shared.network()?.is_own_node(peer) { count as usize } else { 0 };
-    let vouched = if count > 0 { super::vouched(shared) } else { Vec::new() };
+    let vouched = if count > 0 { super::addresses_to_share(shared) } else { Vec::new() };
     let others = vouched
         .into_iter()
         .map(|(address, _)| address)
         .take(count.min(WEB_ADDRESSES_SENT_MAX))
         .collect();
-    let response: Response = (Vec::from_iter(super::own_address(shared)), others);
+    let response: WebAddressesResponse = (Vec::from_iter(super::own_web_address(shared)), others);
     Some(codec::encode(&response))
 }
 
 /// Runs until the task is aborted, at the end of the connection.
-pub(super) async fn keep_asking(shared: Arc<Shared>, peer: PublicKey, at: SocketAddr) {
+pub(super) async fn poll_web_addresses(shared: Arc<PeersContext>, peer: PublicKey, at: SocketAddr) {
     for earlier in 0.. {
-        sleep(BACKOFF.pause(earlier)).await;
-        ask(&shared, peer, at).await;
+        sleep(REQUEST_BACKOFF.pause(earlier)).await;
+        request_web_addresses(&shared, peer, at).await;
     }
 }
 
-async fn ask(shared: &Arc<Shared>, peer: PublicKey, at: SocketAddr) -> Option<()> {
+async fn request_web_addresses(shared: &Arc<PeersContext>, peer: PublicKey, at: SocketAddr) -> Option<()> {
     let is_member = shared.network()?.is_own_node(&peer);
     let count = if is_member { WEB_ADDRESSES_SENT_MAX } else { 0 };
     let request = codec::encode(&RawRequest::WebAddresses(count as u32));
     let response = shared
-        .ask_newer(&peer, Family::WebAddresses, request, RESPONSE_BYTES_MAX, ASK_PATIENCE)
+        .request_if_supported(&peer, RequestFamily::WebAddresses, request, RESPONSE_BYTES_MAX, ASK_PATIENCE)
         .await?;
-    let (mut own, others): Response = codec::decode(&response, RESPONSE_BYTES_MAX).ok()?;
+    let (mut own, others): WebAddressesResponse = codec::decode(&response, RESPONSE_BYTES_MAX).ok()?;
 
     let own = own.pop();
     let is_named = is_member || shared.handed.load().named_nodes().is_named_by_user(Some(&peer), &at);
     let verified_ip = match &own {
-        Some(address) if !is_named => follower_ip(shared, peer, at, address).await,
+        Some(address) if !is_named => verify_peer_web_ip(shared, peer, at, address).await,
         _ => None,
     };
     let source = match verified_ip {
@@ -81,7 +81,7 @@ async fn ask(shared: &Arc<Shared>, peer: PublicKey, at: SocketAddr) -> Option<()
         None => WebAddressSource::Stranger,
     };
 
-    shared.queue.run(move |engine| {
+    shared.queue.try_push_closure(move |engine| {
         let addresses = engine.web_addresses_mut();
         addresses.set_own_address(peer, own.clone(), source);
         if let Some(entry) = own.and_then(|own| addresses.get(&own)) {
@@ -95,8 +95,8 @@ async fn ask(shared: &Arc<Shared>, peer: PublicKey, at: SocketAddr) -> Option<()
 }
 
 /// The IP address of a peer, if it has a page in common with this node, and its web address leads to its own machine.
-async fn follower_ip(
-    shared: &Arc<Shared>,
+async fn verify_peer_web_ip(
+    shared: &Arc<PeersContext>,
     peer: PublicKey,
     at: SocketAddr,
     address: &WebAddress,
@@ -107,7 +107,7 @@ async fn follower_ip(
     }
 
     // The name of a gateway on this LAN leads to the common router.
-    let router = shared.confirmed_ip().filter(|_| !is_global(at.ip()));
+    let router = shared.confirmed_public_ip().filter(|_| !is_global(at.ip()));
     let shared = shared.clone();
     let reports =
         spawn_blocking(move || shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()));

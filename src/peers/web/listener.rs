@@ -16,7 +16,7 @@ use crate::{
     beacon::scope::is_global,
     http::{
         Serving,
-        accept::{Client, Connections, Server},
+        accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
         proxy::forwarded_for,
     },
     limits::*,
@@ -32,12 +32,12 @@ pub(super) fn start(
     network: Network,
     address: SocketAddr,
 ) -> io::Result<Serving> {
-    let server = Server {
+    let server = HttpAcceptor {
         name: "streams",
         // Only the web server may say who its visitor is.
         admits: Arc::new(|server: IpAddr| !is_global(server.to_canonical())),
-        connections: Connections::new(STREAMS_MAX),
-        converse: Box::new(move |client| Box::pin(converse(network.clone(), client))),
+        connections: ConnectionTracker::new(STREAMS_MAX),
+        converse: Box::new(move |client| Box::pin(serve_connection(network.clone(), client))),
     };
 
     let listener = std::net::TcpListener::bind(address)?;
@@ -45,11 +45,11 @@ pub(super) fn start(
     server.start(runtime, listener)
 }
 
-async fn converse(network: Network, Client { stream, peer, slot: _slot, .. }: Client) {
+async fn serve_connection(network: Network, AcceptedConnection { stream, peer, slot: _slot, .. }: AcceptedConnection) {
     let _ = stream.set_nodelay(true);
     let respond = move |request: Request<Incoming>| {
         let visitor = forwarded_for(request.headers()).unwrap_or(peer.ip());
-        ready(Ok::<_, Infallible>(network.accept_stream(request, visitor)))
+        ready(Ok::<_, Infallible>(network.accept_websocket(request, visitor)))
     };
 
     // An upgrade ends this future, and the stream continues.

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{api::error::daemon::DaemonError, http::HandlerPanicked, time::lasted};
+use crate::{api::error::daemon::DaemonError, http::HandlerPanicError, time::lasted};
 
 impl Display for DaemonError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -33,7 +33,7 @@ impl Display for DaemonError {
     }
 }
 
-impl Display for HandlerPanicked {
+impl Display for HandlerPanicError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         writeln!(f, "The response could not be created. See `djdns logs` for the cause.")
     }

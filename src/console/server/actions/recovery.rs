@@ -19,7 +19,7 @@ use crate::{
         seats::DEPARTURE,
         server::submission::{AtField, Parsed, Refusal, Submission, action},
     },
-    http::plain,
+    http::plain_text_response,
     text::{advice::Advice, display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine},
 };
 
@@ -173,7 +173,7 @@ fn request_new_key(form: &mut Submission<'_>) -> Parsed {
 /// The download of a recovery code. The code comes in the body of the request, so that it is in no address.
 pub(crate) fn code_file(fields: &Fields) -> Response<Full<Bytes>> {
     let Ok(key) = code::parse_recovery_code(fields.get("code")) else {
-        return plain(StatusCode::BAD_REQUEST, "The form has no recovery code.\n".to_owned());
+        return plain_text_response(StatusCode::BAD_REQUEST, "The form has no recovery code.\n".to_owned());
     };
     let text = format!(
         "djdns recovery code\n\n{}\n\n\
@@ -181,7 +181,7 @@ pub(crate) fn code_file(fields: &Fields) -> Response<Full<Bytes>> {
          On a new machine, choose \"Join a club\", and then \"I have a recovery code\".\n",
         code::format_recovery_code(&key).as_str()
     );
-    let mut response = plain(StatusCode::OK, text);
+    let mut response = plain_text_response(StatusCode::OK, text);
     response.headers_mut().insert(CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));
     response
 }

@@ -2,15 +2,15 @@
 
 use super::*;
 
-const FROM: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 7);
+const SENDER_ADDRESS: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 7);
 
-fn key(n: u8) -> SecretKey {
+fn sample_key(n: u8) -> SecretKey {
     SecretKey::from_seed(&[n; 32])
 }
 
-fn note() -> Note {
-    Note {
-        place: Place { address: SocketAddrV4::new(FROM, 31415), is_symmetric: false },
+fn sample_note() -> SearchNote {
+    SearchNote {
+        place: NatEndpoint { address: SocketAddrV4::new(SENDER_ADDRESS, 31415), is_symmetric: false },
         is_open: true,
         date: Timestamp(1_800_000_000),
         nonce: [3; 16],
@@ -21,12 +21,12 @@ fn note() -> Note {
 
 /// The only note that is read in the name of a key is the note that this key has signed.
 pub(crate) fn run(bytes: &[u8]) {
-    if let Some(signed) = Signed::read(bytes, FROM, &key(2).public()) {
-        assert_eq!(signed, Signed { sender: key(1).public(), note: note() });
+    if let Some(signed) = VerifiedNote::parse_and_verify(bytes, SENDER_ADDRESS, &sample_key(2).public()) {
+        assert_eq!(signed, VerifiedNote { sender: sample_key(1).public(), note: sample_note() });
     }
 }
 
 #[cfg(test)]
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    vec![note().sign(&key(1), &key(2).public())]
+    vec![sample_note().sign(&sample_key(1), &sample_key(2).public())]
 }

@@ -43,7 +43,7 @@ pub(super) fn fetch(
     let peers = peers.ok_or_else(|| DownloadError::Stalled("this node has no peers".to_owned()))?;
 
     let mut dialed_at: Option<Tick> = None;
-    peers.download(&as_track(content), Pin::Task).wait_blocking(
+    peers.start_or_join_download(&as_track(content), Pin::Task).wait_blocking(
         TASK_FILE_PATIENCE,
         &mut |_, idle| {
             let now = clock::tick();

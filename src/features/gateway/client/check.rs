@@ -24,7 +24,7 @@ use crate::{
         services::{http::tls, url::Host, visit::ServiceFault},
         web::http::body::full,
     },
-    http::upstream::Upstream,
+    http::upstream::BackendConnection,
     os::{interfaces, sockets},
     page::name::Name,
     runtime::SharedRuntime,
@@ -161,7 +161,7 @@ async fn visit(report: &PublicReport, address: SocketAddr) -> Finding {
         Err(_) => return Finding::Untrusted(host),
     };
     let request = Request::get(NODE_PATH).header(header::HOST, &host).body(full(""));
-    let (Ok(request), Ok(mut upstream)) = (request, Upstream::new(stream).await) else {
+    let (Ok(request), Ok(mut upstream)) = (request, BackendConnection::new(stream).await) else {
         return Finding::OtherServer(None);
     };
     let Ok(response) = upstream.send(request).await else { return Finding::OtherServer(None) };

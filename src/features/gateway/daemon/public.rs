@@ -113,7 +113,7 @@ impl PublicBackend for Backend {
     }
 
     fn network(&self) -> Option<&Network> {
-        self.passes.daemon.peers()?.accepting_streams()
+        self.passes.daemon.peers()?.network_if_streams_enabled()
     }
 
     fn look_up(&self, settings: &PublicSettings, name: &Name) -> Option<WebName> {

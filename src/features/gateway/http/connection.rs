@@ -28,7 +28,7 @@ use crate::{
             body::{Body, BodyError},
         },
     },
-    http::accept::{Activity, Slot},
+    http::accept::{ConnectionActivity, HttpConnectionSlot},
 };
 
 /// The stream of a connection.
@@ -53,7 +53,7 @@ impl Socket {
 /// An admitted connection. It keeps its slot after an upgrade, too.
 pub(super) struct Connection {
     io: Socket,
-    pub slot: Slot,
+    pub slot: HttpConnectionSlot,
     /// Runs while the client reads nothing.
     stall: Option<Pin<Box<Sleep>>>,
     /// How long the client had read nothing when `stall` began.
@@ -70,12 +70,12 @@ const UNPARSED: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncon
     The request is malformed or too large.\n";
 
 impl Connection {
-    pub(crate) fn new(io: Socket, slot: Slot) -> Connection {
+    pub(crate) fn new(io: Socket, slot: HttpConnectionSlot) -> Connection {
         Connection { io, slot, stall: None, stalled: Duration::ZERO, linger: None, ticket: None }
     }
 
     /// A connection of the public gateway's reverse proxy.
-    pub(crate) fn public(io: Socket, slot: Slot) -> Connection {
+    pub(crate) fn public(io: Socket, slot: HttpConnectionSlot) -> Connection {
         Connection { ticket: Some(HeldTicket::default()), ..Connection::new(io, slot) }
     }
 
@@ -191,7 +191,7 @@ impl AsyncWrite for Connection {
         let flush = self.io.stream().poll_flush(cx);
         ready!(self.watch(cx, flush))?;
         // hyper flushes the stream only when its own buffer is empty.
-        self.slot.activity.flushed();
+        self.slot.activity.on_flushed();
         if let Some(ticket) = self.ticket.as_ref().filter(|_| self.slot.activity.is_idle()) {
             ticket.release();
         }
@@ -216,11 +216,11 @@ impl AsyncWrite for Connection {
 pub(super) struct TrackedBody {
     body: Body,
     /// `None` for an upgrade, after which the connection stays busy.
-    activity: Option<Arc<Activity>>,
+    activity: Option<Arc<ConnectionActivity>>,
 }
 
 impl TrackedBody {
-    pub(crate) fn wrap(response: Response<Body>, activity: Arc<Activity>) -> Response<TrackedBody> {
+    pub(crate) fn wrap(response: Response<Body>, activity: Arc<ConnectionActivity>) -> Response<TrackedBody> {
         let activity = (response.status() != StatusCode::SWITCHING_PROTOCOLS).then_some(activity);
         response.map(|body| TrackedBody { body, activity })
     }
@@ -262,13 +262,13 @@ mod tests {
     };
 
     use super::*;
-    use crate::http::accept::Connections;
+    use crate::http::accept::ConnectionTracker;
 
     #[tokio::test(start_paused = true)]
     #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
     async fn an_upload_is_read_for_a_while_after_the_end() {
         let (server, mut client) = duplex(1);
-        let slot = Connections::new(1).admit().await;
+        let slot = ConnectionTracker::new(1).acquire_slot().await;
         let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
 
         let began = Instant::now();
@@ -280,7 +280,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_upgraded_connection_loses_no_data() {
         let (server, mut client) = duplex(1);
-        let slot = Connections::new(1).admit().await;
+        let slot = ConnectionTracker::new(1).acquire_slot().await;
         slot.activity.begin_request();
         let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
 
@@ -293,7 +293,7 @@ mod tests {
     #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]
     async fn a_client_that_reads_nothing_is_disconnected() {
         let (server, mut client) = duplex(1);
-        let slot = Connections::new(1).admit().await;
+        let slot = ConnectionTracker::new(1).acquire_slot().await;
         slot.activity.begin_request();
         let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
         let began = Instant::now();

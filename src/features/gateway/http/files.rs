@@ -28,7 +28,7 @@ use crate::{
         sites::{File, Index, paths, rules::Route},
         web::http::body::{Body, BodyError, full},
     },
-    http::range::{self, EntityTag, Selection},
+    http::range::{self, EntityTag, RangeOutcome},
 };
 
 /// Capacity for the headers of a response, including the headers that `isolation` adds.
@@ -71,34 +71,34 @@ pub(super) async fn serve(
     if index.has_precompressed() {
         headers.insert(header::VARY, const { HeaderValue::from_static("accept-encoding") });
     }
-    let mut selection = Selection::Whole;
+    let mut selection = RangeOutcome::Whole;
     if status == StatusCode::OK {
         let hash = rules.tag(file.hash);
-        let tag = EntityTag::of(&rewritten.as_ref().map_or(hash, |page| page.tag(hash)));
+        let tag = EntityTag::from_hash(&rewritten.as_ref().map_or(hash, |page| page.tag(hash)));
         let ignores_range = request.method() == Method::HEAD || rewritten.is_some();
-        selection = range::select(request.headers(), ignores_range, &tag, file.size);
-        headers.extend(tag.header());
+        selection = range::evaluate_conditions_and_range(request.headers(), ignores_range, &tag, file.size);
+        headers.extend(tag.to_header());
         if rewritten.is_none() {
             headers.insert(header::ACCEPT_RANGES, const { HeaderValue::from_static("bytes") });
         }
     }
     let (status, from, end) = match selection {
-        Selection::Whole => (status, 0, file.size),
-        Selection::Part(from, end) => {
+        RangeOutcome::Whole => (status, 0, file.size),
+        RangeOutcome::Part(from, end) => {
             headers.extend(selection.content_range(file.size));
             (StatusCode::PARTIAL_CONTENT, from, end)
         }
-        Selection::Outside => {
+        RangeOutcome::Outside => {
             let text = format!("The file has {} bytes.", file.size);
             let mut page = error_page(StatusCode::RANGE_NOT_SATISFIABLE, "No such range", &text);
             page.headers_mut().extend(selection.content_range(file.size));
             return Ok(page);
         }
-        Selection::Changed => {
+        RangeOutcome::Changed => {
             let text = "The file does not have the version that the request names.";
             return Ok(error_page(StatusCode::PRECONDITION_FAILED, "The file has changed", text));
         }
-        Selection::NotModified => {
+        RangeOutcome::NotModified => {
             // A browser replaces its stored headers with these, so the site's own policy has to be among them.
             rules.set_headers(&path, &file_path, &mut headers);
             (*response.status_mut(), *response.headers_mut()) = (StatusCode::NOT_MODIFIED, headers);

@@ -35,7 +35,7 @@ use crate::{
     },
     http::{
         Admits, Serving,
-        accept::{Client, Connections, Server},
+        accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
     },
     os::sockets::{allow_absent_address, for_listening, limit_unsent},
     runtime::Spawner,
@@ -58,7 +58,7 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
 pub(crate) struct Gateway {
     runtime: Spawner,
     router: Arc<Router>,
-    connections: Arc<Connections>,
+    connections: Arc<ConnectionTracker>,
     http2_streams: Arc<Semaphore>,
 }
 
@@ -68,7 +68,7 @@ impl Gateway {
         Gateway {
             runtime: runtime.clone(),
             router: Arc::new(Router::new(backend, owners)),
-            connections: Connections::new(WEB_CONNECTIONS_MAX),
+            connections: ConnectionTracker::new(WEB_CONNECTIONS_MAX),
             http2_streams: Arc::new(Semaphore::new(HTTP2_ALL_STREAMS_MAX)),
         }
     }
@@ -81,11 +81,11 @@ impl Gateway {
     /// Serves `NAME.localhost` on a socket, to the clients that `admits` accepts.
     pub(crate) fn listen(&self, listener: TcpListener, admits: Admits) -> io::Result<Serving> {
         let router = self.router.clone();
-        let server = Server {
+        let server = HttpAcceptor {
             name: "the gateway",
             admits,
             connections: self.connections.clone(),
-            converse: Box::new(move |Client { stream, peer, local, slot }| {
+            converse: Box::new(move |AcceptedConnection { stream, peer, local, slot }| {
                 let visitor = greet(&stream, Scheme::Http, peer, local);
                 limit_unsent(&stream, WEB_UNSENT_BYTES_MAX);
                 let connection = Connection::new(Socket::Tcp(stream, FileQueue::default()), slot);
@@ -105,11 +105,11 @@ impl Gateway {
     ) -> io::Result<Serving> {
         let connections = public::connections_max();
         let router = Arc::new(PublicRouter::new(self.router.clone(), backend, connections));
-        let server = Server {
+        let server = HttpAcceptor {
             name: "the public gateway",
             admits,
-            connections: Connections::new(connections),
-            converse: Box::new(move |Client { stream, peer, local, slot }| {
+            connections: ConnectionTracker::new(connections),
+            converse: Box::new(move |AcceptedConnection { stream, peer, local, slot }| {
                 let visitor = greet(&stream, Scheme::Https, peer, local);
                 // Otherwise the kernel would take whole photos, which the queue no longer counts.
                 limit_unsent(&stream, WEB_UNSENT_BYTES_MAX);
@@ -123,7 +123,7 @@ impl Gateway {
 
     /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
     pub(crate) async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor, is_http2: bool) {
-        let Ok(slot) = timeout(WEB_HEAD_TIME, self.connections.admit()).await else { return };
+        let Ok(slot) = timeout(WEB_HEAD_TIME, self.connections.acquire_slot()).await else { return };
         let activity = slot.activity.clone();
         let router = self.router.clone();
         let conversation: BoxFuture<'static, ()> = if is_http2 {
@@ -133,7 +133,7 @@ impl Gateway {
             let connection = Connection::new(Socket::Other(io), slot);
             Box::pin(converse(Answering::Own(router, Naming::Plain), connection, visitor))
         };
-        activity.until_evicted(conversation).await;
+        activity.run_until_evicted(conversation).await;
     }
 }
 

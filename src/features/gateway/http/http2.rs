@@ -53,7 +53,7 @@ use crate::{
             limits::WEB_BUFFER_BYTES,
         },
     },
-    http::accept::Activity,
+    http::accept::ConnectionActivity,
     runtime,
 };
 
@@ -108,10 +108,10 @@ pub(super) async fn converse(
 }
 
 /// Returns once a connection has had no stream for [`WEB_HEAD_TIME`].
-async fn until_idle(open: &mut watch::Receiver<usize>, activity: &Activity) {
+async fn until_idle(open: &mut watch::Receiver<usize>, activity: &ConnectionActivity) {
     while open.wait_for(|count| *count == 0).await.is_ok() {
         activity.end_response();
-        activity.flushed();
+        activity.on_flushed();
         if !matches!(timeout(WEB_HEAD_TIME, open.changed()).await, Ok(Ok(()))) {
             return;
         }

@@ -28,7 +28,7 @@ use crate::{
             origin::{Origin, is_never_remote},
         },
     },
-    http::upload_socket::UploadSocket,
+    http::upload_socket::ResetOnDropSocket,
     os,
     page::name::Name,
 };
@@ -127,7 +127,7 @@ async fn attempt(
     let _ = stream.set_nodelay(true);
     let _ =
         SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(ORIGIN_KEEPALIVE));
-    match Box::pin(connector.connect(name, UploadSocket::from(stream))).await {
+    match Box::pin(connector.connect(name, ResetOnDropSocket::from(stream))).await {
         Ok(stream) => Ok(Box::new(stream)),
         Err(error) => Err(match error.get_ref().and_then(|inner| inner.downcast_ref()) {
             Some(rustls::Error::InvalidCertificate(why)) => {

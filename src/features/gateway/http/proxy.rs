@@ -48,7 +48,7 @@ use crate::{
             },
         },
     },
-    http::upstream::Upstream,
+    http::upstream::BackendConnection,
     key::PublicKey,
     page::name::Name,
     runtime,
@@ -80,7 +80,7 @@ struct Kept {
     name: WebName,
     /// The member for whose pass it was opened. A reverse proxy sends the requests of many visitors on one connection.
     holder: Option<PublicKey>,
-    upstream: Upstream,
+    upstream: BackendConnection,
 }
 
 impl Default for Pool {
@@ -253,7 +253,7 @@ impl Route<'_> {
 
 /// A request whose response has begun.
 struct Exchanged {
-    upstream: Upstream,
+    upstream: BackendConnection,
     response: Response<Incoming>,
     /// Closed once the request's body is sent.
     upload: watch::Receiver<bool>,
@@ -263,7 +263,7 @@ async fn exchange_on(
     stream: Box<dyn Stream>,
     request: Request<Body>,
 ) -> Result<Exchanged, ProxyError> {
-    exchange(Upstream::new(stream).await.map_err(ProxyError::Http)?, request).await
+    exchange(BackendConnection::new(stream).await.map_err(ProxyError::Http)?, request).await
 }
 
 /// A response body that owns its connection. After a complete exchange the connection is kept, and otherwise it ends.
@@ -343,7 +343,7 @@ impl hyper::body::Body for Upload {
 
 /// Sends a request, and waits for the head of its response. The timeout begins after the upload, or when the server
 /// stops reading it.
-async fn exchange(mut upstream: Upstream, request: Request<Body>) -> Result<Exchanged, ProxyError> {
+async fn exchange(mut upstream: BackendConnection, request: Request<Body>) -> Result<Exchanged, ProxyError> {
     let (awaits_visitor, mut progress) = watch::channel(false);
     let request = request.map(|body| Upload { body, awaits_visitor }.boxed_unsync());
     let deadline = async {

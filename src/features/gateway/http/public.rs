@@ -110,7 +110,7 @@ impl PublicRouter {
                 if request.uri().path() == web_address::DEFAULT_PATH
                     && let Some(network) = self.backend.network() =>
             {
-                network.accept_stream(request, client).map(full)
+                network.accept_websocket(request, client).map(full)
             }
             Some(PublicHost::Domain) => {
                 let arrival = Arrival::new(&request, proxy);

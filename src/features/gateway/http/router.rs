@@ -33,7 +33,7 @@ use crate::{
             http::body::Body,
         },
     },
-    http::proxy::host_of,
+    http::proxy::request_host,
     id::Id,
     limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
     page::{name::Name, rdata::SiteRecord},
@@ -326,7 +326,7 @@ impl Router {
 /// The host of a request in lower case, without its port and final dot. `None` unless there is exactly one.
 pub(super) fn host<B>(request: &Request<B>) -> Option<String> {
     let is_single = request.headers().get_all(header::HOST).iter().count() == 1;
-    let host = host_of(request).filter(|_| is_single)?;
+    let host = request_host(request).filter(|_| is_single)?;
     Some(host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase())
 }
 

@@ -88,6 +88,6 @@ impl Visitor {
 
     /// Returns soon after a program of this machine has closed the connection, also if its data is still unread.
     pub(crate) async fn until_gone(&self) {
-        departure::until_closed(self.peer, self.local, WEB_VISITOR_CHECK).await;
+        departure::wait_for_client_close(self.peer, self.local, WEB_VISITOR_CHECK).await;
     }
 }

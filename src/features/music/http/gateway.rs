@@ -20,9 +20,9 @@ use crate::{
         library::{Listed, Shelf},
     },
     http::{
-        accept::Slot,
-        range::{self, EntityTag, Selection},
-        uncached,
+        accept::HttpConnectionSlot,
+        range::{self, EntityTag, RangeOutcome},
+        build_uncached_response,
     },
     id::Id,
     page::rdata::Track,
@@ -90,7 +90,7 @@ pub struct Stream {
     end: u64,
     next: Option<Reading<'static>>,
     /// The connection's slot, which is marked as used with each part.
-    pub(super) slot: Option<Arc<Slot>>,
+    pub(super) slot: Option<Arc<HttpConnectionSlot>>,
 }
 
 impl Body for Content {
@@ -144,14 +144,14 @@ impl Stream {
 /// Sends a content, or what the conditions and the range of the request select. Only a response with bytes fetches it.
 pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head: bool) -> Answer {
     let track = &listed.track;
-    let tag = EntityTag::of(&track.content);
-    let selection = range::select(headers, is_head, &tag, track.size);
+    let tag = EntityTag::from_hash(&track.content);
+    let selection = range::evaluate_conditions_and_range(headers, is_head, &tag, track.size);
     let (status, from, end) = match selection {
-        Selection::Whole => (StatusCode::OK, 0, track.size),
-        Selection::Part(from, end) => (StatusCode::PARTIAL_CONTENT, from, end),
-        Selection::NotModified => return cacheable(not_modified(), &tag, IMMUTABLE),
-        Selection::Changed => return changed(),
-        Selection::Outside => {
+        RangeOutcome::Whole => (StatusCode::OK, 0, track.size),
+        RangeOutcome::Part(from, end) => (StatusCode::PARTIAL_CONTENT, from, end),
+        RangeOutcome::NotModified => return cacheable(not_modified(), &tag, IMMUTABLE),
+        RangeOutcome::Changed => return changed(),
+        RangeOutcome::Outside => {
             let words = "The requested range is beyond the end of the content.\n";
             let mut refused = plain(StatusCode::RANGE_NOT_SATISFIABLE, words);
             refused.headers_mut().extend(selection.content_range(track.size));
@@ -202,7 +202,7 @@ pub(super) async fn with_first_bytes(mut answer: Answer) -> Answer {
 /// `Cache-Control` of a content: the bytes of a hash never change.
 const IMMUTABLE: &str = "private, max-age=31536000, immutable";
 pub(super) fn cacheable(mut answer: Answer, tag: &EntityTag, control: &str) -> Answer {
-    answer.headers_mut().extend(tag.header());
+    answer.headers_mut().extend(tag.to_header());
     with(answer, header::CACHE_CONTROL, control)
 }
 
@@ -225,7 +225,7 @@ pub(super) fn plain(status: StatusCode, text: &'static str) -> Answer {
 
 /// A response that a browser neither interprets nor lets other sites use.
 pub(super) fn respond(status: StatusCode, media_type: &'static str, body: Bytes) -> Answer {
-    uncached(status, media_type, "default-src 'none'; sandbox", Content::Whole(body))
+    build_uncached_response(status, media_type, "default-src 'none'; sandbox", Content::Whole(body))
 }
 
 pub(super) fn with(mut answer: Answer, name: header::HeaderName, value: &str) -> Answer {

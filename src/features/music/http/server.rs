@@ -35,11 +35,11 @@ use super::{
 use crate::{
     features::music::library::{Shelf, is_audio},
     http::{
-        Admits, Http, Serving, WRONG_HOST,
-        accept::{Client, Connections, Server},
-        is_meant, is_prefetch,
-        proxy::{Proxied, ProxyNames},
-        range::{self, EntityTag, Selection},
+        Admits, Http, Serving, WRONG_HOST_MESSAGE,
+        accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
+        is_host_allowed, is_prefetch,
+        proxy::{ReverseProxyMarker, ProxyNames},
+        range::{self, EntityTag, RangeOutcome},
     },
     id::Id,
     limits::{CONTENT_CONNECTIONS_MAX, CONTENT_IDLE, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX},
@@ -100,7 +100,7 @@ impl Http {
         library: Arc<dyn Library>,
         admits: Admits,
     ) -> std::io::Result<Serving> {
-        Serving::standalone(|runtime| self.serve_music(runtime, library, None, admits))
+        Serving::start_on_own_runtime(|runtime| self.serve_music(runtime, library, None, admits))
     }
 
     /// [`Http::serve_content`] on this runtime, where players can also save stars and playlists on a host.
@@ -113,10 +113,10 @@ impl Http {
     ) -> std::io::Result<Serving> {
         let music = Arc::new(subsonic::Server::new(library, host));
         let names = self.routes.names;
-        let server = Server {
+        let server = HttpAcceptor {
             name: "the music server",
             admits,
-            connections: Connections::new(CONTENT_CONNECTIONS_MAX),
+            connections: ConnectionTracker::new(CONTENT_CONNECTIONS_MAX),
             converse: Box::new(move |client| {
                 Box::pin(converse(client, music.clone(), names.clone()))
             }),
@@ -127,12 +127,12 @@ impl Http {
 
 /// Answers the requests of one connection. It counts as idle even during a response, so that a paused player does not keep
 /// new clients waiting: the player opens another connection.
-async fn converse(client: Client, server: Arc<subsonic::Server>, names: ProxyNames) {
-    let Client { stream, peer: from, local: here, slot } = client;
+async fn converse(client: AcceptedConnection, server: Arc<subsonic::Server>, names: ProxyNames) {
+    let AcceptedConnection { stream, peer: from, local: here, slot } = client;
     let slot = Arc::new(slot);
     let service = service_fn(|mut request: Request<Incoming>| {
         slot.mark_used();
-        names.mark(&mut request);
+        names.mark_if_proxied(&mut request);
         let server = server.clone();
         let slot = slot.clone();
         async move {
@@ -223,8 +223,8 @@ fn refusal<B>(request: &Request<B>, here: IpAddr) -> Option<Answer> {
         let words = "The request has more than one Host header.\n";
         return Some(plain(StatusCode::BAD_REQUEST, words));
     }
-    if !is_meant(request, here) {
-        return Some(plain(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST));
+    if !is_host_allowed(request, here) {
+        return Some(plain(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST_MESSAGE));
     }
     let site = request.headers().get("sec-fetch-site").map_or(&b"none"[..], HeaderValue::as_bytes);
     let is_own = [&b"none"[..], b"same-origin"].contains(&site) && !is_prefetch(request.headers());
@@ -262,7 +262,7 @@ fn track_rows(shelf: &Shelf) -> Vec<TrackRow<'_>> {
 
 fn playlist(name: &str, request: &Parts, here: SocketAddr, shelf: &Shelf) -> Answer {
     let host = request.headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    let is_https = request.extensions.get::<Proxied>().is_some_and(|proxy| proxy.is_https);
+    let is_https = request.extensions.get::<ReverseProxyMarker>().is_some_and(|proxy| proxy.is_https);
     let scheme = if is_https { "https" } else { "http" };
     let base = format!("{scheme}://{}", host.map_or_else(|| here.to_string(), str::to_owned));
     match playlist::write(name, &base, shelf) {
@@ -275,13 +275,13 @@ fn playlist(name: &str, request: &Parts, here: SocketAddr, shelf: &Shelf) -> Ans
 fn revalidated(answer: Answer, headers: &HeaderMap) -> Answer {
     let tag = match answer.body() {
         Content::Whole(bytes) if answer.status() == StatusCode::OK => {
-            EntityTag::of(&Id::hash(&[&bytes[..]]))
+            EntityTag::from_hash(&Id::hash(&[&bytes[..]]))
         }
         _ => return answer,
     };
-    match range::select(headers, false, &tag, 0) {
-        Selection::Changed => changed(),
-        Selection::NotModified => cacheable(not_modified(), &tag, CHANGING),
+    match range::evaluate_conditions_and_range(headers, false, &tag, 0) {
+        RangeOutcome::Changed => changed(),
+        RangeOutcome::NotModified => cacheable(not_modified(), &tag, CHANGING),
         _ => cacheable(answer, &tag, CHANGING),
     }
 }

@@ -29,7 +29,7 @@ use crate::{
     hooks::Features,
     http::{
         Http, Serving,
-        accept::{self, Connections, Server},
+        accept::{self, ConnectionTracker, HttpAcceptor},
         departure,
     },
     os::{sockets::is_address_missing, tcp_owner, users},
@@ -84,10 +84,10 @@ impl Client {
         let (report, failures) = mpsc::sync_channel(FORWARD_FAILURES_MAX);
         let port = Arc::new(Port { options: self.options().clone(), name: name.clone(), report });
         // Connections beyond the daemon's limit get its refusal, instead of waiting.
-        let connections = Connections::new(2 * SERVICE_PIPES_MAX);
+        let connections = ConnectionTracker::new(2 * SERVICE_PIPES_MAX);
         let start = |listener| {
             let port = port.clone();
-            let server = Server {
+            let server = HttpAcceptor {
                 name: "a forwarded port",
                 admits: Arc::new(|_| true),
                 connections: connections.clone(),
@@ -154,8 +154,8 @@ impl Drop for Closing {
 }
 
 impl Port {
-    async fn serve(self: Arc<Self>, client: accept::Client) {
-        let accept::Client { mut stream, peer, local, slot } = client;
+    async fn serve(self: Arc<Self>, client: accept::AcceptedConnection) {
+        let accept::AcceptedConnection { mut stream, peer, local, slot } = client;
         let carrying = async {
             if !spawn_blocking(move || is_this_user(peer, local)).await.unwrap_or(false) {
                 return Err(Ended::from(ForwardError::OtherUser));
@@ -167,7 +167,7 @@ impl Port {
         };
         let carried = tokio::select! {
             carried = Box::pin(carrying) => carried,
-            () = departure::until_closed(peer, local, SERVICE_LINGER / 2) => Err(Ended::Left),
+            () = departure::wait_for_client_close(peer, local, SERVICE_LINGER / 2) => Err(Ended::Left),
         };
         if let Err(ended) = carried {
             // The program must not take an interrupted transfer for complete.

@@ -36,10 +36,10 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     let sighting = Sighting {
         is_connected: peers.is_connected(&key),
         is_there: attendance.is_there(&page, &key) == Some(true),
-        parted: peers.parted_at(&key).map(|time| now.since(time)),
+        parted: peers.disconnected_at(&key).map(|time| now.since(time)),
         seen: attendance.last_met(&page, &key).map(|time| now.since(time)),
         has_listened: node.has_listened_long_enough(&target.page),
-        call_failed: peers.call_failed_at(&key).map(|time| now.since(time)),
+        call_failed: peers.dial_failed_at(&key).map(|time| now.since(time)),
         are_members: node.is_hosted(&page) && page.seating().includes_node(&key),
     };
     Some(ServiceMachine { owner, state: sighting.state() })

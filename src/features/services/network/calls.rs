@@ -23,7 +23,7 @@ use crate::{
     key::PublicKey,
     network::{
         ConnectError, Network, Peer,
-        fault::{Code, close, connect_error, is_closed_for},
+        fault::{CloseCode, close_with_code, to_connect_error, is_closed_with_code},
         tls,
     },
     page::name::Name,
@@ -106,7 +106,7 @@ impl Network {
                 return response.map_err(|refusal| refusal.error(caller));
             }
             let reason = link.connection.close_reason();
-            if reason.is_some_and(|reason| is_closed_for(&reason, Code::NotAdmitted)) {
+            if reason.is_some_and(|reason| is_closed_with_code(&reason, CloseCode::NotAdmitted)) {
                 return Err(ServiceError::Busy);
             }
             // Its open streams stay, since the node may come back.
@@ -153,17 +153,17 @@ impl Network {
         let key = peer.key;
         let (endpoint, address, is_relayed) = match shared.table.get(&key) {
             Some(live) if live.peer.is_relayed() => {
-                let (endpoint, address) = self.relayed_way(&key)?;
+                let (endpoint, address) = self.relayed_endpoint_for(&key)?;
                 (endpoint.clone(), address, true)
             }
             Some(live) if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream => {
-                let (endpoint, address) = self.stream_way(&key)?;
+                let (endpoint, address) = self.websocket_endpoint_for(&key)?;
                 (endpoint.clone(), address, false)
             }
             None if ConnectionPath::from_address(peer.address) != ConnectionPath::Udp => return None,
             // A node that has enough peers may have closed the N1 connection already.
             live => {
-                let address = live.map_or(peer.address, |live| shared.address_of(&live));
+                let address = live.map_or(peer.address, |live| shared.peer_address(&live));
                 (shared.endpoint_for(address)?, address, false)
             }
         };
@@ -178,16 +178,16 @@ impl Network {
             Ok(connection) => connection,
             Err(error) => {
                 let is_old =
-                    matches!(connect_error(address, &error, time), ConnectError::OtherProtocol(_));
+                    matches!(to_connect_error(address, &error, time), ConnectError::OtherProtocol(_));
                 return is_old.then_some(Err(ServiceError::OldNode));
             }
         };
-        if tls::peer_of(&connection) != Ok(key) {
-            close(&connection, Code::OtherNode, "another node was expected");
+        if tls::authenticated_peer_key(&connection) != Ok(key) {
+            close_with_code(&connection, CloseCode::OtherNode, "another node was expected");
             return None;
         }
         if is_relayed {
-            self.supervise_relayed(connection.clone(), key, true);
+            self.supervise_service_connection(connection.clone(), key, true);
         }
         let usage = Usage::default();
         // Normally the sharing node closes first. It knows when the last data of an upload has arrived.
@@ -233,7 +233,7 @@ impl Link {
         if self.usage.count() > self.opening.count() {
             return false;
         }
-        close(&self.connection, Code::Enough, "it does not respond");
+        close_with_code(&self.connection, CloseCode::Enough, "it does not respond");
         true
     }
 

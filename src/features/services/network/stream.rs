@@ -11,7 +11,7 @@ use quinn::{ReadError, RecvStream, SendStream, WriteError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::{Admitted, BROKEN, InUse, REVOKED, ServiceSocket};
-use crate::network::fault::why_ended;
+use crate::network::fault::describe_close_reason;
 
 /// A byte stream to a service. Like a TCP connection, it can be shut down for writing, and dropping it closes it.
 pub(crate) struct ServiceStream {
@@ -99,7 +99,7 @@ fn explain(error: io::Error) -> io::Error {
         }
         (Some(ReadError::ConnectionLost(lost)), _)
         | (_, Some(WriteError::ConnectionLost(lost))) => {
-            let text = format!("the connection to the sharing machine ended: {}", why_ended(lost));
+            let text = format!("the connection to the sharing machine ended: {}", describe_close_reason(lost));
             io::Error::new(io::ErrorKind::ConnectionAborted, text)
         }
         _ => error,

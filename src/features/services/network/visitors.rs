@@ -34,8 +34,8 @@ use crate::{
     },
     key::PublicKey,
     network::{
-        Network, Shared,
-        fault::{Code, close},
+        Network, NetworkState,
+        fault::{CloseCode, close_with_code},
     },
     runtime,
     sync::introduction::is_relayed,
@@ -92,7 +92,7 @@ impl Visitors {
             // A node that was killed has left its streams open.
             let own = || all.iter().position(|old| is_member(old) && old.key == new.key);
             let Some(replaced) = unused.or_else(own) else { return false };
-            close(&all.remove(replaced).connection, Code::Enough, "a newer connection replaced it");
+            close_with_code(&all.remove(replaced).connection, CloseCode::Enough, "a newer connection replaced it");
         }
         all.push(new.clone());
         true
@@ -101,13 +101,13 @@ impl Visitors {
 
 /// Serves a connection whose handshake has proved the visitor's key, until the connection ends.
 pub(crate) async fn serve(
-    shared: Arc<Shared>,
+    shared: Arc<NetworkState>,
     connection: Connection,
     key: PublicKey,
     from: SocketAddr,
 ) {
     let Some(host) = shared.services().host.get() else {
-        return close(&connection, Code::NotAdmitted, "this node shares no services");
+        return close_with_code(&connection, CloseCode::NotAdmitted, "this node shares no services");
     };
     let is_participant = host.is_participant(&key);
     let bytes = if is_participant { SERVICE_WINDOW_BYTES } else { SERVICE_STRANGER_WINDOW_BYTES };
@@ -121,11 +121,11 @@ pub(crate) async fn serve(
         window: Arc::new(Window::new(connection.clone(), bytes, stalls)),
     };
     if !shared.services().visitors.add(&visitor) {
-        return close(&connection, Code::NotAdmitted, "it accepts no more connections for now");
+        return close_with_code(&connection, CloseCode::NotAdmitted, "it accepts no more connections for now");
     }
     connection.set_send_window(bytes.into());
     if is_relayed(from) {
-        Network(shared.clone()).supervise_relayed(connection.clone(), key, false);
+        Network(shared.clone()).supervise_service_connection(connection.clone(), key, false);
     }
     runtime::spawn(visitor.usage.clone().close_unused(connection.clone(), SERVICE_UNUSED));
     while let Ok((send, recv)) = connection.accept_bi().await {

@@ -31,7 +31,7 @@ use crate::{
         },
         web::{http::Stream, limits::ORIGIN_KEEPALIVE},
     },
-    http::upload_socket::UploadSocket,
+    http::upload_socket::ResetOnDropSocket,
     node::Node,
     os::{
         interfaces, port_helper, sockets,
@@ -78,7 +78,7 @@ impl Connector {
             // Another machine can vanish without closing its connections.
             let keepalive = TcpKeepalive::new().with_time(ORIGIN_KEEPALIVE);
             let _ = SockRef::from(&socket).set_tcp_keepalive(&keepalive);
-            let socket = UploadSocket::from(socket);
+            let socket = ResetOnDropSocket::from(socket);
             if !proxy.url.is_tls {
                 return Ok::<Box<dyn Stream>, ServiceFault>(Box::new(socket));
             }

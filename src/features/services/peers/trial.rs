@@ -22,7 +22,7 @@ use crate::{
         },
         web::http::{Stream, body::full, headers::text},
     },
-    http::upstream::Upstream,
+    http::upstream::BackendConnection,
     key::PublicKey,
 };
 
@@ -183,7 +183,7 @@ impl Trial {
                 head.headers.remove("djdns-node");
             }
             let mut upstream =
-                Upstream::new(self.open(proxy).await?).await.map_err(|_| Failure::Closed)?;
+                BackendConnection::new(self.open(proxy).await?).await.map_err(|_| Failure::Closed)?;
             let sending = upstream.send(Request::from_parts(head, body));
             let response = match timeout(TRIAL_RESPONSE_TIME, sending).await {
                 Ok(Ok(response)) => response,

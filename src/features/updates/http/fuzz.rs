@@ -43,7 +43,7 @@ pub(crate) fn run(bytes: &[u8]) {
         created: 0,
     };
     let dyndns = Dyndns::new(Arc::new(OneName(Arc::new(credential))), || 0);
-    let response = dyndns.answer(&request, IpAddr::from([192, 0, 2, 7])).now_or_never();
+    let response = dyndns.handle_request(&request, IpAddr::from([192, 0, 2, 7])).now_or_never();
     if response.expect("nothing waits").status() == StatusCode::OK {
         let encoded = login.trim_ascii().rsplit(u8::is_ascii_whitespace).next().unwrap_or_default();
         assert!(BASE64.decode(encoded).is_ok_and(|decoded| decoded.ends_with(b":AAAA")));

@@ -11,7 +11,7 @@ use crate::{
     dns::{Answer, Lacking, query_name::QueryName as NamePath},
     node::{follow_policy, retention::policy::RetentionLimits},
     page::entry::RecordSets,
-    peers::{Options, Peers, remembered},
+    peers::{PeersOptions, PeersService, load_address_book},
     runtime::SharedRuntime,
     sync::{Input, Pace, Want},
 };
@@ -326,18 +326,18 @@ fn waits_until(what: impl Fn() -> String, is_so: impl Fn() -> bool) {
 }
 
 /// Starts the driver of peers for a node, and returns it with its address and its runtime.
-fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<Peers>, String, SharedRuntime) {
+fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<PeersService>, String, SharedRuntime) {
     let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.set_nonblocking(true).unwrap();
     let at = socket.local_addr().unwrap().to_string();
     let contacts = to.map(|to| to.parse().unwrap()).into_iter().collect();
     let asked_max = RetentionLimits { pages, ..THREE };
-    let known = remembered(node);
-    let options = Options { contacts, lan: Lan::Off, port_mapping: None, asked_max, dht: None };
+    let known = load_address_book(node);
+    let options = PeersOptions { contacts, lan: Lan::Off, port_mapping: None, asked_max, dht: None };
     let runtime = SharedRuntime::start().unwrap();
     let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
     (
-        Peers::start(
+        PeersService::start(
             runtime.spawner(),
             node,
             vec![socket],
@@ -359,7 +359,7 @@ fn the_driver_removes_pages_and_saves_query_times() {
     let homes: Vec<Home> = network.members.into_iter().map(|member| member.home).collect();
     let [a, mut b] = <[Home; 2]>::try_from(homes).ok().unwrap();
     let (giving, at, _runtime) = starts(&a.node, None, 9);
-    let fetches = |driver: &Peers, home: &Home, n: usize| {
+    let fetches = |driver: &PeersService, home: &Home, n: usize| {
         clock.fetch_add(1, Ordering::Relaxed);
         let lacking = Lacking { page: below[n], name: Name::parse(&format!("c{n}.ct")).unwrap() };
         // A page that has arrived before the wait began is not waited for.

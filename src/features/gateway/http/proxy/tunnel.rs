@@ -14,11 +14,11 @@ use crate::{
         http::visitor::Visitor,
         limits::{WEB_VISITOR_CHECK, origins::PROXY_TUNNEL_BUFFER_BYTES},
     },
-    http::upstream::Upstream,
+    http::upstream::BackendConnection,
 };
 
 /// Runs a WebSocket whose handshake has succeeded.
-pub(super) async fn join(ends: [OnUpgrade; 2], upstream: Upstream, visitor: Visitor) {
+pub(super) async fn join(ends: [OnUpgrade; 2], upstream: BackendConnection, visitor: Visitor) {
     let [near, far] = ends;
     let carrying = async move {
         let (near, far) = tokio::try_join!(near, far).map_err(io::Error::other)?;

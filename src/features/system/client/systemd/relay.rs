@@ -28,7 +28,7 @@ use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     config::system_dns,
     daemon::systemd::notify,
-    discovery::is_on_guest_bridge,
+    discovery::is_on_container_bridge,
     features::system::{
         client::{detect::Governor, files::Root, probe, record::Record},
         limits::{
@@ -105,7 +105,7 @@ fn open_sockets() -> anyhow::Result<(std::net::UdpSocket, std::net::TcpListener)
 /// Whether a client is this machine or one of its containers. A machine with an engine also forwards packets from the LAN.
 fn is_allowed(client: SocketAddr) -> bool {
     // A firewall's reload can remove the engine's masquerading.
-    client.ip() == MACHINE_ADDRESS || is_on_guest_bridge(client.ip())
+    client.ip() == MACHINE_ADDRESS || is_on_container_bridge(client.ip())
 }
 
 /// The servers to ask, in their order.
