@@ -1,7 +1,7 @@
 //! The console: web pages that show a node, and forms whose actions `server` performs.
 //!
 //! Pages are built only from what a [`Client`] returns, for `djdns open` and for the daemon's own HTTP address. They are whole
-//! without scripts. Text is escaped where it is written: by `maud`, and by [`markup::plain`], which also takes away
+//! without scripts. Text is escaped where it is written: by `maud`, and by [`markup::render_untrusted_text`], which also takes away
 //! characters that steer the text around them.
 //!
 //! All addresses are relative and lie in one folder, so that the console works below any path.
@@ -51,11 +51,11 @@ pub(crate) mod uninstall;
 mod welcome;
 mod why;
 
-pub(crate) use autostart::NoticeState;
+pub(crate) use autostart::NoticeSettingsState;
 pub(crate) use form::RefusedForm;
 pub(crate) use joining::PendingJoin;
-pub(crate) use markup::{bare, link, abbreviate_id, typed_line};
-pub(crate) use this_machine::Machine;
+pub(crate) use markup::{strip_root_dot, build_url, abbreviate_id, shell_quote_line};
+pub(crate) use this_machine::MachineDnsSetup;
 
 pub(crate) use crate::text::people::DisplayNames;
 
@@ -64,7 +64,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use zeroize::{Zeroize, Zeroizing};
 
-use self::{frame::Frame, hooks::ViewHooks};
+use self::{frame::ViewFrame, hooks::ViewHooks};
 use crate::{
     api::report::PageSummary,
     client::{Client, ClientError, ErrorKind, Result, signing::fetch_draft_unchecked},
@@ -100,7 +100,7 @@ pub(crate) struct Console<'s> {
     /// The user's keys. `None`: the console only shows.
     pub keys: Option<&'s [OwnKey]>,
     /// Whether programs on this machine use djdns, if that is known.
-    pub machine: Option<Machine>,
+    pub machine: Option<MachineDnsSetup>,
     /// The user's requests to join pages.
     pub joins: &'s [PendingJoin],
     /// The notices that the user has dismissed.
@@ -108,7 +108,7 @@ pub(crate) struct Console<'s> {
     /// A key whose owner is to be reminded of its recovery code.
     pub key_without_copy: Option<String>,
     /// The settings for desktop and phone notices. `None`: the view does not offer them.
-    pub autostart: Option<NoticeState>,
+    pub autostart: Option<NoticeSettingsState>,
     /// The pages in which the settings of the user's machines wait for a passphrase to be merged.
     pub unmerged: &'s [crate::page::name::Name],
     /// The outcome of the last action.
@@ -130,7 +130,7 @@ pub(crate) struct ActionReport {
     pub succeeded: bool,
     /// The result or the error, in lines.
     pub result: String,
-    pub notes: Notes,
+    pub notes: ActionNotes,
     /// The form, if it was refused.
     pub refused: Option<Arc<RefusedForm>>,
     /// The recovery code, if the action was to show it.
@@ -141,7 +141,7 @@ pub(crate) struct ActionReport {
 
 /// The notes of an action.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Notes {
+pub(crate) struct ActionNotes {
     /// Shown with the result. A remark may have several lines.
     pub remarks: Vec<String>,
     pub warnings: Vec<String>,
@@ -151,7 +151,7 @@ pub(crate) struct Notes {
 
 /// A page of the console.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Page {
+pub(crate) struct HtmlPage {
     /// The HTTP status code.
     pub status: u16,
     pub html: String,
@@ -161,10 +161,10 @@ pub(crate) struct Page {
 
 /// The fields of a form or of the query of an address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Fields(Vec<(String, String)>);
+pub(crate) struct FormFields(Vec<(String, String)>);
 
 /// A form may contain a passphrase.
-impl Drop for Fields {
+impl Drop for FormFields {
     fn drop(&mut self) {
         for (_, value) in &mut self.0 {
             value.zeroize();
@@ -172,10 +172,10 @@ impl Drop for Fields {
     }
 }
 
-impl Fields {
+impl FormFields {
     /// Reads `application/x-www-form-urlencoded`.
-    pub(crate) fn read(text: &[u8]) -> Fields {
-        Fields(form_urlencoded::parse(text).into_owned().collect())
+    pub(crate) fn from_urlencoded(text: &[u8]) -> FormFields {
+        FormFields(form_urlencoded::parse(text).into_owned().collect())
     }
 
     /// The first field of this name without blanks around it, or an empty text.
@@ -184,19 +184,19 @@ impl Fields {
     }
 
     /// Every field of this name.
-    pub(crate) fn all<'f>(&'f self, name: &'f str) -> impl Iterator<Item = &'f str> {
+    pub(crate) fn get_all<'f>(&'f self, name: &'f str) -> impl Iterator<Item = &'f str> {
         self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
     /// The first field of this name as it was typed.
-    pub(crate) fn exact(&self, name: &str) -> &str {
+    pub(crate) fn get_untrimmed(&self, name: &str) -> &str {
         self.0.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value)
     }
 }
 
 /// The pages, by the last part of their path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Route {
+pub(crate) enum ConsoleRoute {
     Home,
     Found,
     Join,
@@ -220,66 +220,66 @@ pub(crate) enum Route {
 /// A view that a feature adds.
 pub(crate) struct FeatureView {
     pub path: &'static str,
-    pub navigation: Navigation,
-    pub show: fn(&mut Console<'_>, &Fields) -> Result<View>,
+    pub navigation: NavigationPlacement,
+    pub show: fn(&mut Console<'_>, &FormFields) -> Result<ConsoleView>,
 }
 
 /// The place of a [`FeatureView`] in the navigation.
 #[derive(Clone, Copy)]
-pub(crate) enum Navigation {
+pub(crate) enum NavigationPlacement {
     /// An entry of its own, with this title and icon.
     Entry(&'static str, ui::Icon),
     /// It belongs to the entry of this route.
-    Below(Route),
+    Below(ConsoleRoute),
 }
 
 impl FeatureView {
-    fn at(path: &str) -> Option<&'static FeatureView> {
+    fn find_by_path(path: &str) -> Option<&'static FeatureView> {
         Features::VIEWS.iter().find(|view| view.path == path)
     }
 }
 
-impl Route {
-    fn of(path: &str) -> Option<Route> {
+impl ConsoleRoute {
+    fn from_path(path: &str) -> Option<ConsoleRoute> {
         Some(match path {
-            "" => Route::Home,
-            "found" => Route::Found,
-            "join" => Route::Join,
-            "joining" => Route::Joining,
-            "namesake" => Route::Namesake,
-            "recover" => Route::Recover,
-            "returning" => Route::Returning,
-            "key" => Route::Key,
-            "demonstration" => Route::Demonstration,
-            "pages" => Route::Pages,
-            "page" => Route::Page,
-            "why" => Route::Why,
-            "peers" => Route::Peers,
-            "charts" => Route::Charts,
-            "inbox" => Route::Inbox,
-            "undo" => Route::Undo,
-            _ => Route::Feature(FeatureView::at(path)?.path),
+            "" => ConsoleRoute::Home,
+            "found" => ConsoleRoute::Found,
+            "join" => ConsoleRoute::Join,
+            "joining" => ConsoleRoute::Joining,
+            "namesake" => ConsoleRoute::Namesake,
+            "recover" => ConsoleRoute::Recover,
+            "returning" => ConsoleRoute::Returning,
+            "key" => ConsoleRoute::Key,
+            "demonstration" => ConsoleRoute::Demonstration,
+            "pages" => ConsoleRoute::Pages,
+            "page" => ConsoleRoute::Page,
+            "why" => ConsoleRoute::Why,
+            "peers" => ConsoleRoute::Peers,
+            "charts" => ConsoleRoute::Charts,
+            "inbox" => ConsoleRoute::Inbox,
+            "undo" => ConsoleRoute::Undo,
+            _ => ConsoleRoute::Feature(FeatureView::find_by_path(path)?.path),
         })
     }
 }
 
 /// A part of the console: its title and its content.
-pub(crate) struct View {
+pub(crate) struct ConsoleView {
     title: String,
     main: Markup,
 }
 
-impl View {
-    pub(crate) fn new(title: impl Into<String>, main: Markup) -> View {
-        View { title: title.into(), main }
+impl ConsoleView {
+    pub(crate) fn new(title: impl Into<String>, main: Markup) -> ConsoleView {
+        ConsoleView { title: title.into(), main }
     }
 
-    fn with_failure(self, failure: Option<ClientError>) -> View {
+    fn with_failure(self, failure: Option<ClientError>) -> ConsoleView {
         let Some(failure) = failure else { return self };
 
-        let cause = html! { p { (markup::plain(&failure.to_string())) } };
-        let notice = ui::notice(markup::Tone::Bad, "A part of this view is missing", cause);
-        View { main: html! { (notice) (self.main) }, ..self }
+        let cause = html! { p { (markup::render_untrusted_text(&failure.to_string())) } };
+        let notice = ui::notice(markup::StatusTone::Bad, "A part of this view is missing", cause);
+        ConsoleView { main: html! { (notice) (self.main) }, ..self }
     }
 }
 
@@ -310,7 +310,7 @@ impl<'s> Console<'s> {
     }
 
     /// Loads a part of a view. After a failure the part is empty, and the view shows the failure.
-    pub(crate) fn load<T: Default>(&mut self, read: impl FnOnce(&mut Client) -> Result<T>) -> T {
+    pub(crate) fn load_or_default<T: Default>(&mut self, read: impl FnOnce(&mut Client) -> Result<T>) -> T {
         read(self.client).unwrap_or_else(|error| {
             self.failure.get_or_insert(error);
             T::default()
@@ -318,48 +318,48 @@ impl<'s> Console<'s> {
     }
 
     /// The page at a path without its folder. `None` if there is none.
-    pub(crate) fn show(&mut self, path: &str, query: &Fields) -> Option<Page> {
-        let route = Route::of(path)?;
+    pub(crate) fn render_path(&mut self, path: &str, query: &FormFields) -> Option<HtmlPage> {
+        let route = ConsoleRoute::from_path(path)?;
         let view = match route {
-            Route::Home => home::view(self),
-            Route::Found => Ok(founding::view(self)),
-            Route::Join => Ok(joining::form_view(self, query)),
-            Route::Joining => joining::steps_view(self, query),
-            Route::Namesake => recovery::namesake_view(self, query.get("id"), query.get("name")),
-            Route::Recover => Ok(recovery::code_view(self, query)),
-            Route::Returning => recovery::machines_view(self, query),
-            Route::Key => Ok(recovery::key_view(self)),
-            Route::Demonstration => welcome::demonstration_view(self),
-            Route::Pages => pages::view(self, query),
-            Route::Page => page::view(self, query),
-            Route::Why => why::view(self, query),
-            Route::Peers => peers::view(self),
-            Route::Charts => charts::view(self),
-            Route::Inbox => inbox::view(self, query),
-            Route::Undo => undo::view(self, query),
-            Route::Feature(path) => (FeatureView::at(path)?.show)(self, query),
+            ConsoleRoute::Home => home::view(self),
+            ConsoleRoute::Found => Ok(founding::view(self)),
+            ConsoleRoute::Join => Ok(joining::form_view(self, query)),
+            ConsoleRoute::Joining => joining::steps_view(self, query),
+            ConsoleRoute::Namesake => recovery::render_name_clash_view(self, query.get("id"), query.get("name")),
+            ConsoleRoute::Recover => Ok(recovery::render_enter_code_view(self, query)),
+            ConsoleRoute::Returning => recovery::render_lost_machines_view(self, query),
+            ConsoleRoute::Key => Ok(recovery::key_view(self)),
+            ConsoleRoute::Demonstration => welcome::demonstration_view(self),
+            ConsoleRoute::Pages => pages::view(self, query),
+            ConsoleRoute::Page => page::view(self, query),
+            ConsoleRoute::Why => why::view(self, query),
+            ConsoleRoute::Peers => peers::view(self),
+            ConsoleRoute::Charts => charts::view(self),
+            ConsoleRoute::Inbox => inbox::view(self, query),
+            ConsoleRoute::Undo => undo::view(self, query),
+            ConsoleRoute::Feature(path) => (FeatureView::find_by_path(path)?.show)(self, query),
         };
-        Some(self.framed(route, view))
+        Some(self.render_in_frame(route, view))
     }
 
     /// The page with a view, in the section of a route.
-    fn framed(&mut self, route: Route, view: Result<View>) -> Page {
-        let waiting = inbox::waiting(self) + successors::count_waiting(self);
+    fn render_in_frame(&mut self, route: ConsoleRoute, view: Result<ConsoleView>) -> HtmlPage {
+        let waiting = inbox::count_waiting_items(self) + successors::count_waiting(self);
         let (status, view) = match view {
             Ok(view) => (200, view.with_failure(self.failure.take())),
-            Err(error) => (status(error.kind()), failed(&error)),
+            Err(error) => (http_status_for_error(error.kind()), render_error_view(&error)),
         };
         let is_refused = self.report.as_ref().is_some_and(|report| !report.succeeded);
         // An error that stands at its field is not repeated above the view.
         self.report.take_if(|report| {
-            report.notes == Notes::default()
-                && report.refused.as_ref().is_some_and(|form| form.is_shown())
+            report.notes == ActionNotes::default()
+                && report.refused.as_ref().is_some_and(|form| form.is_error_shown())
         });
         // Every view allows the content server, because the browser keeps the policy of the first view that it loads.
-        let media = Features::media_server(self);
+        let media = Features::media_server_url(self);
         let report = self.report.as_ref();
         let is_read_only = self.keys.is_none();
-        let frame = Frame {
+        let frame = ViewFrame {
             route: Some(route),
             report,
             is_refused,
@@ -367,24 +367,24 @@ impl<'s> Console<'s> {
             is_read_only,
             media: media.as_deref(),
         };
-        let html = frame.around(&view).into_string();
-        Page { status, html, media }
+        let html = frame.render_document(&view).into_string();
+        HtmlPage { status, html, media }
     }
 
     /// The page after an action that failed. The browser still has the form on the page before.
-    pub(crate) fn refused(report: &ActionReport) -> Page {
+    pub(crate) fn render_refused_action(report: &ActionReport) -> HtmlPage {
         let main = html! {
             h1 { "That did not work" }
             p { "Go " strong { "back" } " in your browser to correct it." }
         };
-        let view = View::new("Failed", main);
-        let frame = Frame { report: Some(report), is_refused: true, ..Frame::default() };
-        Page { status: 400, html: frame.around(&view).into_string(), media: None }
+        let view = ConsoleView::new("Failed", main);
+        let frame = ViewFrame { report: Some(report), is_refused: true, ..ViewFrame::default() };
+        HtmlPage { status: 400, html: frame.render_document(&view).into_string(), media: None }
     }
 
     /// The user's keys that are participants of a page.
-    pub(crate) fn seats(&mut self, page: &str) -> Vec<OwnKey> {
-        let keys = self.keys.unwrap_or_default().iter().take(KEYS_ASKED).cloned();
+    pub(crate) fn own_participant_keys(&mut self, page: &str) -> Vec<OwnKey> {
+        let keys = self.keys.unwrap_or_default().iter().take(KEY_LOOKUPS_MAX).cloned();
         keys.filter(|own| {
             fetch_draft_unchecked(self.client, page, &own.public, Vec::new(), 0)
                 .is_ok_and(|draft| draft.takes_part)
@@ -392,9 +392,9 @@ impl<'s> Console<'s> {
         .collect()
     }
 
-    /// [`Console::seats`] of a page. Everyone has the keys of the demonstration.
-    fn seats_on(&mut self, page: &PageSummary) -> Vec<OwnKey> {
-        let mut seats = self.seats(&page.page_id);
+    /// [`Console::own_participant_keys`] of a page. Everyone has the keys of the demonstration.
+    fn own_participant_keys_on(&mut self, page: &PageSummary) -> Vec<OwnKey> {
+        let mut seats = self.own_participant_keys(&page.page_id);
         if page.demonstration && self.keys.is_some() {
             seats.extend(demo::NAMES.iter().filter_map(|name| {
                 Some(OwnKey::new(format!("demo:{name}"), demo::key(name)?.public(), false))
@@ -405,9 +405,9 @@ impl<'s> Console<'s> {
 }
 
 /// The most keys of the user that are looked up (choice: each costs a request).
-const KEYS_ASKED: usize = 8;
+const KEY_LOOKUPS_MAX: usize = 8;
 
-fn status(kind: ErrorKind) -> u16 {
+fn http_status_for_error(kind: ErrorKind) -> u16 {
     match kind {
         ErrorKind::NotFound => 404,
         ErrorKind::Unreachable => 503,
@@ -415,11 +415,11 @@ fn status(kind: ErrorKind) -> u16 {
     }
 }
 
-fn failed(error: &ClientError) -> View {
+fn render_error_view(error: &ClientError) -> ConsoleView {
     let main = html! {
         h1 { "That did not work" }
-        (ui::notice(markup::Tone::Bad, "", html! { @for line in error.to_string().lines() { p { (markup::sentence(line)) } } }))
+        (ui::notice(markup::StatusTone::Bad, "", html! { @for line in error.to_string().lines() { p { (markup::render_sentence(line)) } } }))
         p { a .button .secondary href="./" { "Go to Home" } }
     };
-    View::new("Failed", main)
+    ConsoleView::new("Failed", main)
 }

@@ -77,11 +77,11 @@ impl OpenCommand {
         });
         let serving = serving
             .map_err(|error| ClientError::refused(format!("the console cannot start: {error}")))?;
-        let address = format!("http://{}/{}", serving.address(), site.entrance());
+        let address = format!("http://{}/{}", serving.address(), site.login_path());
         self.open_or_print_url(context, &address)?;
         context.show_note("the console is open until you press Ctrl-C");
-        while site.idle_for() < CONSOLE_IDLE {
-            clock::pause(CONSOLE_IDLE.saturating_sub(site.idle_for()));
+        while site.idle_time() < CONSOLE_IDLE {
+            clock::pause(CONSOLE_IDLE.saturating_sub(site.idle_time()));
         }
         site.discard_uploads();
         context.show_note("the console was closed because no browser used it");

@@ -12,7 +12,7 @@ use crate::{
 
 /// The parts above the daemon that serve its clients.
 pub(crate) fn faces() -> ClientFrontends {
-    ClientFrontends { console: read_only::answer, control: with_released_requests }
+    ClientFrontends { console: read_only::serve_path, control: with_released_requests }
 }
 
 /// Serves the node until SIGINT or SIGTERM, on the sockets that [`crate::daemon::sockets::open`] bound.

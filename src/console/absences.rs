@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    markup::{Tone, counted, link, plain, sentence, sentence_case},
-    proposals::{advice, hidden, signature},
-    seats::DEPARTURE,
+    markup::{StatusTone, format_count, build_url, render_untrusted_text, render_sentence, sentence_case},
+    proposals::{render_advice, hidden_field, render_signing_fields},
+    seats::DEPARTURE_FIELD,
     ui,
 };
 use crate::{
@@ -22,7 +22,7 @@ use crate::{
     },
 };
 
-pub(crate) fn notice(
+pub(crate) fn render_absence_warning(
     console: &Console<'_>,
     standing: &LoanSummary,
     warning: &LockWarning,
@@ -38,35 +38,35 @@ pub(crate) fn notice(
             removal_form(console, standing, members, seats)
         }
         LockRemedy::Vote => html! {
-            p { "Their removal is proposed. " a href={ (link("page", &[("id", &page_id)])) "#proposals" } { "See its votes" } }
+            p { "Their removal is proposed. " a href={ (build_url("page", &[("id", &page_id)])) "#proposals" } { "See its votes" } }
         },
-        _ => return advice(Tone::Notice, &whole),
+        _ => return render_advice(StatusTone::Notice, &whole),
     };
 
     let body = html! {
-        p { (plain(&whole.fact)) "." }
+        p { (render_untrusted_text(&whole.fact)) "." }
         @if warning.has_unlent_seats { p { (UNLENT_SEATS_NOTE) "." } }
         (step)
-        @if warning.stranded_seats > 0 { p { (sentence(STRANDED_SEATS)) "." } }
+        @if warning.stranded_seats > 0 { p { (render_sentence(STRANDED_SEATS)) "." } }
     };
-    ui::notice(Tone::Notice, "Absent members can lock this club", body)
+    ui::notice(StatusTone::Notice, "Absent members can lock this club", body)
 }
 
 /// Has no button that removes them, because the view of the people first shows what would remain.
 pub(crate) fn silence_notice(console: &Console<'_>, standing: &LoanSummary, voters: &SilentVoters) -> Markup {
     let page_id = standing.page_id.to_string();
-    let view = |name: &str| link("page", &[("id", &page_id), ("show", name)]);
+    let view = |name: &str| build_url("page", &[("id", &page_id), ("show", name)]);
     let whole = voters.advice(&standing.page, console.people);
 
     let body = html! {
-        p { (plain(&sentence_case(&whole.fact))) "." }
-        @for line in whole.remedy.lines() { p { (sentence(line)) "." } }
+        p { (render_untrusted_text(&sentence_case(&whole.fact))) "." }
+        @for line in whole.remedy.lines() { p { (render_sentence(line)) "." } }
         p {
             a href=(view("people")) { "See the members" }
             @if voters.is_locked { " · " a href={ (view("settings")) "#renew" } { "Renew the club" } }
         }
     };
-    ui::notice(Tone::Notice, "Members have stopped voting", body)
+    ui::notice(StatusTone::Notice, "Members have stopped voting", body)
 }
 
 /// The form for more members than a warning lists.
@@ -82,8 +82,8 @@ fn pruning_form(
             "They leave one by one, so the last of many leaves after hours. " (URGENT_REMOVAL) "."
         }
         form method="post" action="do" {
-            (hidden("page", &standing.page_id.to_string()))
-            (signature(seats))
+            (hidden_field("page", &standing.page_id.to_string()))
+            (render_signing_fields(seats))
             button .danger name="act" value="remove-vanished" { "Propose their removal" }
         }
         (ui::command_toggle(&absent_removal_command(&standing.page, members, console.people)))
@@ -101,7 +101,7 @@ fn removal_form(
         @for key in members {
             label .check {
                 input type="checkbox" name="member" value=(key) checked;
-                " " (plain(&console.people.person(key)))
+                " " (render_untrusted_text(&console.people.person(key)))
             }
         }
     };
@@ -109,15 +109,15 @@ fn removal_form(
     html! {
         p { "If they are permanently gone, remove them while that is still possible. The members then vote on it." }
         form method="post" action="do" {
-            (hidden("page", &standing.page_id.to_string())) (hidden("reason", "Absent for a long time"))
+            (hidden_field("page", &standing.page_id.to_string())) (hidden_field("reason", "Absent for a long time"))
             // The page already does without these members, so their removal needs no further warning.
-            (hidden(DEPARTURE, "on"))
+            (hidden_field(DEPARTURE_FIELD, "on"))
             @match members {
-                [only] => { (hidden("member", &only.to_string())) }
-                _ if members.len() > LOAN_NAMES_MAX => { (ui::fold(&counted(members.len(), "member"), choices)) }
+                [only] => { (hidden_field("member", &only.to_string())) }
+                _ if members.len() > LOAN_NAMES_MAX => { (ui::collapsible(&format_count(members.len(), "member"), choices)) }
                 _ => { (choices) }
             }
-            (signature(seats))
+            (render_signing_fields(seats))
             button .danger name="act" value=(act) { "Propose their removal" }
         }
         (ui::command_toggle(&absent_removal_command(&standing.page, members, console.people)))

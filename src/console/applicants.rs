@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey, founding,
-    markup::{Tone, badge, bare, counted, link, plain},
-    proposals::{hidden, signature},
-    ui::{self, Icon, command},
+    markup::{StatusTone, badge, strip_root_dot, format_count, build_url, render_untrusted_text},
+    proposals::{hidden_field, render_signing_fields},
+    ui::{self, Icon, equivalent_command},
 };
 use crate::{
     api::{
@@ -34,12 +34,12 @@ pub(super) fn key_word(key: &PublicKey) -> String {
 }
 
 /// The card next to the invitation.
-pub(crate) fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
+pub(crate) fn render_applicants_card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let id = &page.page_id;
     let mut asking = console.client.petitions(id, false)?.petitions;
     let open = console.client.open_admissions(id)?;
-    let report = founding::small_page(console, page);
-    let seats = console.seats(id);
+    let report = founding::load_page_if_small(console, page);
+    let seats = console.own_participant_keys(id);
     let founder = report.as_ref().and_then(admissions::find_founder);
     let roster = report.as_ref().map_or(&[][..], |report| &report.roster);
     let is_new = |key: &str| roster.iter().all(|seat| seat.key != key);
@@ -68,27 +68,27 @@ pub(crate) fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Mark
     let people = console.people;
     let person = |key: &str, details: &str, end: Markup| {
         let name = people.name(key);
-        ui::row(ui::avatar(&name), plain(&name), html! { (details) }, end)
+        ui::row(ui::avatar(&name), render_untrusted_text(&name), html! { (details) }, end)
     };
     let is_empty = admitted == 0 && asking.is_empty();
     let body = html! {
         @if is_empty {
-            (ui::empty(Icon::Invite, "No requests yet", "Friends appear here when they paste the invitation. Both machines have to be on.", html! {}))
+            (ui::empty_state(Icon::Invite, "No requests yet", "Friends appear here when they paste the invitation. Both machines have to be on.", html! {}))
         } @else {
             ul .rows {
                 @for seat in &friends {
-                    @if seat.node.is_some() { (person(&seat.key, "", badge(Tone::Good, "Joined"))) }
-                    @else { (person(&seat.key, "Finishes joining when they open djdns", badge(Tone::Dim, "Admitted"))) }
+                    @if seat.node.is_some() { (person(&seat.key, "", badge(StatusTone::Good, "Joined"))) }
+                    @else { (person(&seat.key, "Finishes joining when they open djdns", badge(StatusTone::Dim, "Admitted"))) }
                 }
                 @for key in &coming {
-                    @if founder.is_some() { (person(key, "", badge(Tone::Dim, "Admitted"))) }
-                    @else { (person(key, "Needs 70 % of the votes", html! { a href=(link("page", &[("id", id)])) { "Show the votes" } })) }
+                    @if founder.is_some() { (person(key, "", badge(StatusTone::Dim, "Admitted"))) }
+                    @else { (person(key, "Needs 70 % of the votes", html! { a href=(build_url("page", &[("id", id)])) { "Show the votes" } })) }
                 }
-                @for one in asking.iter().take(REQUESTS_SHOWN) { (asks(one, &deciders, roster)) }
+                @for one in asking.iter().take(REQUESTS_SHOWN) { (render_join_request(one, &deciders, roster)) }
             }
         }
         (further_requests(asking.get(REQUESTS_SHOWN..).unwrap_or_default()))
-        (admit_all(id, &asking, &deciders, roster))
+        (render_admit_all_button(id, &asking, &deciders, roster))
         @if !asking.is_empty() {
             p .dim .small {
                 @if is_closing { "More people can be admitted when the founding has ended." }
@@ -98,11 +98,11 @@ pub(crate) fn card(console: &mut Console<'_>, page: &PageSummary) -> Result<Mark
         @if is_closing {
             div .buttons { a .button href="./" { "Go to Home" (ui::icon(Icon::Forward)) } }
         } @else if let Some(report) = &report {
-            (founding::end_form(report, &deciders))
+            (founding::render_end_founding_form(report, &deciders))
         }
-        @if !is_empty { (command(&["admit", bare(&page.name)])) }
+        @if !is_empty { (equivalent_command(&["admit", strip_root_dot(&page.name)])) }
     };
-    let aside = html! { @if places > 0 { (badge(Tone::Dim, &format!("{places} more expected"))) } };
+    let aside = html! { @if places > 0 { (badge(StatusTone::Dim, &format!("{places} more expected"))) } };
     Ok(ui::card(if founder.is_some() { "Your friends" } else { "Requests to join" }, aside, body))
 }
 
@@ -115,15 +115,15 @@ fn further_requests(requests: &[Petition]) -> Markup {
     let list = html! {
         ul {
             @for request in requests {
-                li { (plain(request.joins_as.as_deref().unwrap_or_default())) " " (founding::code(&request.author)) }
+                li { (render_untrusted_text(request.joins_as.as_deref().unwrap_or_default())) " " (founding::key_comparison_code(&request.author)) }
             }
         }
     };
-    ui::fold(&format!("And {}", counted(requests.len(), "more request")), list)
+    ui::collapsible(&format!("And {}", format_count(requests.len(), "more request")), list)
 }
 
 /// The button that admits everyone who is shown. A request with a warning needs its own decision.
-fn admit_all(
+fn render_admit_all_button(
     page: &str,
     asking: &[Petition],
     deciders: &[OwnKey],
@@ -141,10 +141,10 @@ fn admit_all(
     let further = joined(further.iter().map(|request| key_word(&request.author)), " ");
     html! {
         form .buttons method="post" action="do" {
-            (hidden("page", page))
-            @for request in first { (hidden("person", &request.author.to_string())) }
-            @if !further.is_empty() { (hidden("further-people", &further)) }
-            (signature(deciders))
+            (hidden_field("page", page))
+            @for request in first { (hidden_field("person", &request.author.to_string())) }
+            @if !further.is_empty() { (hidden_field("further-people", &further)) }
+            (render_signing_fields(deciders))
             button .secondary name="act" value="admit-all" { "Let these " (ordinary.len()) " people join" }
             @if ordinary.len() > REVIEW_PARTS_MAX { span .dim { (member_batch::DURATION_HINT) } }
         }
@@ -157,32 +157,32 @@ fn has_taken_name(request: &Petition, roster: &[Participant]) -> bool {
 }
 
 /// A request with its buttons. The name is the person's own choice, so the beginning of the key is always shown.
-fn asks(request: &Petition, deciders: &[OwnKey], roster: &[Participant]) -> Markup {
+fn render_join_request(request: &Petition, deciders: &[OwnKey], roster: &[Participant]) -> Markup {
     let name = request.joins_as.as_deref().unwrap_or_default();
     if request.replaces_key() {
         // Its card has the warning that a voter must read.
         let card = html! { a .button .secondary .small href={ "inbox#p" (request.id.short()) } { "Show the request" } };
         return ui::row(
             ui::avatar(name),
-            html! { (plain(name)) " asks to replace a lost key" },
+            html! { (render_untrusted_text(name)) " asks to replace a lost key" },
             html! {},
             card,
         );
     }
     let is_taken = has_taken_name(request, roster);
-    let who = html! { span .visually-hidden { " " (plain(name)) } };
+    let who = html! { span .visually-hidden { " " (render_untrusted_text(name)) } };
     html! {
         li .row id={ "request-" (request.id) } {
             (ui::avatar(name))
             div .row-text {
-                div .row-title { (plain(name)) " asks to join" }
-                div .row-details { "Key begins with " (founding::code(&request.author)) }
-                @if is_taken { (ui::notice(Tone::Notice, "", html! { p { (plain(&warn_of_duplicate_name(name))) } })) }
+                div .row-title { (render_untrusted_text(name)) " asks to join" }
+                div .row-details { "Key begins with " (founding::key_comparison_code(&request.author)) }
+                @if is_taken { (ui::notice(StatusTone::Notice, "", html! { p { (render_untrusted_text(&warn_of_duplicate_name(name))) } })) }
             }
             @if !deciders.is_empty() {
                 form .row-end .decide-request method="post" action="do" {
-                    (hidden("page", &request.page_id.to_string())) (hidden("id", &request.id.to_string())) (hidden("person", &request.author.to_string()))
-                    (signature(deciders))
+                    (hidden_field("page", &request.page_id.to_string())) (hidden_field("id", &request.id.to_string())) (hidden_field("person", &request.author.to_string()))
+                    (render_signing_fields(deciders))
                     button .small name="act" value="admit" { "Admit" (who) }
                     button .small .quiet name="act" value="decline" { "Refuse" (who) }
                 }

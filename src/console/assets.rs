@@ -30,7 +30,7 @@ static SCRIPTS: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// The file with this name.
-pub(crate) fn asset(name: &str) -> Option<Asset> {
+pub(crate) fn find_asset(name: &str) -> Option<Asset> {
     Some(match name {
         "console.css" => ("text/css; charset=utf-8", STYLES.as_str()),
         "console.js" => ("text/javascript; charset=utf-8", SCRIPTS.as_str()),

@@ -4,16 +4,16 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    form::Input,
-    markup::Tone,
-    proposals::{advice, hidden},
-    ui::{self, command},
+    form::TextInput,
+    markup::StatusTone,
+    proposals::{render_advice, hidden_field},
+    ui::{self, equivalent_command},
 };
 use crate::api::problem::Problem;
 
 /// The user's settings for notices.
 #[derive(Clone, Debug)]
-pub(crate) struct NoticeState {
+pub(crate) struct NoticeSettingsState {
     /// Whether notices start at login.
     pub is_on: bool,
     /// The address of an ntfy topic, or empty.
@@ -23,29 +23,29 @@ pub(crate) struct NoticeState {
 }
 
 /// The fold in the card of this machine.
-pub(crate) fn fold(console: &Console<'_>) -> Markup {
+pub(crate) fn render_notice_settings(console: &Console<'_>) -> Markup {
     let Some(state) = &console.autostart else { return html! {} };
-    let form = console.form("notices");
-    let url = Input::new("url", "Address for your phone (optional)").value(&state.url).hint(
+    let form = console.form_state("notices");
+    let url = TextInput::new("url", "Address for your phone (optional)").with_value(&state.url).with_hint(
         "Install the app ntfy, subscribe to a topic with a long random name, and enter https://ntfy.sh/ and that name. \
          The ntfy server, and anyone who knows the name, can read your notices.",
     );
-    let token = Input::new("token", "Access token (optional)").hint(
+    let token = TextInput::new("token", "Access token (optional)").with_hint(
         "Only for an ntfy server that asks for one. A saved token is not shown, and stays until you enter another, or “off”.",
     );
     let body = html! {
         form .stack method="post" action="do" {
-            (form.marker()) (hidden("act", "notices"))
-            @for problem in &state.problems { (advice(Tone::Notice, &problem.advice(console.people))) }
+            (form.render_form_name_field()) (hidden_field("act", "notices"))
+            @for problem in &state.problems { (render_advice(StatusTone::Notice, &problem.advice(console.people))) }
             @if !state.is_on {
                 p { "djdns can start each time you log in, and show a notice when something waits for you." }
             } @else if state.problems.is_empty() {
                 p { "You get a notice on this desktop when something waits for you." }
             }
-            (form.input(url))
-            (form.input(token))
+            (form.render_text_input(url))
+            (form.render_text_input(token))
             div .buttons { button .small { @if state.is_on { "Save the address" } @else { "Turn notices on" } } }
-            (command(&["autostart", "--url", "URL"]))
+            (equivalent_command(&["autostart", "--url", "URL"]))
         }
         @if state.is_on {
             form method="post" action="do" {
@@ -58,5 +58,5 @@ pub(crate) fn fold(console: &Console<'_>) -> Markup {
         true => "Desktop and phone notices: failing",
         false => "Desktop and phone notices: off",
     };
-    if form.is_refused() { body } else { ui::fold(summary, html! { div .stack { (body) } }) }
+    if form.is_refused() { body } else { ui::collapsible(summary, html! { div .stack { (body) } }) }
 }

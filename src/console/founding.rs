@@ -3,11 +3,11 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, DisplayNames, View,
-    form::{Form, Input},
-    markup::{Tone, bare, counted, plain},
-    proposals::{hidden, signature},
-    ui::{self, command},
+    Console, OwnKey, DisplayNames, ConsoleView,
+    form::{FormState, TextInput},
+    markup::{StatusTone, strip_root_dot, format_count, render_untrusted_text},
+    proposals::{hidden_field, render_signing_fields},
+    ui::{self, equivalent_command},
     welcome,
 };
 use crate::{
@@ -24,29 +24,29 @@ use crate::{
 pub(crate) const PARTICIPANTS_MAX: usize = FRIENDS_MAX as usize + 1;
 
 /// The form that founds a page for a number of friends. A user without a key gets a new key.
-pub(crate) fn view(console: &mut Console<'_>) -> View {
+pub(crate) fn view(console: &mut Console<'_>) -> ConsoleView {
     let lead = html! { "You get an invitation for your friends. You decide alone until they have joined, and then everyone has one vote." };
     let main = html! {
         (ui::back_link("./", "Home"))
         (ui::page_header("Found a club", lead, html! {}))
         @if let Some(keys) = console.keys {
-            (start_form(console, keys))
-            (by_keys(console, keys))
-        } @else { (welcome::read_only()) }
+            (render_founding_form(console, keys))
+            (render_found_with_keys_form(console, keys))
+        } @else { (welcome::render_read_only_notice()) }
     };
-    View::new("Found a club", main)
+    ConsoleView::new("Found a club", main)
 }
 
-fn start_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
-    let form = console.form("found");
-    let error = |field| form.error(field).unwrap_or_default();
-    let invalid = |field| form.error(field).map(|_| "true");
+fn render_founding_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
+    let form = console.form_state("found");
+    let error = |field| form.show_field_error(field).unwrap_or_default();
+    let invalid = |field| form.show_field_error(field).map(|_| "true");
     let name = html! {
         input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck="false" placeholder="ourclub"
-            value=(form.value("name", "")) aria-invalid=[invalid("name")];
+            value=(form.value_or("name", "")) aria-invalid=[invalid("name")];
     };
     let count = html! {
-        input .friends type="number" name="count" required min="1" max=(FRIENDS_MAX) value=(form.value("count", "3"))
+        input .friends type="number" name="count" required min="1" max=(FRIENDS_MAX) value=(form.value_or("count", "3"))
             aria-invalid=[invalid("count")];
     };
     let pages = lookup::list_all_pages(console.client).unwrap_or_default();
@@ -54,30 +54,30 @@ fn start_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
 
     html! {
         form .card .start-form method="post" action="do" {
-            (form.marker()) (hidden("act", "found-for-friends"))
-            (ui::field("Name of the club", name, "One word, or a name below another club. All of the club's names end in it, as in www.ourclub.", error("name")))
+            (form.render_form_name_field()) (hidden_field("act", "found-for-friends"))
+            (ui::labelled_field("Name of the club", name, "One word, or a name below another club. All of the club's names end in it, as in www.ourclub.", error("name")))
             (own_name_field(&form, "person", keys))
-            (ui::field("Number of friends", count, "Without you. If fewer friends join, you can continue without the rest. With three or more, the club survives a lost key.", error("count")))
+            (ui::labelled_field("Number of friends", count, "Without you. If fewer friends join, you can continue without the rest. With three or more, the club survives a lost key.", error("count")))
             @if has_parents {
                 (checkbox(&form, "request-link", "Ask the club above this name for a link, so that all its readers get your names"))
             }
-            (more_options(&form))
-            (form.signature(keys))
-            (welcome::daemon_consent(console))
+            (render_more_options(&form))
+            (form.render_signing_fields(keys))
+            (welcome::render_daemon_start_note(console))
             div .buttons { button { "Found the club" } }
-            (command(&["found", "NAME", "--friends", "NUMBER", "--name", "YOU"]))
+            (equivalent_command(&["found", "NAME", "--friends", "NUMBER", "--name", "YOU"]))
         }
     }
 }
 
-fn checkbox(form: &Form, name: &str, label: &str) -> Markup {
-    html! { label .check { input type="checkbox" name=(name) checked[form.has(name, "on")]; (label) } }
+fn checkbox(form: &FormState, name: &str, label: &str) -> Markup {
+    html! { label .check { input type="checkbox" name=(name) checked[form.has_value(name, "on")]; (label) } }
 }
 
 /// The fields for founding alone and with records.
-fn more_options(form: &Form) -> Markup {
-    let zone = form.value("zone", "");
-    let is_used = !zone.is_empty() || form.has("alone", "on");
+fn render_more_options(form: &FormState) -> Markup {
+    let zone = form.value_or("zone", "");
+    let is_used = !zone.is_empty() || form.has_value("alone", "on");
     let records = html! { textarea name="zone" rows="5" spellcheck="false" { (zone) } };
 
     html! {
@@ -85,49 +85,49 @@ fn more_options(form: &Form) -> Markup {
             summary { "More options" }
             div .stack {
                 (checkbox(form, "alone", "Found it alone, without friends"))
-                (ui::field("First records", records, "Lines of a zone file, such as: www A 192.0.2.80. A hosts file, or the names of Pi-hole, dnsmasq or Unbound, work too.", ""))
+                (ui::labelled_field("First records", records, "Lines of a zone file, such as: www A 192.0.2.80. A hosts file, or the names of Pi-hole, dnsmasq or Unbound, work too.", ""))
             }
         }
-        @if form.is_about("ending") || !form.value("ending", "").is_empty() {
+        @if form.has_error_at("ending") || !form.value_or("ending", "").is_empty() {
             div role="group" aria-label="Names in a public domain" {
                 @for (value, label) in [("replace", "Replace the ending with the club's name"), ("leave-out", "Leave these names out")] {
-                    label .check { input type="radio" name="ending" value=(value) checked[form.has("ending", value)]; (label) }
+                    label .check { input type="radio" name="ending" value=(value) checked[form.has_value("ending", value)]; (label) }
                 }
             }
         }
-        @if form.is_about("no-https") || form.has("no-https", "on") { (checkbox(form, "no-https", "Use this name, without https")) }
-        @if form.is_about("replace") { (checkbox(form, "replace", "Replace these names on this machine")) }
+        @if form.has_error_at("no-https") || form.has_value("no-https", "on") { (checkbox(form, "no-https", "Use this name, without https")) }
+        @if form.has_error_at("replace") { (checkbox(form, "replace", "Replace these names on this machine")) }
     }
 }
 
 /// The field for the user's own name. A user without a key needs a name, because the new key is named after it.
-pub(crate) fn own_name_field(form: &Form, field: &str, keys: &[OwnKey]) -> Markup {
+pub(crate) fn own_name_field(form: &FormState, field: &str, keys: &[OwnKey]) -> Markup {
     let known = if let [key] = keys { key.name.as_str() } else { "" };
-    let error = form.error(field);
+    let error = form.show_field_error(field);
     let control = html! {
         input name=(field) required[keys.is_empty()] maxlength=(PERSON_NAME_CHARS_MAX) autocomplete="nickname"
-            value=(form.value(field, known)) aria-invalid=[error.map(|_| "true")];
+            value=(form.value_or(field, known)) aria-invalid=[error.map(|_| "true")];
     };
-    ui::field("Your name", control, "As your friends will see it.", error.unwrap_or_default())
+    ui::labelled_field("Your name", control, "As your friends will see it.", error.unwrap_or_default())
 }
 
 /// The form for a user who has the other participants' keys.
-fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
-    let form = console.form("found-by-keys");
+fn render_found_with_keys_form(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
+    let form = console.form_state("found-by-keys");
     let own =
         html! { select name="me" { @for key in keys { option value=(key.name) { (key.name) } } } };
     html! {
         details .fold .start-form open[form.is_refused()] {
             summary { "I already have the other members' keys" }
             div .card {
-                @if keys.is_empty() { (welcome::new_key("found")) } @else {
+                @if keys.is_empty() { (welcome::render_new_key_form("found")) } @else {
                     form .stack method="post" action="do" {
-                        (form.marker()) (hidden("act", "found"))
-                        (form.input(Input::new("name", "Name of the club")))
-                        (form.input(Input::new("friends", "Other members").hint("Their keys, or the names that you gave these keys, separated by commas.")))
-                        (ui::field("Your key", own, "", ""))
+                        (form.render_form_name_field()) (hidden_field("act", "found"))
+                        (form.render_text_input(TextInput::new("name", "Name of the club")))
+                        (form.render_text_input(TextInput::new("friends", "Other members").with_hint("Their keys, or the names that you gave these keys, separated by commas.")))
+                        (ui::labelled_field("Your key", own, "", ""))
                         div .buttons { button { "Found it with these keys" } }
-                        (command(&["page", "create", "NAME", "--participant", "KEY"]))
+                        (equivalent_command(&["page", "create", "NAME", "--participant", "KEY"]))
                     }
                 }
             }
@@ -136,12 +136,12 @@ fn by_keys(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
 }
 
 /// The first letters of a key, which the founder and a friend can compare.
-pub(crate) fn code(key: &impl ToString) -> Markup {
+pub(crate) fn key_comparison_code(key: &impl ToString) -> Markup {
     html! { code { (abbreviate_key(&key.to_string()).trim_end_matches('…')) } }
 }
 
 /// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.
-pub(crate) fn state(page: &PageReport, people: &DisplayNames) -> Option<String> {
+pub(crate) fn describe_founding_state(page: &PageReport, people: &DisplayNames) -> Option<String> {
     let (founder, friends) = admissions::find_founder(page)?;
     let founder = people.name(founder);
     let admitted = page.summary.participants - 1;
@@ -151,7 +151,7 @@ pub(crate) fn state(page: &PageReport, people: &DisplayNames) -> Option<String> 
     Some(if is_open {
         format!(
             "{founder} decides alone. {admitted} of {} admitted so far.",
-            counted(friends as usize, "friend")
+            format_count(friends as usize, "friend")
         )
     } else if without_node.is_empty() {
         format!(
@@ -167,26 +167,26 @@ pub(crate) fn state(page: &PageReport, people: &DisplayNames) -> Option<String> 
     })
 }
 
-/// The [`state`] in a box. Empty if the page is not being founded.
-pub(crate) fn notice(page: &PageReport, people: &DisplayNames) -> Markup {
+/// The [`describe_founding_state`] in a box. Empty if the page is not being founded.
+pub(crate) fn render_founding_notice(page: &PageReport, people: &DisplayNames) -> Markup {
     html! {
-        @if let Some(state) = state(page, people) {
-            (ui::notice(Tone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.summary.name)), html! { p { (plain(&state)) } }))
+        @if let Some(state) = describe_founding_state(page, people) {
+            (ui::notice(StatusTone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.summary.name)), html! { p { (render_untrusted_text(&state)) } }))
         }
     }
 }
 
-/// The [`notice`], which the user can dismiss until the founding takes its next step.
+/// The [`render_founding_notice`], which the user can dismiss until the founding takes its next step.
 pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Markup {
-    let state = state(page, console.people).unwrap_or_default();
-    console.dismissible(
+    let state = describe_founding_state(page, console.people).unwrap_or_default();
+    console.render_dismissible(
         &format!("founding {} {state}", page.summary.page_id),
-        notice(page, console.people),
+        render_founding_notice(page, console.people),
     )
 }
 
 /// A page with all its participants, if they are few enough for a founding.
-pub(crate) fn small_page(console: &mut Console<'_>, page: &PageSummary) -> Option<PageReport> {
+pub(crate) fn load_page_if_small(console: &mut Console<'_>, page: &PageSummary) -> Option<PageReport> {
     if page.demonstration || page.participants > PARTICIPANTS_MAX {
         return None;
     }
@@ -200,7 +200,7 @@ pub(crate) fn founder_keys(page: &PageReport, seats: &[OwnKey]) -> Vec<OwnKey> {
 }
 
 /// The form with which the founder stops waiting for more friends. Empty for other users, and until a friend is admitted.
-pub(crate) fn end_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_end_founding_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
     let page = &report.summary;
     let founder = &founder_keys(report, seats);
     if founder.is_empty() || page.participants < 2 {
@@ -209,10 +209,10 @@ pub(crate) fn end_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
     let form = html! {
         form .stack method="post" action="do" {
             p { "End the founding with the friends who are here. Then all votes are equal, and a new member needs 70 % of the votes." }
-            (hidden("page", &page.page_id)) (signature(founder))
+            (hidden_field("page", &page.page_id)) (render_signing_fields(founder))
             div .buttons { button .secondary name="act" value="end-founding" { "End the founding" } }
-            (command(&["admit", bare(&page.name), "--done"]))
+            (equivalent_command(&["admit", strip_root_dot(&page.name), "--done"]))
         }
     };
-    ui::fold("No more friends are coming", form)
+    ui::collapsible("No more friends are coming", form)
 }

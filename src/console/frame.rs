@@ -3,53 +3,53 @@
 use maud::{DOCTYPE, Markup, html};
 
 use super::{
-    ActionReport, FeatureView, Navigation, Notes, Route, View,
+    ActionReport, FeatureView, NavigationPlacement, ActionNotes, ConsoleRoute, ConsoleView,
     hooks::ViewHooks,
-    markup::{Tone, sanitize, sentence, sentence_case},
+    markup::{StatusTone, sanitize, render_sentence, sentence_case},
     ui::{Icon, command_toggle, icon, notice},
 };
 use crate::{hooks::Features, os::browser::has_old_safari};
 
 /// The navigation. Six entries fit in one row on a phone.
-fn sections() -> Vec<(Route, &'static str, &'static str, Icon)> {
+fn navigation_entries() -> Vec<(ConsoleRoute, &'static str, &'static str, Icon)> {
     let mut sections = vec![
-        (Route::Home, "./", "Home", Icon::Home),
-        (Route::Inbox, "inbox", "Votes", Icon::Vote),
-        (Route::Pages, "pages", "Clubs", Icon::People),
+        (ConsoleRoute::Home, "./", "Home", Icon::Home),
+        (ConsoleRoute::Inbox, "inbox", "Votes", Icon::Vote),
+        (ConsoleRoute::Pages, "pages", "Clubs", Icon::People),
     ];
     for view in Features::VIEWS {
-        if let Navigation::Entry(title, symbol) = view.navigation {
-            sections.push((Route::Feature(view.path), view.path, title, symbol));
+        if let NavigationPlacement::Entry(title, symbol) = view.navigation {
+            sections.push((ConsoleRoute::Feature(view.path), view.path, title, symbol));
         }
     }
-    sections.push((Route::Peers, "peers", "Network", Icon::Network));
-    sections.push((Route::Why, "why", "Why?", Icon::Search));
+    sections.push((ConsoleRoute::Peers, "peers", "Network", Icon::Network));
+    sections.push((ConsoleRoute::Why, "why", "Why?", Icon::Search));
     sections
 }
 
 /// The largest count that is shown exactly (choice: more digits do not fit on the icon).
-const COUNT_MAX: usize = 99;
+const BADGE_COUNT_MAX: usize = 99;
 
 /// The entry of the navigation that a route belongs to.
-fn section(route: Route) -> Route {
+fn navigation_entry_for(route: ConsoleRoute) -> ConsoleRoute {
     match route {
-        Route::Page => Route::Pages,
-        Route::Feature(path) => match FeatureView::at(path).map(|view| view.navigation) {
-            Some(Navigation::Below(entry)) => entry,
+        ConsoleRoute::Page => ConsoleRoute::Pages,
+        ConsoleRoute::Feature(path) => match FeatureView::find_by_path(path).map(|view| view.navigation) {
+            Some(NavigationPlacement::Below(entry)) => entry,
             _ => route,
         },
-        Route::Undo => Route::Inbox,
-        Route::Found | Route::Join | Route::Joining | Route::Demonstration => Route::Home,
-        Route::Namesake | Route::Recover | Route::Returning | Route::Key => Route::Home,
-        Route::Charts => Route::Peers,
+        ConsoleRoute::Undo => ConsoleRoute::Inbox,
+        ConsoleRoute::Found | ConsoleRoute::Join | ConsoleRoute::Joining | ConsoleRoute::Demonstration => ConsoleRoute::Home,
+        ConsoleRoute::Namesake | ConsoleRoute::Recover | ConsoleRoute::Returning | ConsoleRoute::Key => ConsoleRoute::Home,
+        ConsoleRoute::Charts => ConsoleRoute::Peers,
         other => other,
     }
 }
 
 /// The frame around a view.
 #[derive(Default)]
-pub(crate) struct Frame<'a> {
-    pub route: Option<Route>,
+pub(crate) struct ViewFrame<'a> {
+    pub route: Option<ConsoleRoute>,
     /// The outcome of the last action, unless the view shows it.
     pub report: Option<&'a ActionReport>,
     /// Whether the last action failed.
@@ -61,9 +61,9 @@ pub(crate) struct Frame<'a> {
     pub media: Option<&'a str>,
 }
 
-impl Frame<'_> {
+impl ViewFrame<'_> {
     /// A whole HTML document.
-    pub(crate) fn around(&self, view: &View) -> Markup {
+    pub(crate) fn render_document(&self, view: &ConsoleView) -> Markup {
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -71,7 +71,7 @@ impl Frame<'_> {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";
                     meta name="color-scheme" content="light dark";
-                    title { @if let Some(count) = self.count() { "(" (count) ") " } (sanitize(&view.title)) " – djdns" }
+                    title { @if let Some(count) = self.format_waiting_count() { "(" (count) ") " } (sanitize(&view.title)) " – djdns" }
                     link rel="stylesheet" href="console.css";
                     link rel="icon" href="icon.svg" type="image/svg+xml";
                     script src="console.js" defer {}
@@ -80,39 +80,39 @@ impl Frame<'_> {
                     a .skip href="#main" { "Skip to the content" }
                     header .top {
                         a .brand href="./" { img src="icon.svg" alt="" width="28" height="28"; "djdns" }
-                        (self.navigation())
+                        (self.render_navigation())
                         @if self.is_read_only {
                             p .read-only { "This address is read-only. To vote or make changes, run " code { "djdns open" } "." }
                         }
                     }
                     main #main tabindex="-1" data-refused[self.is_refused] {
-                        div #outcome role="status" { @if let Some(report) = self.report { (outcome(report)) } }
-                        @if has_old_safari() { (safari_note()) }
+                        div #outcome role="status" { @if let Some(report) = self.report { (render_action_outcome(report)) } }
+                        @if has_old_safari() { (render_safari_warning()) }
                         div #live { (view.main) }
                     }
                     div #news role="status" {}
-                    (Features::below_every_view())
+                    (Features::render_persistent_footer())
                 }
             }
         }
     }
 
-    fn count(&self) -> Option<String> {
+    fn format_waiting_count(&self) -> Option<String> {
         match self.waiting {
             0 => None,
-            1..=COUNT_MAX => Some(self.waiting.to_string()),
-            _ => Some(format!("{COUNT_MAX}+")),
+            1..=BADGE_COUNT_MAX => Some(self.waiting.to_string()),
+            _ => Some(format!("{BADGE_COUNT_MAX}+")),
         }
     }
 
-    fn navigation(&self) -> Markup {
-        let here = self.route.map(section);
+    fn render_navigation(&self) -> Markup {
+        let here = self.route.map(navigation_entry_for);
         html! {
             nav #sections aria-label="Console" {
-                @for (route, href, title, symbol) in sections() {
+                @for (route, href, title, symbol) in navigation_entries() {
                     a href=(href) aria-current=[(Some(route) == here).then_some("page")] {
                         (icon(symbol)) (title)
-                        @if let (Route::Inbox, Some(count)) = (route, self.count()) {
+                        @if let (ConsoleRoute::Inbox, Some(count)) = (route, self.format_waiting_count()) {
                             " " span .count { (count) span .visually-hidden { " waiting" } }
                         }
                     }
@@ -123,44 +123,44 @@ impl Frame<'_> {
 }
 
 /// The first line of the result is the headline. Warnings have their own box, so that they do not look like a success.
-fn outcome(report: &ActionReport) -> Markup {
-    let mut result = lines(&report.result);
+fn render_action_outcome(report: &ActionReport) -> Markup {
+    let mut result = non_empty_lines(&report.result);
     let headline = result.next().unwrap_or_default();
     let headline = if report.succeeded { headline.to_owned() } else { sentence_case(headline) };
-    let Notes { remarks, warnings, details } = &report.notes;
-    let remarks = remarks.iter().flat_map(|remark| lines(remark));
-    let paragraph = |text: &str| html! { p { (sentence(&sentence_case(text))) } };
+    let ActionNotes { remarks, warnings, details } = &report.notes;
+    let remarks = remarks.iter().flat_map(|remark| non_empty_lines(remark));
+    let paragraph = |text: &str| html! { p { (render_sentence(&sentence_case(text))) } };
     let body = html! {
-        @for line in result.chain(remarks) { p { (sentence(line)) } }
-        @if !details.is_empty() { (super::ui::fold("Details", html! { @for detail in details { (paragraph(detail)) } })) }
+        @for line in result.chain(remarks) { p { (render_sentence(line)) } }
+        @if !details.is_empty() { (super::ui::collapsible("Details", html! { @for detail in details { (paragraph(detail)) } })) }
         @if !report.command.is_empty() { (command_toggle(&report.command)) }
     };
     html! {
         div .stack {
             div .dismissible {
-                (notice(if report.succeeded { Tone::Good } else { Tone::Bad }, &headline, body))
+                (notice(if report.succeeded { StatusTone::Good } else { StatusTone::Bad }, &headline, body))
                 button .dismiss .quiet .small .icon-only .needs-script type="button" data-dismiss-outcome aria-label="Dismiss this message" title="Dismiss" {
                     (icon(Icon::Cross))
                 }
             }
             @for warning in warnings {
-                (notice(Tone::Notice, "", paragraph(warning)))
+                (notice(StatusTone::Notice, "", paragraph(warning)))
             }
         }
     }
 }
 
-fn lines(text: &str) -> impl Iterator<Item = &str> {
+fn non_empty_lines(text: &str) -> impl Iterator<Item = &str> {
     text.lines().map(str::trim).filter(|line| !line.is_empty())
 }
 
 /// The style sheet shows it only in Safari, and only in a view with a link that Safari cannot open.
-fn safari_note() -> Markup {
+fn render_safari_warning() -> Markup {
     let advice = html! {
         p { "Before macOS 26, it does not find addresses that end in .localhost. Copy the link into Firefox or Chrome." }
         p { "To open sites in Safari, turn on https under " a href="./#machine" { "This machine" } ", and use the links on Home." }
     };
-    html! { div .safari-note { (notice(Tone::Notice, "Safari cannot open the sites here", advice)) } }
+    html! { div .safari-note { (notice(StatusTone::Notice, "Safari cannot open the sites here", advice)) } }
 }
 
 #[cfg(test)]
@@ -170,8 +170,8 @@ mod tests {
     #[test]
     fn the_title_counts_waiting_votes() {
         let check = |waiting: usize, expect: &str| {
-            let frame = Frame { waiting, ..Frame::default() };
-            let html = frame.around(&View::new("Home", html! {})).into_string();
+            let frame = ViewFrame { waiting, ..ViewFrame::default() };
+            let html = frame.render_document(&ConsoleView::new("Home", html! {})).into_string();
             assert!(html.contains(&format!("<title>{expect} – djdns</title>")), "{html}");
         };
         check(0, "Home");
@@ -184,13 +184,13 @@ mod tests {
         let report = ActionReport {
             succeeded: true,
             result: "You founded club.\nIt has 2 participants.".to_owned(),
-            notes: Notes {
+            notes: ActionNotes {
                 warnings: vec!["the key of <b> is public".to_owned()],
-                ..Notes::default()
+                ..ActionNotes::default()
             },
             ..ActionReport::default()
         };
-        let html = outcome(&report).into_string();
+        let html = render_action_outcome(&report).into_string();
         let (success, warning) = html.split_once("message notice").unwrap();
         assert!(success.contains(r#"title">You founded club.</p><p>It has 2"#), "{html}");
         assert!(warning.contains("<p>The key of &lt;b&gt; is public</p>"), "{html}");

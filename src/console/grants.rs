@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    markup::{bare, number, plain},
-    proposals::{hidden, signature},
-    ui::{card, command},
+    markup::{strip_root_dot, format_number, render_untrusted_text},
+    proposals::{hidden_field, render_signing_fields},
+    ui::{card, equivalent_command},
 };
 use crate::{
     api::{
@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The list of `holder` if one is chosen, and what removed members have kept. Only the user sees this machine's settings.
-pub(super) fn shown(
+pub(super) fn render_grants(
     console: &mut Console<'_>,
     page: &PageReport,
     seats: &[OwnKey],
@@ -41,38 +41,38 @@ pub(super) fn shown(
             @let name = console.people.brief_name(&holdings.member);
             (card(&format!("What {name} holds"), html! {}, html! {
                 ul {
-                    @for grant in &holdings.grants.listed { li { (line(console, grant, &holdings.member)) } }
-                    @if holdings.grants.unlisted > 0 { li { (number(holdings.grants.unlisted)) " more" } }
+                    @for grant in &holdings.grants.listed { li { (render_grant_line(console, grant, &holdings.member)) } }
+                    @if holdings.grants.unlisted > 0 { li { (format_number(holdings.grants.unlisted)) " more" } }
                 }
                 p .dim .small { "Gateways, passes and secrets are listed only on the machine that has granted them." }
-                (command(&["people", bare(&page.summary.name), "show", &holdings.member.to_string()]))
+                (equivalent_command(&["people", strip_root_dot(&page.summary.name), "show", &holdings.member.to_string()]))
             }))
         }
         @if !seats.is_empty() {
-            @for one in &left { (kept(console, page, seats, one)) }
+            @for one in &left { (render_leftover_grants(console, page, seats, one)) }
         }
     })
 }
 
-fn kept(console: &Console<'_>, page: &PageReport, seats: &[OwnKey], left: &RemovedMemberGrants) -> Markup {
+fn render_leftover_grants(console: &Console<'_>, page: &PageReport, seats: &[OwnKey], left: &RemovedMemberGrants) -> Markup {
     let member = left.member.to_string();
     let body = html! {
         p .dim { "What this machine has granted ends at once. The members vote on the rest." }
         @for grant in &left.grants {
             form .cluster method="post" action="do" {
-                (hidden("page", &page.summary.page_id)) (hidden("member", &member)) (hidden("grant", &grant.selector()))
-                p { (line(console, grant, &left.member)) }
-                (signature(seats))
+                (hidden_field("page", &page.summary.page_id)) (hidden_field("member", &member)) (hidden_field("grant", &grant.selector()))
+                p { (render_grant_line(console, grant, &left.member)) }
+                (render_signing_fields(seats))
                 button .danger .small name="act" value="end-grant" { "End" }
             }
         }
-        (command(&["people", bare(&page.summary.name), "end", &member]))
+        (equivalent_command(&["people", strip_root_dot(&page.summary.name), "end", &member]))
     };
 
     let name = console.people.brief_name(&left.member);
     card(&format!("What {name} holds after the removal"), html! {}, body)
 }
 
-fn line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Markup {
-    plain(&describe_member_grant(grant, &member.to_string()).line(console.people.reader()))
+fn render_grant_line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Markup {
+    render_untrusted_text(&describe_member_grant(grant, &member.to_string()).line(console.people.reader()))
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 
 use super::{
-    markup::{link, number, plain, sentence, sentence_case},
-    ui::{self, command},
+    markup::{build_url, format_number, render_untrusted_text, render_sentence, sentence_case},
+    ui::{self, equivalent_command},
 };
 use crate::{
     api::tree::{PageHierarchy, PageStorageState, TreeRow},
@@ -19,7 +19,7 @@ use crate::{
 const ROWS_SHOWN: usize = 200;
 
 /// The pages whose names contain `find`, without the ids that are listed `elsewhere`. Empty unless a real page links to another page.
-pub(super) fn rows<'h>(
+pub(super) fn find_matching_rows<'h>(
     hierarchy: &'h PageHierarchy,
     find: &str,
     elsewhere: &BTreeSet<&str>,
@@ -35,23 +35,23 @@ pub(super) fn rows<'h>(
     rows
 }
 
-/// A card with these [`rows`] of the hierarchy. Empty without rows.
-pub(super) fn card(hierarchy: &PageHierarchy, rows: &[&TreeRow], now: Timestamp) -> Markup {
+/// A card with these [`find_matching_rows`] of the hierarchy. Empty without rows.
+pub(super) fn render_hierarchy_card(hierarchy: &PageHierarchy, rows: &[&TreeRow], now: Timestamp) -> Markup {
     if rows.is_empty() {
         return html! {};
     }
 
     let body = html! {
-        @for followed in &hierarchy.trees { p { (sentence(&sentence_case(&tree::summarize_tree(followed)))) } }
-        (branches(&rows[..rows.len().min(ROWS_SHOWN)], now))
-        @if rows.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(rows.len())) ". Search for the other pages." } }
-        (command(&["page", "list", "--tree"]))
+        @for followed in &hierarchy.trees { p { (render_sentence(&sentence_case(&tree::summarize_tree(followed)))) } }
+        (render_nested_lists(&rows[..rows.len().min(ROWS_SHOWN)], now))
+        @if rows.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (format_number(rows.len())) ". Search for the other pages." } }
+        (equivalent_command(&["page", "list", "--tree"]))
     };
     ui::card("Linked pages", html! {}, body)
 }
 
 /// Nested lists. In `rows`, each page is followed by the pages below it.
-fn branches(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
+fn render_nested_lists(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
     let mut items = Vec::new();
     while let Some((top, rest)) = rows.split_first() {
         let count = rest
@@ -60,7 +60,7 @@ fn branches(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
             .count();
         let (below, later) = rest.split_at(count);
         items.push(
-            html! { li { (page(top, now)) @if !below.is_empty() { (branches(below, now)) } } },
+            html! { li { (render_page_entry(top, now)) @if !below.is_empty() { (render_nested_lists(below, now)) } } },
         );
         rows = later;
     }
@@ -68,7 +68,7 @@ fn branches(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
     html! { ul .hierarchy { @for item in items { (item) } } }
 }
 
-fn page(row: &TreeRow, now: Timestamp) -> Markup {
+fn render_page_entry(row: &TreeRow, now: Timestamp) -> Markup {
     let name = if row.name.is_root() { "The root page".to_owned() } else { display_domain(&row.name) };
     let mut details = vec![
         format!("stored: {}", tree::storage_label(row)),
@@ -80,9 +80,9 @@ fn page(row: &TreeRow, now: Timestamp) -> Markup {
 
     html! {
         div .row-title {
-            @if row.storage == PageStorageState::Whole { a href=(link("page", &[("id", &row.page.to_string())])) { (plain(&name)) } }
-            @else { (plain(&name)) }
+            @if row.storage == PageStorageState::Whole { a href=(build_url("page", &[("id", &row.page.to_string())])) { (render_untrusted_text(&name)) } }
+            @else { (render_untrusted_text(&name)) }
         }
-        div .row-details { (plain(&details.join(" · "))) }
+        div .row-details { (render_untrusted_text(&details.join(" · "))) }
     }
 }

@@ -5,10 +5,10 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey,
-    markup::{Tone, bare, counted, domain, link, number, plain, abbreviate_id, time},
-    proposals::{Place, ReviewsById, Voice, body, details, hidden},
-    ui::{Icon, avatar, card, command, icon, notice, row, tile},
+    Console, FormFields, OwnKey,
+    markup::{StatusTone, strip_root_dot, format_count, render_domain_name, build_url, format_number, render_untrusted_text, abbreviate_id, render_timestamp},
+    proposals::{VotingContext, ReviewsById, SentenceRenderer, render_votes_and_details, render_details, hidden_field},
+    ui::{Icon, avatar, card, equivalent_command, icon, notice, row, icon_tile},
 };
 use crate::{
     api::{
@@ -30,20 +30,20 @@ use crate::{
 };
 
 /// Changes or events in one view (choice: some screens).
-const SHOWN: usize = 30;
+const ENTRIES_SHOWN: usize = 30;
 /// The changes that are listed with a seal among all events (choice: a few lines).
-const APPLIED_SHOWN: usize = 10;
+const CHANGES_PER_SEAL_SHOWN: usize = 10;
 /// The history of a page with more names and participants is updated rarely (choice: a log of about a megabyte).
-const LARGE_PAGE: usize = 10_000;
+const LARGE_PAGE_THRESHOLD: usize = 10_000;
 
 /// A list of the newest final changes of a page. Empty if there are none.
-pub(crate) fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
+pub(crate) fn render_recent_changes(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
     let changes = console
         .client
         .fetch_timeline(&page.page_id, None, most, true)
         .map_or(Vec::new(), |timeline| timeline.changes);
     // Without seats, the rows offer no undo.
-    let place = Place { page: &page.name, id: &page.page_id, back: "", seats: &[] };
+    let place = VotingContext { page: &page.name, id: &page.page_id, back: "", seats: &[] };
     html! {
         @if !changes.is_empty() {
             ul .rows .history { @for change in changes.iter().take(most) { (change_row(console, place, change)) } }
@@ -52,41 +52,41 @@ pub(crate) fn recent(console: &mut Console<'_>, page: &PageSummary, most: usize)
 }
 
 /// The rows that have set or removed a name, as items of a `ul.rows`.
-pub(crate) fn of_name(console: &mut Console<'_>, explained: &NameExplanation, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_name_history(console: &mut Console<'_>, explained: &NameExplanation, seats: &[OwnKey]) -> Markup {
     let Some(step) = &explained.page else { return html! {} };
     let id = step.page.to_string();
     let name = step.name.to_string();
-    let place = Place { page: &name, id: &id, back: "", seats };
+    let place = VotingContext { page: &name, id: &id, back: "", seats };
 
     let changes = timeline::fetch_last_changes(console.client, explained);
     html! {
         @for last in &changes {
             @match &last.row {
                 Some(change) => (change_row(console, place, change)),
-                None => (row(tile(Icon::Info, Tone::Dim), html! { "The last change of this name is not stored on this machine" }, html! {}, html! {})),
+                None => (row(icon_tile(Icon::Info, StatusTone::Dim), html! { "The last change of this name is not stored on this machine" }, html! {}, html! {})),
             }
         }
     }
 }
 
 /// A card for each club with the changes that the user has not marked as seen.
-pub(crate) fn unseen(console: &mut Console<'_>) -> Markup {
-    let pages = console.load(|client| timeline::fetch_unseen_changes(client, None, SHOWN));
-    html! { @for page in &pages { (unseen_card(console, page)) } }
+pub(crate) fn render_unseen_changes(console: &mut Console<'_>) -> Markup {
+    let pages = console.load_or_default(|client| timeline::fetch_unseen_changes(client, None, ENTRIES_SHOWN));
+    html! { @for page in &pages { (render_unseen_card(console, page)) } }
 }
 
-fn unseen_card(console: &mut Console<'_>, page: &UnseenChanges<ChangeReview>) -> Markup {
+fn render_unseen_card(console: &mut Console<'_>, page: &UnseenChanges<ChangeReview>) -> Markup {
     let id = page.mark.page.to_string();
     let name = page.name.to_string();
-    let seats = console.seats(&id);
-    let place = Place { page: &name, id: &id, back: "inbox", seats: &seats };
+    let seats = console.own_participant_keys(&id);
+    let place = VotingContext { page: &name, id: &id, back: "inbox", seats: &seats };
 
-    let history = link("page", &[("id", &id), ("show", "history")]);
+    let history = build_url("page", &[("id", &id), ("show", "history")]);
     let body = html! {
         ul .rows .history { @for change in &page.changes { (change_row(console, place, change)) } }
         @if page.has_more { p { a href=(history) { "Earlier changes" } } }
         form method="post" action="do" {
-            (hidden("mark", &seen::format_line(&page.mark))) (hidden("back", "inbox"))
+            (hidden_field("mark", &seen::format_line(&page.mark))) (hidden_field("back", "inbox"))
             button .secondary .small name="act" value="mark-seen" { "Mark as seen" }
         }
     };
@@ -94,84 +94,84 @@ fn unseen_card(console: &mut Console<'_>, page: &UnseenChanges<ChangeReview>) ->
     card(&title, html! {}, body)
 }
 
-fn address(page: &PageSummary, query: &[(&str, &str)]) -> String {
-    link("page", &[&[("id", &*page.page_id), ("show", "history")], query].concat())
+fn history_url(page: &PageSummary, query: &[(&str, &str)]) -> String {
+    build_url("page", &[&[("id", &*page.page_id), ("show", "history")], query].concat())
 }
 
-pub(crate) fn section(
+pub(crate) fn render_history_section(
     console: &mut Console<'_>,
     page: &PageSummary,
     seats: &[OwnKey],
-    query: &Fields,
+    query: &FormFields,
 ) -> Result<Markup> {
     if !query.get("events").is_empty() || !query.get("from").is_empty() {
-        return events(console, page, query);
+        return render_event_log(console, page, query);
     }
     let below = query.get("below").parse().ok();
     let Timeline { changes, next, founded, has_gap } =
-        console.client.fetch_timeline(&page.page_id, below, SHOWN, false)?;
-    let place = Place { page: &page.name, id: &page.page_id, back: "", seats };
-    let all = html! { a href=(address(page, &[("events", "all")])) { "All events" } };
+        console.client.fetch_timeline(&page.page_id, below, ENTRIES_SHOWN, false)?;
+    let place = VotingContext { page: &page.name, id: &page.page_id, back: "", seats };
+    let all = html! { a href=(history_url(page, &[("events", "all")])) { "All events" } };
     let founding =
-        html! { (domain(&page.name)) " was founded with " (counted(founded.1, "member")) };
+        html! { (render_domain_name(&page.name)) " was founded with " (format_count(founded.1, "member")) };
     // An update can read the page's whole log. Earlier changes stay as they are.
-    let is_large = page.entries + page.participants > LARGE_PAGE;
+    let is_large = page.entries + page.participants > LARGE_PAGE_THRESHOLD;
     let body = html! {
         ul .rows .history data-still[below.is_some()] data-live=[is_large.then_some("30000")] {
             @for change in &changes { (change_row(console, place, change)) }
             @if next.is_none() {
-                @if has_gap { (row(tile(Icon::Info, Tone::Dim), html! { "Earlier changes are not stored on this machine" }, html! {}, html! {})) }
-                (row(tile(Icon::Page, Tone::Good), founding, time(founded.0, console.now), html! {}))
+                @if has_gap { (row(icon_tile(Icon::Info, StatusTone::Dim), html! { "Earlier changes are not stored on this machine" }, html! {}, html! {})) }
+                (row(icon_tile(Icon::Page, StatusTone::Good), founding, render_timestamp(founded.0, console.now), html! {}))
             }
         }
         @if let Some(next) = next {
-            a .button .secondary href=(address(page, &[("below", &next.to_string())])) { "Earlier changes" }
+            a .button .secondary href=(history_url(page, &[("below", &next.to_string())])) { "Earlier changes" }
         }
     };
     Ok(html! {
         @if page.soft_entries > 0 && below.is_none() {
-            (notice(Tone::Dim, "", html! { p {
-                (counted(page.soft_entries, "changed name")) " will be listed here once final. "
-                a href=(link("page", &[("id", &page.page_id), ("show", "people")])) { "See how far that is" }
+            (notice(StatusTone::Dim, "", html! { p {
+                (format_count(page.soft_entries, "changed name")) " will be listed here once final. "
+                a href=(build_url("page", &[("id", &page.page_id), ("show", "people")])) { "See how far that is" }
             } }))
         }
         (card("Final changes", all, body))
-        (command(&["page", "history", bare(&page.name), "--diff"]))
+        (equivalent_command(&["page", "history", strip_root_dot(&page.name), "--diff"]))
     })
 }
 
-fn change_row(console: &Console<'_>, place: Place<'_>, change: &FinalChange<ChangeReview>) -> Markup {
+fn change_row(console: &Console<'_>, place: VotingContext<'_>, change: &FinalChange<ChangeReview>) -> Markup {
     let people = console.people.with_replaced_keys(&change.replaced_keys);
-    let voice = Voice::of(console).with_people(&people);
+    let voice = SentenceRenderer::for_console(console).with_people(&people);
 
     let review = &change.review;
     let about = html! {
-        p { (time(change.time, console.now)) }
-        (body(voice, review))
-        @if change.can_undo && !place.seats.is_empty() { (undo(console, place, &review.id.to_string())) }
+        p { (render_timestamp(change.time, console.now)) }
+        (render_votes_and_details(voice, review))
+        @if change.can_undo && !place.seats.is_empty() { (render_undo_form(console, place, &review.id.to_string())) }
     };
-    row(avatar(&voice.name(review.sponsor_key())), voice.sentence(review), about, html! {})
+    row(avatar(&voice.person_name(review.sponsor_key())), voice.render_proposal_sentence(review), about, html! {})
 }
 
-fn undo(console: &Console<'_>, place: Place<'_>, id: &str) -> Markup {
-    let form = console.form(&format!("undo-{id}"));
+fn render_undo_form(console: &Console<'_>, place: VotingContext<'_>, id: &str) -> Markup {
+    let form = console.form_state(&format!("undo-{id}"));
     html! {
         details .fold .undo id={ "undo-" (abbreviate_id(id)) } open[form.is_refused()] {
             summary { "Undo" }
             div {
                 form method="post" action="do" {
-                    (hidden("act", "revert")) (hidden("page", place.id)) (hidden("id", id)) (form.marker())
-                    (hidden("back", place.back)) (form.signature(place.seats))
+                    (hidden_field("act", "revert")) (hidden_field("page", place.id)) (hidden_field("id", id)) (form.render_form_name_field())
+                    (hidden_field("back", place.back)) (form.render_signing_fields(place.seats))
                     button .secondary .small { (icon(Icon::Undo)) "Propose to undo this change" }
                 }
-                (command(&["propose", bare(place.page), "revert", &abbreviate_id(id)]))
+                (equivalent_command(&["propose", strip_root_dot(place.page), "revert", &abbreviate_id(id)]))
             }
         }
     }
 }
 
 /// Every statement and seal, with proposals that did not become final, forks and snapshots.
-fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Result<Markup> {
+fn render_event_log(console: &mut Console<'_>, page: &PageSummary, query: &FormFields) -> Result<Markup> {
     let position = |text: &str| {
         let mut numbers = text.split('-').map(|number| number.parse::<u64>().ok());
         let log = numbers.next()??;
@@ -179,21 +179,21 @@ fn events(console: &mut Console<'_>, page: &PageSummary, query: &Fields) -> Resu
         let sent = numbers.next()??;
         Some(HistoryCursor { log, end, sent: usize::try_from(sent).ok()? })
     };
-    let of = HistoryQuery { from: position(query.get("events")), count: SHOWN, diff: false };
+    let of = HistoryQuery { from: position(query.get("events")), count: ENTRIES_SHOWN, diff: false };
     let part = console.client.fetch_history_chunk(&page.page_id, of)?;
     let ids = part.rows.iter().flat_map(|event| {
-        event.described(APPLIED_SHOWN).chain(is_ballot(event).then_some(event.id))
+        event.described(CHANGES_PER_SEAL_SHOWN).chain(is_ballot(event).then_some(event.id))
     });
     let reviews = console.client.fetch_reviews(&page.page_id, ids)?;
     let body = html! {
         ul .rows .history { @for event in &part.rows { (event_row(console, event, &reviews)) } }
         @if let Some(HistoryCursor { log, end, sent }) = part.next {
-            a .button .secondary href=(address(page, &[("events", &format!("{log}-{end}-{sent}"))])) { "Earlier events" }
+            a .button .secondary href=(history_url(page, &[("events", &format!("{log}-{end}-{sent}"))])) { "Earlier events" }
         }
     };
     Ok(html! {
-        (card("All events", html! { a href=(address(page, &[])) { "Final changes" } }, body))
-        (command(&["page", "history", bare(&page.name), "--diff"]))
+        (card("All events", html! { a href=(history_url(page, &[])) { "Final changes" } }, body))
+        (equivalent_command(&["page", "history", strip_root_dot(&page.name), "--diff"]))
     })
 }
 
@@ -202,31 +202,31 @@ fn is_ballot(event: &HistoryRow) -> bool {
 }
 
 fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -> Markup {
-    let voice = Voice::of(console);
+    let voice = SentenceRenderer::for_console(console);
     let people = console.people;
     let describe = |id: Id, tense: ChangeTense, summary: String| match reviews.get(id) {
-        Some(review) => voice.sentence(&ChangeReview { tense, ..review.clone() }),
-        None => plain(&summary),
+        Some(review) => voice.render_proposal_sentence(&ChangeReview { tense, ..review.clone() }),
+        None => render_untrusted_text(&summary),
     };
     let applied = event.seal.as_ref().map_or(&[][..], |seal| &seal.applied);
     let about = html! {
         p {
-            (plain(&String::from(event.kind))) " " code { (event.id.short()) }
-            @if let Some(author) = &event.author { " by " (plain(&people.person(author))) }
-            @if let Some(at) = event.time { " · " (time(at, console.now)) }
+            (render_untrusted_text(&String::from(event.kind))) " " code { (event.id.short()) }
+            @if let Some(author) = &event.author { " by " (render_untrusted_text(&people.person(author))) }
+            @if let Some(at) = event.time { " · " (render_timestamp(at, console.now)) }
         }
-        @if let Some(review) = reviews.get(event.id) { (details(voice, &ChangeReview { tense: ChangeTense::Wanted, ..review.clone() })) }
+        @if let Some(review) = reviews.get(event.id) { (render_details(voice, &ChangeReview { tense: ChangeTense::Wanted, ..review.clone() })) }
         @if !applied.is_empty() {
             ul {
-                @for (id, contents) in applied.iter().take(APPLIED_SHOWN) { li { (describe(*id, ChangeTense::Done, contents.summary(people))) } }
-                @if applied.len() > APPLIED_SHOWN { li { "and " (number(applied.len() - APPLIED_SHOWN)) " more" } }
+                @for (id, contents) in applied.iter().take(CHANGES_PER_SEAL_SHOWN) { li { (describe(*id, ChangeTense::Done, contents.summary(people))) } }
+                @if applied.len() > CHANGES_PER_SEAL_SHOWN { li { "and " (format_number(applied.len() - CHANGES_PER_SEAL_SHOWN)) " more" } }
             }
         }
     };
     let picture = match &event.author {
         Some(author) => avatar(&people.person(author)),
-        None if event.kind == RowKind::Fork => tile(Icon::Warning, Tone::Bad),
-        None => tile(Icon::Page, Tone::Dim),
+        None if event.kind == RowKind::Fork => icon_tile(Icon::Warning, StatusTone::Bad),
+        None => icon_tile(Icon::Page, StatusTone::Dim),
     };
     let tense = if is_ballot(event) { ChangeTense::Done } else { ChangeTense::Wanted };
     row(picture, describe(event.id, tense, event.summary(people)), about, html! {})

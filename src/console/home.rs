@@ -3,11 +3,11 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, View, charts, founding, history,
+    Console, OwnKey, ConsoleView, charts, founding, history,
     hooks::ViewHooks,
     inbox, joining,
-    machines::Network,
-    markup::{Tone, bare, counted, link, plain},
+    machines::MachineOverview,
+    markup::{StatusTone, strip_root_dot, format_count, build_url, render_untrusted_text},
     pages, recovery, this_machine,
     ui::{self, Icon, icon},
     welcome,
@@ -26,18 +26,18 @@ const VOTES_SHOWN: usize = 5;
 const PEOPLE_SHOWN: usize = 8;
 const CHANGES_SHOWN: usize = 5;
 
-pub(crate) fn view(console: &mut Console<'_>) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let mut report = console.client.node_status()?;
     report.problems.extend(Features::content_problems(console.client));
-    let reader_news = super::reader_news::take_from(console, &mut report.problems);
-    let portal = super::portal::take_from(console, &mut report.problems);
+    let reader_news = super::reader_news::extract_successor_notices(console, &mut report.problems);
+    let portal = super::portal::extract_portal_notices(console, &mut report.problems);
     let pages = lookup::list_current_pages(console.client)?;
     let has_demonstration = pages.iter().any(|page| page.demonstration);
     let is_pending =
         |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id);
     let own: Vec<&PageSummary> =
-        pages.iter().filter(|page| pages::is_own(page) && !is_pending(page)).collect();
-    let seated = own.iter().take(PAGES_SEARCHED).map(|page| (*page, console.seats(&page.page_id)));
+        pages.iter().filter(|page| pages::is_own_page(page) && !is_pending(page)).collect();
+    let seated = own.iter().take(PAGES_SEARCHED).map(|page| (*page, console.own_participant_keys(&page.page_id)));
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
@@ -45,67 +45,67 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<View> {
     let default_name = || {
         shown
             .first()
-            .map(|(page, _)| bare(&format!("www.{}", page.name.trim_start_matches('.'))).to_owned())
+            .map(|(page, _)| strip_root_dot(&format!("www.{}", page.name.trim_start_matches('.'))).to_owned())
     };
     let example = name_to_try.or_else(default_name);
     let is_new = own.is_empty() && console.joins.is_empty();
     let has_seat = shown.iter().any(|(_, seats)| !seats.is_empty());
-    let renewals = super::successors::waiting(console);
+    let renewals = super::successors::render_undecided_cards(console);
     let main = html! {
-        @if is_new { (welcome::choices(has_demonstration)) } @else {
+        @if is_new { (welcome::render_start_choices(has_demonstration)) } @else {
             (ui::page_header("Home", html! {}, html! {}))
-            @if report.daemon.is_none() { (welcome::stopped(console)) }
+            @if report.daemon.is_none() { (welcome::render_daemon_stopped_warning(console)) }
         }
-        (this_machine::trouble(console, &report))
+        (this_machine::render_failure_warning(console, &report))
         (portal)
-        (joining::card(console)?)
+        (joining::render_pending_joins_card(console)?)
         (renewals)
         (reader_news)
         (of_features)
-        (votes(console, has_seat && renewals.0.is_empty()))
-        @if !shown.is_empty() { (super::setbacks::notices(console)) }
-        (super::name_notices::list(console))
-        (super::lending::notices(console))
-        (this_machine::warnings(console, &report))
-        (recovery::reminder(console))
-        @for (page, seats) in &shown { (club(console, page, seats, shown.len() == 1)) }
+        (render_pending_votes(console, has_seat && renewals.0.is_empty()))
+        @if !shown.is_empty() { (super::setbacks::render_setback_notices(console)) }
+        (super::name_notices::render_name_notices(console))
+        (super::lending::render_loan_notices(console))
+        (this_machine::render_warnings(console, &report))
+        (recovery::render_key_backup_reminder(console))
+        @for (page, seats) in &shown { (render_club_card(console, page, seats, shown.len() == 1)) }
         @if own.len() > shown.len() {
-            p { a href="pages" { "Show " (counted(own.len() - shown.len(), "more club")) } }
+            p { a href="pages" { "Show " (format_count(own.len() - shown.len(), "more club")) } }
         }
         div .home-last {
-            (this_machine::card(console, &report, example.as_deref()))
-            @if !is_new { (charts::summary(console)) }
-            (recovery::card(console))
-            @if has_demonstration && !is_new { (console.dismissible("demonstration", welcome::demonstration_card())) }
+            (this_machine::render_machine_card(console, &report, example.as_deref()))
+            @if !is_new { (charts::render_queries_card(console)) }
+            (recovery::render_key_link_card(console))
+            @if has_demonstration && !is_new { (console.render_dismissible("demonstration", welcome::demonstration_card())) }
         }
     };
-    Ok(View::new("Home", main))
+    Ok(ConsoleView::new("Home", main))
 }
 
 /// The proposals that wait for the user's vote.
-fn votes(console: &mut Console<'_>, has_seat: bool) -> Markup {
-    match inbox::waiting(console) {
+fn render_pending_votes(console: &mut Console<'_>, has_seat: bool) -> Markup {
+    match inbox::count_waiting_items(console) {
         0 if has_seat => {
             html! { p .all-decided { (icon(Icon::Success)) "Nothing waits for your vote." } }
         }
         0 => html! {},
         count => {
             let all = html! { a href="inbox" { @if count > VOTES_SHOWN { "Show all " (count) } @else { "Go to Votes" } } };
-            ui::card("Waiting for your vote", all, inbox::waiting_rows(console, VOTES_SHOWN))
+            ui::card("Waiting for your vote", all, inbox::render_waiting_rows(console, VOTES_SHOWN))
         }
     }
 }
 
 /// One club: its people and its last changes.
-fn club(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey], is_only: bool) -> Markup {
-    let tab = |show: &str| link("page", &[("id", &page.page_id), ("show", show)]);
-    let report = founding::small_page(console, page);
+fn render_club_card(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey], is_only: bool) -> Markup {
+    let tab = |show: &str| build_url("page", &[("id", &page.page_id), ("show", show)]);
+    let report = founding::load_page_if_small(console, page);
     let heading = format!("page-{}", page.page_id);
     let part = |title: &str, more: Markup, body: Markup| html! { div .card { header { h3 { (title) } (more) } (body) } };
     html! {
         section .club aria-labelledby=(heading) {
             header {
-                h2 id=(heading) { a href=(tab("")) { (plain(&pages::title(page))) } }
+                h2 id=(heading) { a href=(tab("")) { (render_untrusted_text(&pages::title(page))) } }
                 div .buttons {
                     @if !is_only { (Features::club_buttons(page, seats)) }
                     a .button .secondary .small href=(tab("")) { (icon(Icon::Name)) "Names" }
@@ -114,37 +114,37 @@ fn club(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey], is_only
             }
             @if let Some(report) = &report { (founding::dismissible_notice(console, report)) }
             @if !page.linked {
-                (console.dismissible(&format!("not trusted {}", page.page_id), ui::notice(Tone::Notice, "", html! {
+                (console.render_dismissible(&format!("not trusted {}", page.page_id), ui::notice(StatusTone::Notice, "", html! {
                     p { "These names do not work on this machine yet. " a href=(tab("")) { "Make them work" } }
                 })))
             }
             div .club-parts {
                 (part("People", html! { a href=(tab("people")) { "Show all" } }, match &report {
-                    Some(report) => people(console, report, seats),
-                    None => html! { p .dim { (counted(page.participants, "member")) } },
+                    Some(report) => render_participants(console, report, seats),
+                    None => html! { p .dim { (format_count(page.participants, "member")) } },
                 }))
-                (part("Changed lately", html! { a href=(tab("history")) { "History" } }, changes(console, page)))
+                (part("Changed lately", html! { a href=(tab("history")) { "History" } }, render_recent_changes(console, page)))
             }
         }
     }
 }
 
 /// The participants, first the user and then the people who are on.
-fn people(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+fn render_participants(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
     let network =
-        Network::ask(console, MachinesQuery::Nothing).with_seats(console, &page.summary.page_id);
+        MachineOverview::load(console, MachinesQuery::Nothing).with_seats(console, &page.summary.page_id);
     let is_user = |seat: &Participant| seats.iter().any(|own| own.key == seat.key);
     let mut roster: Vec<&Participant> = page.roster.iter().collect();
     roster.sort_by_cached_key(|seat| {
         (!is_user(seat), seat.there != Some(true), console.people.name(&seat.key))
     });
     html! {
-        ul .rows { @for seat in roster.iter().take(PEOPLE_SHOWN) { (network.person(console, seat)) } }
+        ul .rows { @for seat in roster.iter().take(PEOPLE_SHOWN) { (network.render_participant_row(console, seat)) } }
         @if roster.len() > PEOPLE_SHOWN { p .dim { "And " (roster.len() - PEOPLE_SHOWN) " more." } }
     }
 }
 
-fn changes(console: &mut Console<'_>, page: &PageSummary) -> Markup {
-    let recent = history::recent(console, page, CHANGES_SHOWN);
+fn render_recent_changes(console: &mut Console<'_>, page: &PageSummary) -> Markup {
+    let recent = history::render_recent_changes(console, page, CHANGES_SHOWN);
     html! { @if recent.0.is_empty() { p .dim { "Changes appear here when they are final." } } @else { (recent) } }
 }

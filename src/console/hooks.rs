@@ -18,7 +18,7 @@ pub(crate) trait ViewHooks {
     fn name_buttons(console: &mut Console<'_>) -> Box<dyn NameButtons>;
 
     /// The parts that stay when the view changes.
-    fn below_every_view() -> Markup;
+    fn render_persistent_footer() -> Markup;
 
     /// The sections of the home view for these clubs, and a name of the first club that opens in a browser.
     fn home_sections(
@@ -30,13 +30,13 @@ pub(crate) trait ViewHooks {
     fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Markup;
 
     /// For the explanation of a name: the card of its destination in a browser, and remarks below its records.
-    fn explain(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup);
+    fn render_name_explanation(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup);
 
     /// The parts of a proposal's card. `media` is the server of songs and pictures.
-    fn proposal_parts(review: &ChangeReview, media: Option<&str>) -> Markup;
+    fn render_proposal_extras(review: &ChangeReview, media: Option<&str>) -> Markup;
 
     /// The server of songs and pictures as the browser reaches it, if it does.
-    fn media_server(console: &mut Console<'_>) -> Option<String>;
+    fn media_server_url(console: &mut Console<'_>) -> Option<String>;
 }
 
 /// The buttons beside a name. `has` says whether the name has records of a type.
@@ -45,5 +45,5 @@ pub(crate) trait NameButtons {
     fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup;
 
     /// The buttons in the name's own view.
-    fn all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup;
+    fn render_all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup;
 }

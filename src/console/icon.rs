@@ -54,7 +54,7 @@ macro_rules! circled {
 }
 
 impl Icon {
-    fn path(self) -> &'static str {
+    fn svg_path(self) -> &'static str {
         match self {
             Icon::Home => "M3.5 11 12 3.5l8.5 7.5M5.5 9.5V20h4.5v-6h4v6h4.5V9.5",
             Icon::Vote => "M3 16h18v4.5H3zM6 16V4h12v12M9.3 10l2 2 3.5-4",
@@ -112,5 +112,5 @@ impl Icon {
 /// Draws an icon. Screen readers skip it, so the text next to it must carry the meaning.
 pub(crate) fn icon(icon: Icon) -> Markup {
     let is_solid = matches!(icon, Icon::Play | Icon::Pause | Icon::Previous | Icon::Next);
-    html! { svg .icon .solid[is_solid] viewBox="0 0 24 24" aria-hidden="true" { path d=(icon.path()) {} } }
+    html! { svg .icon .solid[is_solid] viewBox="0 0 24 24" aria-hidden="true" { path d=(icon.svg_path()) {} } }
 }

@@ -5,10 +5,10 @@ use std::collections::HashSet;
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, KEYS_ASKED, OwnKey, View,
-    markup::{Tone, badge, bare, counted, domain, link, number, plain},
-    proposals::{self, VotableItem, Place, ReviewsById, Voice, advice, body, hidden, signature, viewers},
-    ui::{Icon, avatar, card, command, copy_box, empty, fold, icon, notice, page_header, row},
+    Console, FormFields, KEY_LOOKUPS_MAX, OwnKey, ConsoleView,
+    markup::{StatusTone, badge, strip_root_dot, format_count, render_domain_name, build_url, format_number, render_untrusted_text},
+    proposals::{self, VotableItem, VotingContext, ReviewsById, SentenceRenderer, render_advice, render_votes_and_details, hidden_field, render_signing_fields, to_raw_keys},
+    ui::{Icon, avatar, card, equivalent_command, copy_box, empty_state, collapsible, icon, notice, page_header, row},
 };
 use crate::{
     api::{proposal::VotedProposals, sentence::ChangeReview},
@@ -21,36 +21,36 @@ const REQUESTS_SHOWN: usize = 10;
 
 fn own_keys<'s>(console: &Console<'s>) -> &'s [OwnKey] {
     let keys = console.keys.unwrap_or_default();
-    &keys[..keys.len().min(KEYS_ASKED)]
+    &keys[..keys.len().min(KEY_LOOKUPS_MAX)]
 }
 
 /// The inboxes of the user's keys.
-fn all(console: &mut Console<'_>) -> Result<Vec<Inbox>> {
+fn load_inboxes(console: &mut Console<'_>) -> Result<Vec<Inbox>> {
     let mut inboxes = Vec::new();
-    for key in viewers(own_keys(console)) {
+    for key in to_raw_keys(own_keys(console)) {
         inboxes.push(console.client.inbox_for_key(key)?);
     }
     Ok(inboxes)
 }
 
 /// The number of proposals, batches and requests that wait for the user's keys.
-pub(crate) fn waiting(console: &mut Console<'_>) -> usize {
-    let keys = viewers(own_keys(console));
-    console.load(|client| client.count_waiting(keys))
+pub(crate) fn count_waiting_items(console: &mut Console<'_>) -> usize {
+    let keys = to_raw_keys(own_keys(console));
+    console.load_or_default(|client| client.count_waiting(keys))
 }
 
 /// The items that wait on one page for any of the user's keys.
-struct Waiting<'i> {
+struct PageInboxItems<'i> {
     page: &'i PageInbox,
     items: Vec<VotableItem<'i>>,
     /// The number of items that are left out.
     more: usize,
 }
 
-fn by_page(inboxes: &[Inbox]) -> Vec<Waiting<'_>> {
-    let mut pages: Vec<Waiting<'_>> = Vec::new();
+fn group_by_page(inboxes: &[Inbox]) -> Vec<PageInboxItems<'_>> {
+    let mut pages: Vec<PageInboxItems<'_>> = Vec::new();
     for page in inboxes.iter().flat_map(|inbox| &inbox.pages) {
-        let mut items = VotableItem::first(&page.batches, &page.proposals, &page.petitions);
+        let mut items = VotableItem::select_displayed(&page.batches, &page.proposals, &page.petitions);
         let all = page.batches.len() + page.proposals.len() + page.petitions.len();
         let more = all + page.more - items.len();
         match pages.iter_mut().find(|known| known.page.page_id == page.page_id) {
@@ -59,7 +59,7 @@ fn by_page(inboxes: &[Inbox]) -> Vec<Waiting<'_>> {
                 known.items.extend(items);
                 known.more = known.more.max(more);
             }
-            None => pages.push(Waiting { page, items, more }),
+            None => pages.push(PageInboxItems { page, items, more }),
         }
     }
     pages.retain(|page| !page.items.is_empty());
@@ -67,29 +67,29 @@ fn by_page(inboxes: &[Inbox]) -> Vec<Waiting<'_>> {
 }
 
 /// A list of the first things that wait. Each leads to its card. Empty if nothing waits.
-pub(crate) fn waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
-    let inboxes = all(console).unwrap_or_default();
-    let keys = viewers(own_keys(console));
+pub(crate) fn render_waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
+    let inboxes = load_inboxes(console).unwrap_or_default();
+    let keys = to_raw_keys(own_keys(console));
     let mut rows = Vec::new();
-    for Waiting { page, items, .. } in by_page(&inboxes) {
+    for PageInboxItems { page, items, .. } in group_by_page(&inboxes) {
         let ids: Vec<Id> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
         let reviews =
-            console.load(|client| client.fetch_reviews_for_viewers(&page.page_id.to_string(), &ids, &keys));
-        let voice = Voice::of(console);
+            console.load_or_default(|client| client.fetch_reviews_for_viewers(&page.page_id.to_string(), &ids, &keys));
+        let voice = SentenceRenderer::for_console(console);
         for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(*id)?))) {
-            let title = html! { a href={ "inbox#p" (id.short()) } { (voice.sentence(review)) } };
+            let title = html! { a href={ "inbox#p" (id.short()) } { (voice.render_proposal_sentence(review)) } };
             let about = html! {
-                @if review.votes.is_none() { p { "A request to " (domain(&page.name)) } }
-                (body(voice, review))
+                @if review.votes.is_none() { p { "A request to " (render_domain_name(&page.name)) } }
+                (render_votes_and_details(voice, review))
             };
-            let picture = avatar(&voice.name(review.sponsor_key()));
+            let picture = avatar(&voice.person_name(review.sponsor_key()));
             rows.push(row(picture, title, about, icon(Icon::Forward)));
         }
     }
     html! { @if !rows.is_empty() { ul .rows .waiting { @for row in rows { (row) } } } }
 }
 
-pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     if !query.get("batch").is_empty() {
         return proposals::batch_view(console, query);
     }
@@ -100,64 +100,64 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         let text = "To vote with your keys, open the console with this command.";
         let main = html! {
             (page_header("Votes", html! {}, html! {}))
-            (empty(Icon::Vote, "This address is read-only", text, copy_box("the command", "djdns open")))
+            (empty_state(Icon::Vote, "This address is read-only", text, copy_box("the command", "djdns open")))
         };
-        return Ok(View::new("Votes", main));
+        return Ok(ConsoleView::new("Votes", main));
     }
-    let inboxes = all(console)?;
+    let inboxes = load_inboxes(console)?;
     let requests = console.client.own_petitions()?;
-    let pages = by_page(&inboxes);
+    let pages = group_by_page(&inboxes);
     let count: usize = pages.iter().map(|page| page.items.len() + page.more).sum();
     let shown: HashSet<Id> =
         pages.iter().flat_map(|page| &page.items).map(|item| item.id()).collect();
-    let renewals = super::successors::waiting(console);
-    let lead = html! { @if count > 0 { (counted(count, "vote")) @if count == 1 { " waits" } @else { " wait" } " for you." } };
+    let renewals = super::successors::render_undecided_cards(console);
+    let lead = html! { @if count > 0 { (format_count(count, "vote")) @if count == 1 { " waits" } @else { " wait" } " for you." } };
     let main = html! {
         (page_header("Votes", lead, html! {
             @if !own_keys(console).is_empty() { a .button .secondary href="undo" { (icon(Icon::Undo)) "Undo my latest proposal" } }
         }))
         (renewals)
-        @for inbox in &inboxes { (notices(console, inbox)) }
-        (super::setbacks::notices(console))
-        (super::name_notices::list(console))
-        (super::lending::notices(console))
+        @for inbox in &inboxes { (render_key_notices(console, inbox)) }
+        (super::setbacks::render_setback_notices(console))
+        (super::name_notices::render_name_notices(console))
+        (super::lending::render_loan_notices(console))
         @if own_keys(console).is_empty() {
-            (empty(Icon::Vote, "Nothing to vote on yet", "You vote on the changes of a club that you belong to.", html! {
+            (empty_state(Icon::Vote, "Nothing to vote on yet", "You vote on the changes of a club that you belong to.", html! {
                 a .button href="./" { "Found or join a club" }
             }))
         } @else if count == 0 && renewals.0.is_empty() {
-            (empty(Icon::Success, "Nothing waits for your vote", "Proposals appear here as your friends make them.", html! {
+            (empty_state(Icon::Success, "Nothing waits for your vote", "Proposals appear here as your friends make them.", html! {
                 a .button .secondary href="pages" { "Propose a change" }
             }))
         }
-        @for page in &pages { (of_page(console, page)) }
-        @if !own_keys(console).is_empty() { (super::history::unseen(console)) }
-        (voted(console, &shown))
-        (own_requests(console, &requests))
-        (keys(own_keys(console)))
-        (command(&["inbox"]))
+        @for page in &pages { (render_page_items(console, page)) }
+        @if !own_keys(console).is_empty() { (super::history::render_unseen_changes(console)) }
+        (render_voted_proposals(console, &shown))
+        (render_own_requests(console, &requests))
+        (render_own_keys(own_keys(console)))
+        (equivalent_command(&["inbox"]))
     };
-    Ok(View::new("Votes", main))
+    Ok(ConsoleView::new("Votes", main))
 }
 
-fn of_page(console: &mut Console<'_>, waiting: &Waiting<'_>) -> Markup {
-    let Waiting { page, items, more } = waiting;
+fn render_page_items(console: &mut Console<'_>, waiting: &PageInboxItems<'_>) -> Markup {
+    let PageInboxItems { page, items, more } = waiting;
     let name = page.name.to_string();
     let id = page.page_id.to_string();
-    let seats = console.seats(&id);
-    let place = Place { page: &name, id: &id, back: "inbox", seats: &seats };
+    let seats = console.own_participant_keys(&id);
+    let place = VotingContext { page: &name, id: &id, back: "inbox", seats: &seats };
     html! {
         section .stack id={ "waiting-" (page.page_id.short()) } {
-            h2 { a .page-name href=(link("page", &[("id", &id)])) { (domain(&page.name)) } }
+            h2 { a .page-name href=(build_url("page", &[("id", &id)])) { (render_domain_name(&page.name)) } }
             (proposals::requests_link(&id, &page.petitions))
-            (proposals::cards(console, place, items))
-            @if *more > 0 { p .dim { (number(*more)) " more will appear as you decide." } }
+            (proposals::render_cards(console, place, items))
+            @if *more > 0 { p .dim { (format_number(*more)) " more will appear as you decide." } }
         }
     }
 }
 
 /// Notices for a key, besides proposals: hosting and removals.
-fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
+fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
     let own: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.public == inbox.key).cloned().collect();
     let people = console.people;
@@ -166,20 +166,20 @@ fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
         inbox.obstacles.iter().map(|data| standing::describe_obstacle(data, reader)).collect();
     html! {
         @for page in &inbox.unhosted {
-            (console.dismissible(&format!("no machine {page} {}", inbox.key), notice(Tone::Notice, &format!("You have no machine in {} yet", crate::text::display_domain(page)), html! {
+            (console.render_dismissible(&format!("no machine {page} {}", inbox.key), notice(StatusTone::Notice, &format!("You have no machine in {} yet", crate::text::display_domain(page)), html! {
                 p { "Changes become final when enough members' machines sign them." }
                 form method="post" action="do" {
-                    (hidden("page", page)) (hidden("back", "inbox")) (signature(&own))
+                    (hidden_field("page", page)) (hidden_field("back", "inbox")) (render_signing_fields(&own))
                     button name="act" value="host" { "Use this machine" }
                 }
-                (command(&["host", bare(page)]))
+                (equivalent_command(&["host", strip_root_dot(page)]))
             })))
         }
-        @for why in &unsealed { (console.dismissible(&why.fact, advice(Tone::Notice, why))) }
+        @for why in &unsealed { (console.render_dismissible(&why.fact, render_advice(StatusTone::Notice, why))) }
         @for one in &inbox.removed {
-            (console.dismissible(&format!("removed {one:?}"), notice(Tone::Dim, "", html! { p {
-                "You are no longer a member of " (domain(&one.page)) ", as " (plain(&people.name(&one.by))) " proposed"
-                @if !one.reason.is_empty() { ": " (plain(&one.reason)) } "."
+            (console.render_dismissible(&format!("removed {one:?}"), notice(StatusTone::Dim, "", html! { p {
+                "You are no longer a member of " (render_domain_name(&one.page)) ", as " (render_untrusted_text(&people.name(&one.by))) " proposed"
+                @if !one.reason.is_empty() { ": " (render_untrusted_text(&one.reason)) } "."
             } })))
         }
     }
@@ -187,26 +187,26 @@ fn notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
 
 /// The proposals that the user has voted on, unless they are `shown` already: cards while the vote can be
 /// changed, and then rows.
-fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
-    let keys = viewers(own_keys(console));
-    let pages = console.load(|client| client.list_voted_proposals(keys));
+fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
+    let keys = to_raw_keys(own_keys(console));
+    let pages = console.load_or_default(|client| client.list_voted_proposals(keys));
     let mut cards = Vec::new();
     let mut rows = Vec::new();
     for VotedProposals { page_id, changes, list } in pages {
-        let mut items = VotableItem::first(&list.batches, &list.proposals, &[]);
+        let mut items = VotableItem::select_displayed(&list.batches, &list.proposals, &[]);
         items.retain(|item| !shown.contains(&item.id()));
         items.sort_by_key(|item| changes.iter().position(|change| change.id == item.id()));
         let (open, ended): (Vec<VotableItem<'_>>, Vec<VotableItem<'_>>) =
             items.into_iter().partition(|item| item.expires_in().is_some());
         let page_id = page_id.to_string();
         let reviews = ReviewsById::from(ChangeReview::all(changes));
-        let seats = console.seats(&page_id);
-        let place = Place { page: &list.page, id: &page_id, back: "inbox", seats: &seats };
+        let seats = console.own_participant_keys(&page_id);
+        let place = VotingContext { page: &list.page, id: &page_id, back: "inbox", seats: &seats };
         cards.extend(
-            (!open.is_empty()).then(|| proposals::reviewed_cards(console, place, &open, &reviews)),
+            (!open.is_empty()).then(|| proposals::render_cards_with_reviews(console, place, &open, &reviews)),
         );
         rows.extend(
-            ended.into_iter().filter_map(|item| ended_row(Voice::of(console), item, &reviews)),
+            ended.into_iter().filter_map(|item| render_ended_proposal_row(SentenceRenderer::for_console(console), item, &reviews)),
         );
     }
     html! {
@@ -220,50 +220,50 @@ fn voted(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
     }
 }
 
-fn ended_row(voice: Voice<'_>, item: VotableItem<'_>, reviews: &ReviewsById) -> Option<Markup> {
+fn render_ended_proposal_row(voice: SentenceRenderer<'_>, item: VotableItem<'_>, reviews: &ReviewsById) -> Option<Markup> {
     let review = reviews.get(item.id())?;
-    let picture = avatar(&voice.name(review.sponsor_key()));
-    Some(row(picture, voice.sentence(review), body(voice, review), proposals::state_badge(item)))
+    let picture = avatar(&voice.person_name(review.sponsor_key()));
+    Some(row(picture, voice.render_proposal_sentence(review), render_votes_and_details(voice, review), proposals::state_badge(item)))
 }
 
-fn own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
+fn render_own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
     let rows = html! {
-        @for one in requests.iter().take(REQUESTS_SHOWN) { (own_request(console, one)) }
+        @for one in requests.iter().take(REQUESTS_SHOWN) { (render_own_request(console, one)) }
     };
-    let body = html! { ul .rows { (rows) } (command(&["request", "status"])) };
+    let body = html! { ul .rows { (rows) } (equivalent_command(&["request", "status"])) };
     html! { @if !requests.is_empty() { (card("Your requests", html! {}, body)) } }
 }
 
 /// The outcome of a request that this user made.
-fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
+fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     let page = one.page_id.to_string();
-    let reviews = console.load(|client| match client.fetch_reviews(&page, [one.id]) {
+    let reviews = console.load_or_default(|client| match client.fetch_reviews(&page, [one.id]) {
         // The page may be a light copy, or be gone.
         Err(error) if error.is_refusal() => Ok(ReviewsById::default()),
         reviews => reviews,
     });
-    let voice = Voice::of(console);
+    let voice = SentenceRenderer::for_console(console);
     let tone = match one.progress() {
-        RequestProgress::Granted => Tone::Good,
-        RequestProgress::NotAccepted | RequestProgress::Refused | RequestProgress::NotDelivered => Tone::Bad,
-        _ => Tone::Dim,
+        RequestProgress::Granted => StatusTone::Good,
+        RequestProgress::NotAccepted | RequestProgress::Refused | RequestProgress::NotDelivered => StatusTone::Bad,
+        _ => StatusTone::Dim,
     };
     let title = html! {
         @match reviews.get(one.id) {
-            Some(review) => { "You asked " (voice.aim(review)) }
-            None => { "You asked to " (plain(&one.describe_goal())) }
+            Some(review) => { "You asked " (voice.render_proposal_purpose(review)) }
+            None => { "You asked to " (render_untrusted_text(&one.describe_goal())) }
         }
     };
     let about = html! {
-        a href=(link("page", &[("id", &page)])) { (domain(&one.page)) }
-        @if let Some(result) = crate::text::request::describe_partial_result(one) { " · " (plain(&result)) }
+        a href=(build_url("page", &[("id", &page)])) { (render_domain_name(&one.page)) }
+        @if let Some(result) = crate::text::request::describe_partial_result(one) { " · " (render_untrusted_text(&result)) }
         @if one.is_replaced() {
             " · replaced by your later change"
         } @else if one.is_withdrawn() {
             @if one.state == PetitionState::TakenUp { " · withdrawn after it was proposed" }
         } @else {
-            @if let Some(by) = &one.refused_by { " · refused by " (plain(&console.people.person(by))) }
-            @if !one.reason.is_empty() { ": " (plain(&one.reason)) }
+            @if let Some(by) = &one.refused_by { " · refused by " (render_untrusted_text(&console.people.person(by))) }
+            @if !one.reason.is_empty() { ": " (render_untrusted_text(&one.reason)) }
         }
     };
 
@@ -274,7 +274,7 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
         (badge(tone, one.progress().label()))
         @if one.can_be_withdrawn() && !keys.is_empty() {
             form .decide-request method="post" action="do" {
-                (hidden("id", &one.id.to_string())) (signature(&keys))
+                (hidden_field("id", &one.id.to_string())) (render_signing_fields(&keys))
                 button .small .quiet name="act" value="withdraw-request" { "Withdraw the request" }
             }
         }
@@ -282,11 +282,11 @@ fn own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     row(html! {}, title, about, end)
 }
 
-fn keys(keys: &[OwnKey]) -> Markup {
+fn render_own_keys(keys: &[OwnKey]) -> Markup {
     let body = html! {
         @if !keys.is_empty() { p { "These are your public keys, which you can share. Friends can found a club with them." } }
-        @for key in keys { p { strong { (plain(&key.name)) } } (copy_box(&format!("the key {}", key.name), &key.key)) }
-        (super::welcome::new_key("inbox"))
+        @for key in keys { p { strong { (render_untrusted_text(&key.name)) } } (copy_box(&format!("the key {}", key.name), &key.key)) }
+        (super::welcome::render_new_key_form("inbox"))
     };
-    fold("Your keys", body)
+    collapsible("Your keys", body)
 }

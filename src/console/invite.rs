@@ -7,8 +7,8 @@ use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
     Console, applicants,
-    markup::{Tone, bare, sentence},
-    ui::{self, command},
+    markup::{StatusTone, strip_root_dot, render_sentence},
+    ui::{self, equivalent_command},
     welcome,
 };
 use crate::{
@@ -21,16 +21,16 @@ use crate::{
 };
 
 /// How often an open view replaces the invitation (choice: rarely while it is scanned, and soon after an address has changed).
-const RENEWED_SECONDS: u64 = 600;
+const INVITATION_RENEW_SECONDS: u64 = 600;
 
 /// How often an open view asks the daemon to expect friends (choice: before the daemon stops expecting them).
-const DHT_RENEWED: Duration = Duration::from_secs(DOORBELL_EAGER_TIME.as_secs() / 3);
+const DHT_RENEW_INTERVAL: Duration = Duration::from_secs(DOORBELL_EAGER_TIME.as_secs() / 3);
 
 /// The line that invites to a page, with this beacon.
 ///
 /// # Errors
 /// When the page is too damaged to have a name.
-pub(crate) fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String> {
+pub(crate) fn build_invitation_line(page: &PageSummary, beacon: Option<Beacon>) -> Result<String> {
     let invitation = Invitation {
         name: Name::parse(&page.name).map_err(ClientError::refused)?,
         page: Id::from_hex(&page.page_id).ok_or(ClientError::UnexpectedResponse)?,
@@ -40,33 +40,33 @@ pub(crate) fn to(page: &PageSummary, beacon: Option<Beacon>) -> Result<String> {
 }
 
 /// The invitation, to be copied or scanned, and the people who have answered it.
-pub(crate) fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
+pub(crate) fn render_invite_section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
     let notice = enter_dht(console, page)?;
     let (line, has_address) = console.client.invitation_line(&page.page_id)?;
-    let daemon_runs = welcome::daemon_runs(console);
+    let daemon_runs = welcome::is_daemon_running(console);
     let invitation = html! {
         // Each line is signed with the time, but a code must hold still for a camera. A line of another length has other addresses.
-        div .stack id={ "invitation-" (line.len()) "-" (console.now.0 / RENEWED_SECONDS) } data-keep {
+        div .stack id={ "invitation-" (line.len()) "-" (console.now.0 / INVITATION_RENEW_SECONDS) } data-keep {
             (ui::copy_box("the invitation", &line))
             p { "Send it to your friends. They open their console, choose “Join a club” and paste it." }
-            @if let Some(code) = drawn(&line, "QR code of the invitation") { (code) }
+            @if let Some(code) = render_qr_code(&line, "QR code of the invitation") { (code) }
         }
         // The daemon sends the notice only once, so updates must not remove it.
         div #dht-notice data-keep {
             @if let Some(notice) = notice {
-                (ui::notice(Tone::Dim, "", html! { @for line in notice.lines() { p { (sentence(line)) } } }))
+                (ui::notice(StatusTone::Dim, "", html! { @for line in notice.lines() { p { (render_sentence(line)) } } }))
             }
         }
         @if daemon_runs && !has_address {
             p .dim .small { "This machine's address is not known yet, so your friends may need a minute to find it." }
         }
-        (command(&["page", "invite", bare(&page.name)]))
+        (equivalent_command(&["page", "invite", strip_root_dot(&page.name)]))
     };
     Ok(html! {
-        @if !daemon_runs { (welcome::stopped(console)) }
+        @if !daemon_runs { (welcome::render_daemon_stopped_warning(console)) }
         div .inviting #invite data-live="2000" {
             (ui::card("Invitation", html! {}, invitation))
-            (applicants::card(console, page)?)
+            (applicants::render_applicants_card(console, page)?)
         }
     })
 }
@@ -74,7 +74,7 @@ pub(crate) fn section(console: &mut Console<'_>, page: &PageSummary) -> Result<M
 /// Lets friends find this machine. Returns the daemon's notice about the public DHT, if it sends one.
 fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<String>> {
     let now = console.now;
-    let is_recent = console.dht_entered_at.is_some_and(|at| now.distance(at) < DHT_RENEWED);
+    let is_recent = console.dht_entered_at.is_some_and(|at| now.distance(at) < DHT_RENEW_INTERVAL);
     // Only a console with the user's keys acts for the user. Any program can request the daemon's read-only console.
     if console.keys.is_none() || is_recent {
         return Ok(None);
@@ -85,7 +85,7 @@ fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<Str
 }
 
 /// A QR code with its quiet zone of four squares (ISO/IEC 18004). `None` if the text is too long.
-pub(crate) fn drawn(text: &str, label: &str) -> Option<Markup> {
+pub(crate) fn render_qr_code(text: &str, label: &str) -> Option<Markup> {
     let text = text.to_ascii_uppercase();
     let code = QrCode::with_error_correction_level(text, EcLevel::M).ok()?;
     let width = code.width();
@@ -109,9 +109,9 @@ mod tests {
 
     #[test]
     fn a_code_has_its_squares_in_a_quiet_zone() {
-        let drawn = drawn("DMCT:0.5428:31415:a3f2c8b9", "").unwrap().into_string();
+        let drawn = render_qr_code("DMCT:0.5428:31415:a3f2c8b9", "").unwrap().into_string();
         assert!(drawn.contains("viewBox=\"0 0 33 33\""), "25 squares and the zone: {drawn}");
         assert!(drawn.contains("M4 4h1v1h-1z"), "the corner of the first pattern");
-        assert!(super::drawn(&"A".repeat(5000), "").is_none());
+        assert!(super::render_qr_code(&"A".repeat(5000), "").is_none());
     }
 }

@@ -3,10 +3,10 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View, founding, invite,
-    markup::{Tone, bare, sanitize, domain, link, plain, sentence},
-    proposals::{hidden, signature},
-    ui::{self, Icon, command, icon},
+    Console, FormFields, OwnKey, ConsoleView, founding, invite,
+    markup::{StatusTone, strip_root_dot, sanitize, render_domain_name, build_url, render_untrusted_text, render_sentence},
+    proposals::{hidden_field, render_signing_fields},
+    ui::{self, Icon, equivalent_command, icon},
     welcome,
 };
 use crate::{
@@ -37,43 +37,43 @@ pub(crate) struct PendingJoin {
 }
 
 /// The form that accepts an invitation.
-pub(crate) fn form_view(console: &mut Console<'_>, query: &Fields) -> View {
-    let form = console.form("join");
+pub(crate) fn form_view(console: &mut Console<'_>, query: &FormFields) -> ConsoleView {
+    let form = console.form_state("join");
     let keys = console.keys.unwrap_or_default();
     let line = html! {
         textarea name="line" rows="4" required autofocus spellcheck="false" autocomplete="off" placeholder="DJDNS:…"
-            aria-invalid=[form.error("line").map(|_| "true")] { (form.value("line", query.get("line"))) }
+            aria-invalid=[form.show_field_error("line").map(|_| "true")] { (form.value_or("line", query.get("line"))) }
     };
     let hint = "Your friend finds it under “Invite” in the console.";
-    let invited = form.value("line", "").split_whitespace().collect::<Vec<_>>().join(" ");
+    let invited = form.value_or("line", "").split_whitespace().collect::<Vec<_>>().join(" ");
     let invited =
         invited.parse().map_or_else(|_| String::new(), |invitation: Invitation| invitation.name.to_string());
-    let needs_consent = form.is_about("replace");
+    let needs_consent = form.has_error_at("replace");
     let body = html! {
         form .card .start-form method="post" action="do" {
-            (form.marker()) (hidden("act", "join"))
-            (ui::field("Invitation", line, hint, form.error("line").unwrap_or_default()))
+            (form.render_form_name_field()) (hidden_field("act", "join"))
+            (ui::labelled_field("Invitation", line, hint, form.show_field_error("line").unwrap_or_default()))
             (founding::own_name_field(&form, "name", keys))
-            @if needs_consent || form.value("replace", "") == "on" { (super::pages::replace_box(&invited)) }
-            (super::seats::newcomer_fields(&form))
-            (form.signature(keys))
-            (welcome::daemon_consent(console))
+            @if needs_consent || form.value_or("replace", "") == "on" { (super::pages::render_replace_checkbox(&invited)) }
+            (super::seats::render_newcomer_loan_fields(&form))
+            (form.render_signing_fields(keys))
+            (welcome::render_daemon_start_note(console))
             div .buttons { button { "Join" } a .button .quiet href="recover" { "I have a recovery code" } }
-            (command(&["join", "DJDNS:…", "--name", "NAME"]))
+            (equivalent_command(&["join", "DJDNS:…", "--name", "NAME"]))
         }
     };
     let lead = html! { "Paste the invitation that a friend sent you. The other steps follow by themselves." };
     let main = html! {
         (ui::back_link("./", "Home"))
         (ui::page_header("Join a club", lead, html! {}))
-        @if console.keys.is_some() { (body) } @else { (welcome::read_only()) }
+        @if console.keys.is_some() { (body) } @else { (welcome::render_read_only_notice()) }
     };
-    View::new("Join a club", main)
+    ConsoleView::new("Join a club", main)
 }
 
 /// The steps in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Step {
+enum JoinStep {
     Fetch,
     Send,
     Decide,
@@ -82,61 +82,61 @@ enum Step {
 }
 
 /// How far a request has come.
-struct Progress {
-    step: Step,
+struct JoinStepProgress {
+    step: JoinStep,
     /// The event that the step waits for, or why the step has failed.
     words: String,
     has_failed: bool,
 }
 
-impl Progress {
-    fn waits(step: Step, words: impl Into<String>) -> Progress {
-        Progress { step, words: words.into(), has_failed: false }
+impl JoinStepProgress {
+    fn waiting_at(step: JoinStep, words: impl Into<String>) -> JoinStepProgress {
+        JoinStepProgress { step, words: words.into(), has_failed: false }
     }
 
-    fn failed(step: Step, words: impl Into<String>) -> Progress {
-        Progress { step, words: words.into(), has_failed: true }
+    fn failed_at(step: JoinStep, words: impl Into<String>) -> JoinStepProgress {
+        JoinStepProgress { step, words: words.into(), has_failed: true }
     }
 
     /// Names this machine's setting instead, if the step waits because the system refuses to send.
-    fn unless_refused(self, console: &mut Console<'_>) -> Progress {
+    fn explain_if_sending_blocked(self, console: &mut Console<'_>) -> JoinStepProgress {
         let refused = console.client.find_send_denied_problem();
-        Progress { words: refused.map_or(self.words, |problem| problem.to_string()), ..self }
+        JoinStepProgress { words: refused.map_or(self.words, |problem| problem.to_string()), ..self }
     }
 
     /// The progress of a request whose page is here, and whose key is no participant yet.
-    fn of_petition(petition: Option<&Petition>) -> Progress {
+    fn from_petition(petition: Option<&Petition>) -> JoinStepProgress {
         use ProposalState::{Defeated, Dropped, Expired, Open, Superseded};
         let sending = || {
             let words = "Your request is delivered when a member's machine is on.";
-            Progress::waits(Step::Send, words)
+            JoinStepProgress::waiting_at(JoinStep::Send, words)
         };
         let Some(petition) = petition else { return sending() };
         match (petition.state, petition.proposal_state) {
-            (PetitionState::Refused, _) => Progress::failed(
-                Step::Decide,
+            (PetitionState::Refused, _) => JoinStepProgress::failed_at(
+                JoinStep::Decide,
                 format!("Your request was refused: {}", petition.reason),
             ),
             (PetitionState::Expired, _) => {
-                Progress::failed(Step::Decide, "Your request has expired without a decision.")
+                JoinStepProgress::failed_at(JoinStep::Decide, "Your request has expired without a decision.")
             }
             (_, Some(Defeated | Dropped | Expired | Superseded)) => {
-                Progress::failed(Step::Decide, "The proposal to admit you has failed.")
+                JoinStepProgress::failed_at(JoinStep::Decide, "The proposal to admit you has failed.")
             }
-            (_, Some(Open)) => Progress::waits(Step::Decide, "The members are voting."),
-            (_, Some(_)) | (PetitionState::TakenUp, None) => Progress::waits(
-                Step::Decide,
+            (_, Some(Open)) => JoinStepProgress::waiting_at(JoinStep::Decide, "The members are voting."),
+            (_, Some(_)) | (PetitionState::TakenUp, None) => JoinStepProgress::waiting_at(
+                JoinStep::Decide,
                 "You are accepted. This becomes final when the members' machines have signed it.",
             ),
             (PetitionState::Waiting, None) => {
-                Progress::waits(Step::Decide, "Your request has arrived.")
+                JoinStepProgress::waiting_at(JoinStep::Decide, "Your request has arrived.")
             }
             (PetitionState::NotTaken, None) => {
                 let why =
                     petition.responses.iter().map(|host| &*host.reason).find(|why| !why.is_empty());
                 let why = why.unwrap_or("it gave no reason");
-                Progress::waits(
-                    Step::Send,
+                JoinStepProgress::waiting_at(
+                    JoinStep::Send,
                     format!("A member's machine did not accept your request: {why}"),
                 )
             }
@@ -146,27 +146,27 @@ impl Progress {
 }
 
 /// A request to join, as the daemon knows it now.
-struct Joining {
+struct JoinRequestState {
     page: Option<PageReport>,
-    progress: Progress,
+    progress: JoinStepProgress,
 }
 
-impl Joining {
-    fn of(console: &mut Console<'_>, join: &PendingJoin) -> Result<Joining> {
-        let Some(page) = stored(console, &join.page) else {
+impl JoinRequestState {
+    fn load(console: &mut Console<'_>, join: &PendingJoin) -> Result<JoinRequestState> {
+        let Some(page) = load_stored_page(console, &join.page) else {
             let words =
                 "Looking for your friend's machine, which has to be on. This can take a minute.";
             let progress = match &join.failure {
-                Some(why) => Progress::failed(Step::Fetch, why),
-                None => Progress::waits(Step::Fetch, words).unless_refused(console),
+                Some(why) => JoinStepProgress::failed_at(JoinStep::Fetch, why),
+                None => JoinStepProgress::waiting_at(JoinStep::Fetch, words).explain_if_sending_blocked(console),
             };
-            return Ok(Joining { page: None, progress });
+            return Ok(JoinRequestState { page: None, progress });
         };
         let author = join.key;
         let draft = fetch_draft_unchecked(console.client, &join.page, &author, Vec::new(), 0)?;
         let progress = if let Some(name) = &join.taken_name {
-            Progress::waits(
-                Step::Send,
+            JoinStepProgress::waiting_at(
+                JoinStep::Send,
                 format!("A member is called {name} too. Say whether that is you."),
             )
         } else if !draft.takes_part {
@@ -174,41 +174,41 @@ impl Joining {
             let is_meant = |petition: &&Petition| {
                 petition.page_id == draft.page && petition.author == author && petition.joins_as.is_some()
             };
-            match (Progress::of_petition(own.iter().find(is_meant)), &join.failure) {
+            match (JoinStepProgress::from_petition(own.iter().find(is_meant)), &join.failure) {
                 (progress, Some(why)) if !progress.has_failed => {
-                    Progress::failed(progress.step, why)
+                    JoinStepProgress::failed_at(progress.step, why)
                 }
-                (progress, _) if progress.step == Step::Send => progress.unless_refused(console),
+                (progress, _) if progress.step == JoinStep::Send => progress.explain_if_sending_blocked(console),
                 (progress, _) => progress,
             }
         } else if let Some(own) = draft.presence.filter(|own| !own.node.is_empty()) {
             let lent = "Your vote and your seat are lent. The club's members view says when this machine may go off.";
-            Progress::waits(Step::Done, if own.is_seat_lent() { lent } else { "" })
+            JoinStepProgress::waiting_at(JoinStep::Done, if own.is_seat_lent() { lent } else { "" })
         } else if let Some(why) = &join.failure {
-            Progress::failed(Step::Host, why)
+            JoinStepProgress::failed_at(JoinStep::Host, why)
         } else if join.is_automatic {
-            Progress::waits(Step::Host, "You are admitted. This machine is being set up.")
+            JoinStepProgress::waiting_at(JoinStep::Host, "You are admitted. This machine is being set up.")
         } else {
-            Progress::waits(Step::Host, "You are admitted. One step is left.")
+            JoinStepProgress::waiting_at(JoinStep::Host, "You are admitted. One step is left.")
         };
-        Ok(Joining { page: Some(page), progress })
+        Ok(JoinRequestState { page: Some(page), progress })
     }
 }
 
 /// A page with enough of its roster to show a founding. `None` if the page is not on this machine.
-fn stored(console: &mut Console<'_>, page: &str) -> Option<PageReport> {
+fn load_stored_page(console: &mut Console<'_>, page: &str) -> Option<PageReport> {
     let participants = founding::PARTICIPANTS_MAX;
     let of = ExcerptQuery { participants, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
     console.client.fetch_page_excerpt(of).ok()?.page
 }
 
 /// The request for a page. A completed request is no longer pending, and is found by the user's seat.
-fn request_for(console: &mut Console<'_>, page: &str) -> Option<PendingJoin> {
+fn find_join_request(console: &mut Console<'_>, page: &str) -> Option<PendingJoin> {
     if let Some(join) = console.joins.iter().find(|join| join.page == page) {
         return Some(join.clone());
     }
-    let summary = stored(console, page)?.summary;
-    let key = console.seats(&summary.page_id).into_iter().next()?.public;
+    let summary = load_stored_page(console, page)?.summary;
+    let key = console.own_participant_keys(&summary.page_id).into_iter().next()?.public;
     Some(PendingJoin {
         page: summary.page_id,
         name: summary.name,
@@ -220,16 +220,16 @@ fn request_for(console: &mut Console<'_>, page: &str) -> Option<PendingJoin> {
 }
 
 /// The steps of one request.
-pub(crate) fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
-    let Some(join) = request_for(console, query.get("id")) else {
+pub(crate) fn steps_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
+    let Some(join) = find_join_request(console, query.get("id")) else {
         return Ok(form_view(console, query));
     };
     if let Some(name) = &join.taken_name {
-        return super::recovery::namesake_view(console, &join.page, name);
+        return super::recovery::render_name_clash_view(console, &join.page, name);
     }
-    let Joining { page, progress } = Joining::of(console, &join)?;
+    let JoinRequestState { page, progress } = JoinRequestState::load(console, &join)?;
     let name = sanitize(&crate::text::display_domain(&join.name));
-    let is_done = progress.step == Step::Done;
+    let is_done = progress.step == JoinStep::Done;
     let title = if is_done { format!("Welcome to {name}") } else { format!("Joining {name}") };
     let founder =
         page.as_ref().and_then(admissions::find_founder).map(|(key, _)| console.people.name(key));
@@ -238,14 +238,14 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<Vi
         None => "The members admit you".to_owned(),
     };
     let steps = [
-        (Step::Fetch, format!("Find {name}")),
-        (Step::Send, "Ask to join".to_owned()),
-        (Step::Decide, decide),
-        (Step::Host, format!("Set up this machine for {name}")),
+        (JoinStep::Fetch, format!("Find {name}")),
+        (JoinStep::Send, "Ask to join".to_owned()),
+        (JoinStep::Decide, decide),
+        (JoinStep::Host, format!("Set up this machine for {name}")),
     ];
     let main = html! {
         (ui::page_header(&title, html! {}, html! {}))
-        @if !is_done && !welcome::daemon_runs(console) { (welcome::stopped(console)) }
+        @if !is_done && !welcome::is_daemon_running(console) { (welcome::render_daemon_stopped_warning(console)) }
         section .card .start-form aria-label="Steps" data-live=[(!is_done).then_some("1000")] {
             ol .steps aria-live="polite" {
                 @for (step, text) in &steps {
@@ -253,60 +253,60 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &Fields) -> Result<Vi
                     li .done[*step < progress.step] .current[is_current && !progress.has_failed] .failed[is_current && progress.has_failed]
                         aria-current=[is_current.then_some("step")] {
                         div {
-                            strong { (plain(text)) }
-                            @if is_current && !progress.has_failed && (*step != Step::Host || join.is_automatic) { " " (ui::spinner()) }
+                            strong { (render_untrusted_text(text)) }
+                            @if is_current && !progress.has_failed && (*step != JoinStep::Host || join.is_automatic) { " " (ui::spinner()) }
                             @if *step < progress.step { span .visually-hidden { ": done" } }
                             @if is_current {
-                                @for line in progress.words.lines() { p .dim { (sentence(line)) } }
-                                @if *step == Step::Decide && !progress.has_failed {
-                                    p .dim { "If you are asked, your key begins with " (founding::code(&join.key)) }
+                                @for line in progress.words.lines() { p .dim { (render_sentence(line)) } }
+                                @if *step == JoinStep::Decide && !progress.has_failed {
+                                    p .dim { "If you are asked, your key begins with " (founding::key_comparison_code(&join.key)) }
                                 }
                             }
                         }
                     }
                 }
             }
-            @if let Some(page) = page.as_ref().filter(|_| is_done) { (founding::notice(page, console.people)) }
-            (next(console, &join, &progress, page.as_ref()))
+            @if let Some(page) = page.as_ref().filter(|_| is_done) { (founding::render_founding_notice(page, console.people)) }
+            (render_next_actions(console, &join, &progress, page.as_ref()))
         }
     };
-    Ok(View::new(title, main))
+    Ok(ConsoleView::new(title, main))
 }
 
 /// The user's options at this step.
-fn next(
+fn render_next_actions(
     console: &Console<'_>,
     join: &PendingJoin,
-    progress: &Progress,
+    progress: &JoinStepProgress,
     page: Option<&PageReport>,
 ) -> Markup {
     // A page that is here needs no new invitation.
-    let line = page.and_then(|page| invite::to(&page.summary, None).ok()).unwrap_or_default();
+    let line = page.and_then(|page| invite::build_invitation_line(&page.summary, None).ok()).unwrap_or_default();
     let own = console.keys.unwrap_or_default().iter().filter(|own| own.public == join.key);
     let own: Vec<OwnKey> = own.cloned().collect();
     html! {
-        @if progress.step == Step::Done {
+        @if progress.step == JoinStep::Done {
             @if progress.words.is_empty() {
                 p { "You have a vote, and this machine helps to make the club's decisions final." }
             } @else {
                 p { (progress.words) }
             }
             div .buttons { a .button href="./" { "Go to Home" (icon(Icon::Forward)) } }
-        } @else if progress.step == Step::Host && !join.is_automatic {
+        } @else if progress.step == JoinStep::Host && !join.is_automatic {
             form .stack method="post" action="do" {
-                (hidden("act", "host")) (hidden("page", &join.page)) (hidden("back", "joining")) (signature(&own))
+                (hidden_field("act", "host")) (hidden_field("page", &join.page)) (hidden_field("back", "joining")) (render_signing_fields(&own))
                 div .buttons { button { "Use this machine" } }
-                (command(&["host", bare(&join.name)]))
+                (equivalent_command(&["host", strip_root_dot(&join.name)]))
             }
-        } @else if progress.has_failed || progress.step == Step::Fetch {
+        } @else if progress.has_failed || progress.step == JoinStep::Fetch {
             form .buttons method="post" action="do" {
-                (hidden("act", "cancel-join")) (hidden("page", &join.page))
-                a .button .secondary[!progress.has_failed] href=(link("join", &[("line", &line)])) {
+                (hidden_field("act", "cancel-join")) (hidden_field("page", &join.page))
+                a .button .secondary[!progress.has_failed] href=(build_url("join", &[("line", &line)])) {
                     @if progress.has_failed { "Ask again" } @else { "Use another invitation" }
                 }
                 button .quiet { @if progress.has_failed { "Dismiss" } @else { "Cancel" } }
             }
-        } @else if progress.step != Step::Host {
+        } @else if progress.step != JoinStep::Host {
             p .dim .small {
                 @if join.is_automatic && own.iter().all(|own| !own.locked) {
                     "After the admission, the console sets up this machine, and agrees to the end of a founding. "
@@ -320,18 +320,18 @@ fn next(
 }
 
 /// The pending requests, for the home view.
-pub(crate) fn card(console: &mut Console<'_>) -> Result<Markup> {
+pub(crate) fn render_pending_joins_card(console: &mut Console<'_>) -> Result<Markup> {
     let mut rows = Vec::new();
     for join in console.joins {
-        let Progress { words, has_failed, .. } = Joining::of(console, join)?.progress;
+        let JoinStepProgress { words, has_failed, .. } = JoinRequestState::load(console, join)?.progress;
         let tile = match has_failed {
-            true => ui::tile(Icon::Error, Tone::Bad),
-            false => ui::tile(Icon::Clock, Tone::Dim),
+            true => ui::icon_tile(Icon::Error, StatusTone::Bad),
+            false => ui::icon_tile(Icon::Clock, StatusTone::Dim),
         };
-        let href = link("joining", &[("id", &join.page)]);
+        let href = build_url("joining", &[("id", &join.page)]);
         let steps = html! { a .button .secondary .small href=(href) { "Show the steps" } };
-        let words = sentence(words.lines().next().unwrap_or_default());
-        rows.push(ui::row(tile, domain(&join.name), words, steps));
+        let words = render_sentence(words.lines().next().unwrap_or_default());
+        rows.push(ui::row(tile, render_domain_name(&join.name), words, steps));
     }
     let list = html! { ul .rows { @for row in &rows { (row) } } };
     Ok(html! { @if !rows.is_empty() { (ui::card("You asked to join", html! {}, list)) } })

@@ -3,12 +3,12 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, KEYS_ASKED, OwnKey, absences,
-    charts::carriers::chart,
-    form::Form,
-    markup::{Tone, bare, sanitize, link, plain, sentence, sentence_case, time},
-    proposals::{Voice, hidden, signature},
-    ui::{self, card, command, field},
+    Console, KEY_LOOKUPS_MAX, OwnKey, absences,
+    charts::carriers::render_vote_weight_chart,
+    form::FormState,
+    markup::{StatusTone, strip_root_dot, sanitize, build_url, render_untrusted_text, render_sentence, sentence_case, render_timestamp},
+    proposals::{SentenceRenderer, hidden_field, render_signing_fields},
+    ui::{self, card, equivalent_command, labelled_field},
 };
 use crate::{
     api::{
@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The names of the fields of each delegate and her percentage.
-pub(crate) const ROWS: [(&str, &str); LENDING_ROWS_MAX] = [
+pub(crate) const DELEGATE_FIELD_NAMES: [(&str, &str); LENDING_ROWS_MAX] = [
     ("to", "percent"),
     ("to-2", "percent-2"),
     ("to-3", "percent-3"),
@@ -46,49 +46,49 @@ pub(crate) const ROWS: [(&str, &str); LENDING_ROWS_MAX] = [
 ];
 
 /// The rows that one fold of the form adds (choice: a vote is rarely split further).
-const ROWS_FOLDED: usize = 3;
+const ROWS_PER_FOLD: usize = 3;
 /// The most members from whom a list chooses (choice: a screen). On a larger page the name is typed.
-pub(crate) const LISTED_MAX: usize = 30;
+pub(crate) const DROPDOWN_MEMBERS_MAX: usize = 30;
 
 /// The pages on which the user lends or carries votes, or which absences endanger.
-fn standings(console: &mut Console<'_>) -> Vec<LoanSummary> {
-    let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
+fn load_standings(console: &mut Console<'_>) -> Vec<LoanSummary> {
+    let keys = console.keys.unwrap_or_default().iter().take(KEY_LOOKUPS_MAX);
     let keys: Vec<PublicKey> = keys.map(|own| own.public).collect();
-    console.load(|client| client.fetch_loan_summaries(&keys))
+    console.load_or_default(|client| client.fetch_loan_summaries(&keys))
 }
 
 /// The user's notices about loans and absences, for all pages.
-pub(crate) fn notices(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_loan_notices(console: &mut Console<'_>) -> Markup {
     let mut notices = Vec::new();
 
-    for standing in standings(console) {
+    for standing in load_standings(console) {
         let page_id = standing.page_id.to_string();
-        let people = link("page", &[("id", &page_id), ("show", "people")]);
+        let people = build_url("page", &[("id", &page_id), ("show", "people")]);
 
         if let Some(warning) = &standing.lock {
-            let seats = console.seats(&page_id);
-            let notice = absences::notice(console, &standing, warning, &seats);
-            notices.push(console.dismissible(&format!("{page_id} {}", warning.subject()), notice));
+            let seats = console.own_participant_keys(&page_id);
+            let notice = absences::render_absence_warning(console, &standing, warning, &seats);
+            notices.push(console.render_dismissible(&format!("{page_id} {}", warning.subject()), notice));
         }
         if let Some(voters) = &standing.silent {
             let notice = absences::silence_notice(console, &standing, voters);
-            notices.push(console.dismissible(&format!("{page_id} {}", voters.subject()), notice));
+            notices.push(console.render_dismissible(&format!("{page_id} {}", voters.subject()), notice));
         }
 
         for loan in &standing.loans {
             for fault in &loan.faults {
                 let fact = sentence_case(&fault.advice(&standing.page, console.people).fact);
                 let body =
-                    html! { p { (plain(&fact)) ". " a href=(people) { "Change your loan" } } };
+                    html! { p { (render_untrusted_text(&fact)) ". " a href=(people) { "Change your loan" } } };
                 let subject = format!("{} {}", loan.id, fault.subject());
-                notices.push(console.dismissible(&subject, ui::notice(Tone::Notice, "", body)));
+                notices.push(console.render_dismissible(&subject, ui::notice(StatusTone::Notice, "", body)));
             }
         }
 
         for summary in standing.summaries() {
-            let body = html! { p { (Voice::of(console).text(&summary)) " " a href=(people) { "See who carries the votes" } } };
+            let body = html! { p { (SentenceRenderer::for_console(console).render_text(&summary)) " " a href=(people) { "See who carries the votes" } } };
             let subject = format!("{page_id} {summary:?}");
-            notices.push(console.dismissible(&subject, ui::notice(Tone::Dim, "", body)));
+            notices.push(console.render_dismissible(&subject, ui::notice(StatusTone::Dim, "", body)));
         }
     }
 
@@ -96,7 +96,7 @@ pub(crate) fn notices(console: &mut Console<'_>) -> Markup {
 }
 
 /// The parts of a page's view of its people.
-pub(crate) struct Parts {
+pub(crate) struct LendingSections {
     pub absences: Markup,
     /// The user's loans, with the buttons that end them.
     pub own_vote: Markup,
@@ -105,59 +105,59 @@ pub(crate) struct Parts {
     pub chart: Markup,
 }
 
-pub(crate) fn parts(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Parts {
+pub(crate) fn render_sections(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> LendingSections {
     let page_id = &page.summary.page_id;
-    let standing = standings(console).into_iter().find(|standing| standing.page_id.to_string() == *page_id);
-    let carriers = console.load(|client| client.fetch_vote_distribution(page_id));
+    let standing = load_standings(console).into_iter().find(|standing| standing.page_id.to_string() == *page_id);
+    let carriers = console.load_or_default(|client| client.fetch_vote_distribution(page_id));
     let console = &*console;
 
     let warning = standing.as_ref().map(|standing| {
         html! {
-            @if let Some(lock) = &standing.lock { (absences::notice(console, standing, lock, seats)) }
+            @if let Some(lock) = &standing.lock { (absences::render_absence_warning(console, standing, lock, seats)) }
             @if let Some(voters) = &standing.silent { (absences::silence_notice(console, standing, voters)) }
         }
     });
     let carried = html! {
         p .dim { (carriers.summary()) }
-        (faults(console, &carriers.faults))
-        (chart(Voice::of(console), &carriers))
-        (command(&["people", bare(&page.summary.name), "lending"]))
+        (render_loan_faults(console, &carriers.faults))
+        (render_vote_weight_chart(SentenceRenderer::for_console(console), &carriers))
+        (equivalent_command(&["people", strip_root_dot(&page.summary.name), "lending"]))
     };
     let can_lend = !seats.is_empty() && page.roster.len() > 1;
-    let form = LoanForm { console, page, seats, form: console.form("lend") };
-    Parts {
+    let form = LoanForm { console, page, seats, form: console.form_state("lend") };
+    LendingSections {
         absences: warning.unwrap_or_default(),
-        own_vote: html! { @if can_lend { (own_vote(console, page, seats, standing.as_ref())) } },
-        lend: html! { @if can_lend { (form.fold()) } },
+        own_vote: html! { @if can_lend { (render_own_vote_status(console, page, seats, standing.as_ref())) } },
+        lend: html! { @if can_lend { (form.render_collapsible()) } },
         chart: html! { @if carriers.lenders > 0 { (card("Who carries the votes", html! {}, carried)) } },
     }
 }
 
-fn faults(console: &Console<'_>, faults: &[LoanFault]) -> Markup {
+fn render_loan_faults(console: &Console<'_>, faults: &[LoanFault]) -> Markup {
     let list =
-        html! { ul { @for fault in faults { li { (plain(&fault.to_clause(console.people))) } } } };
-    html! { @if !faults.is_empty() { (ui::notice(Tone::Notice, "Some lent votes may not be cast", list)) } }
+        html! { ul { @for fault in faults { li { (render_untrusted_text(&fault.to_clause(console.people))) } } } };
+    html! { @if !faults.is_empty() { (ui::notice(StatusTone::Notice, "Some lent votes may not be cast", list)) } }
 }
 
 /// To whom a participant lends: "60 % of the vote to ben and 40 % of the vote to cleo".
-pub(crate) fn loans(console: &Console<'_>, one: &Participant) -> Markup {
+pub(crate) fn describe_loans(console: &Console<'_>, one: &Participant) -> Markup {
     html! {
         @for (n, (to, share)) in one.away.iter().enumerate() {
             @if n > 0 { " and " }
             @if *share < BASIS_POINTS { (percent(*share)) " of " }
-            "the vote to " (plain(&console.people.name(to)))
+            "the vote to " (render_untrusted_text(&console.people.name(to)))
         }
-        @if let Some(until) = one.until { ", ending " (time(Timestamp(until), console.now)) }
+        @if let Some(until) = one.until { ", ending " (render_timestamp(Timestamp(until), console.now)) }
     }
 }
 
-fn own_vote(
+fn render_own_vote_status(
     console: &Console<'_>,
     page: &PageReport,
     seats: &[OwnKey],
     standing: Option<&LoanSummary>,
 ) -> Markup {
-    let voice = Voice::of(console);
+    let voice = SentenceRenderer::for_console(console);
     let is_summarized = |own: &OwnKey| {
         standing.is_some_and(|standing| standing.loans.iter().any(|loan| loan.lender == own.public))
     };
@@ -168,13 +168,13 @@ fn own_vote(
     };
 
     html! {
-        @for summary in standing.iter().flat_map(|standing| standing.summaries()) { p { (voice.text(&summary)) } }
+        @for summary in standing.iter().flat_map(|standing| standing.summaries()) { p { (voice.render_text(&summary)) } }
         @if standing.is_some_and(|standing| !standing.loans.is_empty()) { p { a href="inbox#voted" { "See how it was cast" } } }
         @for own in seats.iter().filter(is_lender) {
             form .cluster method="post" action="do" {
-                (hidden("page", &page.summary.page_id)) (signature(std::slice::from_ref(own)))
+                (hidden_field("page", &page.summary.page_id)) (render_signing_fields(std::slice::from_ref(own)))
                 @if let Some(one) = page.roster.iter().find(|member| member.key == own.key && !is_summarized(own)) {
-                    p { @if seats.len() == 1 { "You lend " } @else { (plain(&own.name)) " lends " } (loans(console, one)) "." }
+                    p { @if seats.len() == 1 { "You lend " } @else { (render_untrusted_text(&own.name)) " lends " } (describe_loans(console, one)) "." }
                 }
                 button .secondary name="act" value="take-back" { "Take my vote back" }
             }
@@ -186,135 +186,135 @@ struct LoanForm<'f, 's> {
     console: &'f Console<'s>,
     page: &'f PageReport,
     seats: &'f [OwnKey],
-    form: Form,
+    form: FormState,
 }
 
 impl LoanForm<'_, '_> {
-    fn error(&self, name: &str) -> &str {
-        self.form.error(name).unwrap_or_default()
+    fn field_error(&self, name: &str) -> &str {
+        self.form.show_field_error(name).unwrap_or_default()
     }
 
-    fn invalid(&self, name: &str) -> Option<&'static str> {
-        self.form.is_about(name).then_some("true")
+    fn aria_invalid(&self, name: &str) -> Option<&'static str> {
+        self.form.has_error_at(name).then_some("true")
     }
 
-    fn is_typed(&self) -> bool {
-        self.page.summary.participants > LISTED_MAX.min(self.page.roster.len())
+    fn uses_text_input(&self) -> bool {
+        self.page.summary.participants > DROPDOWN_MEMBERS_MAX.min(self.page.roster.len())
     }
 
     /// The members, without the user if she has only one key here.
-    fn candidates(&self) -> impl Iterator<Item = &Participant> {
+    fn delegate_candidates(&self) -> impl Iterator<Item = &Participant> {
         self.page.roster.iter().filter(|participant| !matches!(self.seats, [only] if only.key == participant.key))
     }
 
-    fn fold(&self) -> Markup {
+    fn render_collapsible(&self) -> Markup {
         let form = &self.form;
         let rows = (self.page.summary.participants - 1).clamp(1, LENDING_ROWS_MAX);
-        let until = html! { input type="date" name="until" value=(form.value("until", "")) aria-invalid=[self.invalid("until")]; };
+        let until = html! { input type="date" name="until" value=(form.value_or("until", "")) aria-invalid=[self.aria_invalid("until")]; };
 
         html! {
             details .fold #lend open[form.is_refused()] {
                 summary { "Lend your vote" }
                 div {
                     p .dim { "While you are away, a friend's vote can count for you. If you vote yourself, your own vote counts." }
-                    (self.warning())
+                    (self.render_all_must_vote_warning())
                     form method="post" action="do" {
-                        (hidden("page", &self.page.summary.page_id)) (form.marker())
-                        (self.row(0))
-                        (self.further_rows(1, rows))
-                        div .fields { (field("Until", until, "Without a date, until you take it back.", self.error("until"))) }
-                        (self.seat())
-                        (super::seats::departure_step(form))
-                        (form.signature(self.seats))
+                        (hidden_field("page", &self.page.summary.page_id)) (form.render_form_name_field())
+                        (self.render_delegate_row(0))
+                        (self.render_extra_rows(1, rows))
+                        div .fields { (labelled_field("Until", until, "Without a date, until you take it back.", self.field_error("until"))) }
+                        (self.render_seat_checkbox())
+                        (super::seats::render_departure_confirmation(form))
+                        (form.render_signing_fields(self.seats))
                         button name="act" value="lend" { "Lend" }
-                        @if self.is_typed() { (self.suggestions()) }
+                        @if self.uses_text_input() { (self.render_delegate_datalist()) }
                     }
-                    (command(&["delegate", bare(&self.page.summary.name), "--to", "NAME=60", "--to", "NAME=40"]))
+                    (equivalent_command(&["delegate", strip_root_dot(&self.page.summary.name), "--to", "NAME=60", "--to", "NAME=40"]))
                 }
             }
         }
     }
 
-    fn warning(&self) -> Markup {
+    fn render_all_must_vote_warning(&self) -> Markup {
         let Some(warning) = warn_if_all_must_vote(self.page) else { return html! {} };
         let lines =
-            html! { @for line in warning.lines() { p { (sentence(&sentence_case(line))) "." } } };
+            html! { @for line in warning.lines() { p { (render_sentence(&sentence_case(line))) "." } } };
 
-        ui::notice(Tone::Notice, "", lines)
+        ui::notice(StatusTone::Notice, "", lines)
     }
 
-    fn suggestions(&self) -> Markup {
-        let keys = self.candidates().filter_map(|participant| PublicKey::parse(&participant.key).ok());
+    fn render_delegate_datalist(&self) -> Markup {
+        let keys = self.delegate_candidates().filter_map(|participant| PublicKey::parse(&participant.key).ok());
         html! {
             datalist #delegates { @for key in keys { option value=(sanitize(&member_command_argument(&key, self.console.people))) {} } }
         }
     }
 
     /// The rows from `first` to before `end`, a few in each fold.
-    fn further_rows(&self, first: usize, end: usize) -> Markup {
+    fn render_extra_rows(&self, first: usize, end: usize) -> Markup {
         if first >= end {
             return html! {};
         }
-        let next = end.min(first + ROWS_FOLDED);
-        let is_used = ROWS[first..].iter().any(|(to, share)| {
-            !self.form.value(to, "").is_empty() || !self.form.value(share, "").is_empty()
+        let next = end.min(first + ROWS_PER_FOLD);
+        let is_used = DELEGATE_FIELD_NAMES[first..].iter().any(|(to, share)| {
+            !self.form.value_or(to, "").is_empty() || !self.form.value_or(share, "").is_empty()
         });
 
         html! {
             details .fold id={ "delegates-" (first) } open[is_used] {
                 summary { @if first == 1 { "Split it between several members" } @else { "More members" } }
-                div { @for n in first..next { (self.row(n)) } (self.further_rows(next, end)) }
+                div { @for n in first..next { (self.render_delegate_row(n)) } (self.render_extra_rows(next, end)) }
             }
         }
     }
 
-    fn row(&self, n: usize) -> Markup {
-        let (to, share) = ROWS[n];
-        let chosen = self.form.value(to, "");
+    fn render_delegate_row(&self, n: usize) -> Markup {
+        let (to, share) = DELEGATE_FIELD_NAMES[n];
+        let chosen = self.form.value_or(to, "");
         let member = html! {
-            @if self.is_typed() {
-                input name=(to) list="delegates" required[n == 0] autocomplete="off" value=(chosen) aria-invalid=[self.invalid(to)];
+            @if self.uses_text_input() {
+                input name=(to) list="delegates" required[n == 0] autocomplete="off" value=(chosen) aria-invalid=[self.aria_invalid(to)];
             } @else {
-                select name=(to) required[n == 0] aria-invalid=[self.invalid(to)] {
+                select name=(to) required[n == 0] aria-invalid=[self.aria_invalid(to)] {
                     option value="" { "Choose a member" }
-                    @for one in self.candidates() {
+                    @for one in self.delegate_candidates() {
                         option value=(one.key) selected[one.key == chosen] { (sanitize(&self.console.people.name(&one.key))) }
                     }
                 }
             }
         };
-        let percentage = html! { input name=(share) inputmode="decimal" value=(self.form.value(share, "")) aria-invalid=[self.invalid(share)]; };
+        let percentage = html! { input name=(share) inputmode="decimal" value=(self.form.value_or(share, "")) aria-invalid=[self.aria_invalid(share)]; };
 
         html! {
             div .fields {
                 @if n == 0 {
-                    (field("Lend to", member, "", self.error(to)))
-                    (field("Percent", percentage, "Members without a percentage share what is left. Any rest abstains.", self.error(share)))
+                    (labelled_field("Lend to", member, "", self.field_error(to)))
+                    (labelled_field("Percent", percentage, "Members without a percentage share what is left. Any rest abstains.", self.field_error(share)))
                 } @else {
-                    (field(&format!("Member {}", n + 1), member, "", self.error(to)))
-                    (field(&format!("Percent for member {}", n + 1), percentage, "", self.error(share)))
+                    (labelled_field(&format!("Member {}", n + 1), member, "", self.field_error(to)))
+                    (labelled_field(&format!("Percent for member {}", n + 1), percentage, "", self.field_error(share)))
                 }
             }
         }
     }
 
     /// The seat's checkbox. The consent appears once the loan has been refused without it.
-    fn seat(&self) -> Markup {
+    fn render_seat_checkbox(&self) -> Markup {
         let form = &self.form;
-        let has_consent = form.has("allow-concentration", "on");
+        let has_consent = form.has_value("allow-concentration", "on");
         let refusal = |name| {
-            let lines = html! { @for line in self.error(name).lines() { p { (sentence(line.trim_end_matches('.'))) "." } } };
-            html! { @if form.is_about(name) { div role="alert" { (ui::notice(Tone::Notice, "", lines)) } } }
+            let lines = html! { @for line in self.field_error(name).lines() { p { (render_sentence(line.trim_end_matches('.'))) "." } } };
+            html! { @if form.has_error_at(name) { div role="alert" { (ui::notice(StatusTone::Notice, "", lines)) } } }
         };
 
         html! {
             label .check {
-                input type="checkbox" name="seat" checked[form.has("seat", "on")] aria-describedby="seat-explanation";
+                input type="checkbox" name="seat" checked[form.has_value("seat", "on")] aria-describedby="seat-explanation";
                 " Lend my seat too, so that I can switch this machine off"
             }
             p .dim .small #seat-explanation { (SEAT_EXPLANATION) " The member with the largest share gets the seat." }
             (refusal("seat"))
-            @if has_consent || form.is_about("allow-concentration") {
+            @if has_consent || form.has_error_at("allow-concentration") {
                 (refusal("allow-concentration"))
                 label .check {
                     input type="checkbox" name="allow-concentration" checked[has_consent] aria-describedby="concentration-explanation";

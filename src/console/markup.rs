@@ -10,17 +10,17 @@ use crate::{
 };
 
 /// Text of other people: in its own direction, without characters that steer others.
-pub(crate) fn plain(text: &str) -> Markup {
+pub(crate) fn render_untrusted_text(text: &str) -> Markup {
     html! { bdi { (sanitize(text)) } }
 }
 
 /// A domain name as it is spelt.
-pub(crate) fn domain(name: impl ToString) -> Markup {
-    plain(&crate::text::display_domain(name))
+pub(crate) fn render_domain_name(name: impl ToString) -> Markup {
+    render_untrusted_text(&crate::text::display_domain(name))
 }
 
 /// A sentence, with its parts in backquotes as code.
-pub(crate) fn sentence(text: &str) -> Markup {
+pub(crate) fn render_sentence(text: &str) -> Markup {
     let text = sanitize(text);
     let parts: Vec<&str> = text.split('`').collect();
     let last = parts.len() - 1;
@@ -43,19 +43,19 @@ pub(crate) fn sentence_case(line: &str) -> String {
 }
 
 /// Words as they are typed in a shell.
-pub(crate) fn typed_line<S: AsRef<str>>(words: &[S]) -> String {
+pub(crate) fn shell_quote_line<S: AsRef<str>>(words: &[S]) -> String {
     words.iter().map(|word| shell_quote(sanitize(word.as_ref()))).collect::<Vec<_>>().join(" ")
 }
 
 /// A point in time, with the time since then or until then.
-pub(crate) fn time(at: Timestamp, now: Timestamp) -> Markup {
+pub(crate) fn render_timestamp(at: Timestamp, now: Timestamp) -> Markup {
     let words =
         if at <= now { at.ago(now) } else { format!("in {}", lasted(at.since(now).as_secs())) };
     html! { time datetime=(at) title=(at) { (words) } }
 }
 
 /// Formats a number with thousands separators.
-pub(crate) fn number(number: impl TryInto<u64>) -> String {
+pub(crate) fn format_number(number: impl TryInto<u64>) -> String {
     let digits = number.try_into().unwrap_or_default().to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);
     for (at, digit) in digits.chars().enumerate() {
@@ -68,32 +68,32 @@ pub(crate) fn number(number: impl TryInto<u64>) -> String {
 }
 
 /// A number with a noun that has a regular plural.
-pub(crate) fn counted(count: usize, noun: &str) -> String {
-    format!("{} {noun}{}", number(count), agree(count, "", "s"))
+pub(crate) fn format_count(count: usize, noun: &str) -> String {
+    format!("{} {noun}{}", format_number(count), agree(count, "", "s"))
 }
 
 /// A short word about a state, in its colour.
-pub(crate) fn badge(tone: Tone, words: &str) -> Markup {
+pub(crate) fn badge(tone: StatusTone, words: &str) -> Markup {
     html! { span class={ "badge " (tone) } { (sanitize(words)) } }
 }
 
 /// How well something is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Tone {
+pub(crate) enum StatusTone {
     Good,
     Notice,
     Bad,
     Dim,
 }
 
-impl Render for Tone {
+impl Render for StatusTone {
     fn render(&self) -> Markup {
         PreEscaped(
             match self {
-                Tone::Good => "good",
-                Tone::Notice => "notice",
-                Tone::Bad => "bad",
-                Tone::Dim => "dim",
+                StatusTone::Good => "good",
+                StatusTone::Notice => "notice",
+                StatusTone::Bad => "bad",
+                StatusTone::Dim => "dim",
             }
             .to_owned(),
         )
@@ -101,7 +101,7 @@ impl Render for Tone {
 }
 
 /// An address of the console with a query, such as `page?id=3b1a7e`.
-pub(crate) fn link(place: &str, query: &[(&str, &str)]) -> String {
+pub(crate) fn build_url(place: &str, query: &[(&str, &str)]) -> String {
     let mut fields = form_urlencoded::Serializer::new(String::new());
     query.iter().filter(|(_, value)| !value.is_empty()).for_each(|(name, value)| {
         fields.append_pair(name, value);
@@ -113,7 +113,7 @@ pub(crate) fn link(place: &str, query: &[(&str, &str)]) -> String {
 }
 
 /// A domain name without the dot of the root, for a command.
-pub(crate) fn bare(name: &str) -> &str {
+pub(crate) fn strip_root_dot(name: &str) -> &str {
     match name.strip_suffix('.') {
         Some(bare) if !bare.is_empty() => bare,
         _ => name,
@@ -126,16 +126,16 @@ mod tests {
 
     #[test]
     fn text_of_others_stays_text() {
-        let check = |text: &str, expect: &str| assert_eq!(sentence(text).into_string(), expect);
+        let check = |text: &str, expect: &str| assert_eq!(render_sentence(text).into_string(), expect);
         check("run `djdns <x>` & \"go\"", "run <code>djdns &lt;x&gt;</code> &amp; &quot;go&quot;");
         check("a ` alone", "a ` alone");
         check("\u{202e}left\u{7}", "\u{fffd}left\u{fffd}");
-        assert_eq!(plain("<b>").into_string(), "<bdi>&lt;b&gt;</bdi>");
+        assert_eq!(render_untrusted_text("<b>").into_string(), "<bdi>&lt;b&gt;</bdi>");
     }
 
     #[test]
     fn thousands_are_separated() {
-        let check = |n: u64, expect: &str| assert_eq!(number(n).replace('\u{202f}', " "), expect);
+        let check = |n: u64, expect: &str| assert_eq!(format_number(n).replace('\u{202f}', " "), expect);
         check(0, "0");
         check(999, "999");
         check(1000, "1 000");
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn queries_of_links_are_encoded() {
-        assert_eq!(link("page", &[("id", "a&b=c d"), ("find", "")]), "page?id=a%26b%3Dc+d");
-        assert_eq!(link("pages", &[]), "pages");
+        assert_eq!(build_url("page", &[("id", "a&b=c d"), ("find", "")]), "page?id=a%26b%3Dc+d");
+        assert_eq!(build_url("pages", &[]), "pages");
     }
 }

@@ -4,22 +4,22 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    markup::{Tone, sentence},
+    markup::{StatusTone, render_sentence},
     ui,
 };
 
 /// A box for each decision. Empty if there is none.
-pub(crate) fn list(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_name_notices(console: &mut Console<'_>) -> Markup {
     if console.keys.unwrap_or_default().is_empty() {
         return html! {};
     }
 
-    let notices = console.load(|client| client.name_decision_notices(None));
+    let notices = console.load_or_default(|client| client.name_decision_notices(None));
     html! {
         @for notice in &notices {
-            @let tone = if notice.is_loss() { Tone::Notice } else { Tone::Dim };
+            @let tone = if notice.is_loss() { StatusTone::Notice } else { StatusTone::Dim };
             @let key = format!("{} {}", notice.kind, notice.id.as_deref().unwrap_or_default());
-            (console.dismissible(&key, ui::notice(tone, "", html! { p { (sentence(&notice.text)) } })))
+            (console.render_dismissible(&key, ui::notice(tone, "", html! { p { (render_sentence(&notice.text)) } })))
         }
     }
 }

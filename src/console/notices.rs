@@ -6,8 +6,8 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    markup::Tone,
-    proposals::{advice, hidden},
+    markup::StatusTone,
+    proposals::{render_advice, hidden_field},
     ui::{Icon, icon},
 };
 use crate::{
@@ -19,7 +19,7 @@ use crate::{
     id::Id,
 };
 
-fn id_of(subject: &str) -> Id {
+fn notice_id(subject: &str) -> Id {
     Id::hash(&[subject.as_bytes()])
 }
 
@@ -27,17 +27,17 @@ impl Console<'_> {
     /// A notice or a card with a button that dismisses it. Empty once the user has dismissed this subject.
     ///
     /// The button has its own form, so the result must not be put inside a form.
-    pub(crate) fn dismissible(&self, subject: &str, notice: Markup) -> Markup {
+    pub(crate) fn render_dismissible(&self, subject: &str, notice: Markup) -> Markup {
         if self.keys.is_none() || notice.0.is_empty() {
             return notice;
         }
-        let id = id_of(subject);
+        let id = notice_id(subject);
         html! {
             @if !self.dismissed.contains(&id) {
                 div .dismissible {
                     (notice)
                     form .dismiss method="post" action="do" {
-                        (hidden("notice", &id.to_string()))
+                        (hidden_field("notice", &id.to_string()))
                         button .quiet .small .icon-only name="act" value="dismiss" aria-label="Dismiss this notice" title="Dismiss" {
                             (icon(Icon::Cross))
                         }
@@ -50,12 +50,12 @@ impl Console<'_> {
 
 /// Whether the user has dismissed the notice about a problem.
 pub(crate) fn is_dismissed(console: &Console<'_>, problem: &Problem) -> bool {
-    console.dismissed.contains(&id_of(&subject(&problem.kind)))
+    console.dismissed.contains(&notice_id(&dismissal_key(&problem.kind)))
 }
 
 /// The notice about a problem. An error cannot be dismissed.
-pub(crate) fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
-    let notice = advice(tone(problem), &problem.advice(console.people));
+pub(crate) fn render_problem_notice(console: &Console<'_>, problem: &Problem) -> Markup {
+    let notice = render_advice(tone_for_problem(problem), &problem.advice(console.people));
     if let Some(Remedy::Other(OtherRemedy(InternalRemedy::CarryOver { old, new }))) =
         &problem.remedy
         && console.keys.is_some()
@@ -63,7 +63,7 @@ pub(crate) fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
         return html! {
             (notice)
             form method="post" action="do" {
-                (hidden("page", &old.to_string())) (hidden("successor", &new.to_string()))
+                (hidden_field("page", &old.to_string())) (hidden_field("successor", &new.to_string()))
                 button name="act" value="carry-over" { "Move them to the page in use" }
             }
         };
@@ -71,12 +71,12 @@ pub(crate) fn of_problem(console: &Console<'_>, problem: &Problem) -> Markup {
     if problem.severity == Severity::Error || is_dismissed(console, problem) {
         notice
     } else {
-        console.dismissible(&subject(&problem.kind), notice)
+        console.render_dismissible(&dismissal_key(&problem.kind), notice)
     }
 }
 
 /// A problem is a warning only if it asks the user to do something.
-pub(crate) fn tone(problem: &Problem) -> Tone {
+pub(crate) fn tone_for_problem(problem: &Problem) -> StatusTone {
     use ProblemKind::*;
     let asks = match &problem.remedy {
         _ if matches!(problem.as_internal(), Some(InternalProblem::Stop(_))) => true,
@@ -103,14 +103,14 @@ pub(crate) fn tone(problem: &Problem) -> Tone {
         ),
     };
     match problem.severity {
-        Severity::Error => Tone::Bad,
-        Severity::Warning if asks => Tone::Notice,
-        _ => Tone::Dim,
+        Severity::Error => StatusTone::Bad,
+        Severity::Warning if asks => StatusTone::Notice,
+        _ => StatusTone::Dim,
     }
 }
 
 /// The data of a problem, without the values that change while the problem stays the same.
-fn subject(kind: &ProblemKind) -> String {
+fn dismissal_key(kind: &ProblemKind) -> String {
     use ProblemKind::*;
     match kind {
         ParticipantsAway { page, away, is_stuck } => {
@@ -169,7 +169,7 @@ mod tests {
         let away = |seed: u8, seconds: u64| {
             let key = SecretKey::from_seed(&[seed; 32]).public();
             let away = vec![(key, Duration::from_secs(seconds))];
-            subject(&ProblemKind::ParticipantsAway { page: club(), away, is_stuck: false })
+            dismissal_key(&ProblemKind::ParticipantsAway { page: club(), away, is_stuck: false })
         };
         assert_eq!(away(1, 100), away(1, 900_000));
         assert_ne!(away(1, 100), away(2, 100));
@@ -178,11 +178,11 @@ mod tests {
     #[test]
     fn only_a_problem_that_asks_is_a_warning() {
         let silent = Problem::new(ProblemKind::ServiceNotListening { service: club(), port: 80 });
-        assert_eq!(tone(&silent.with_remedy(Remedy::Unshare { service: club() })), Tone::Notice);
+        assert_eq!(tone_for_problem(&silent.with_remedy(Remedy::Unshare { service: club() })), StatusTone::Notice);
         let alone = Problem::new(ProblemKind::LightCopyWithoutPeer { page: club() });
-        assert_eq!(tone(&alone.with_remedy(Remedy::ShowPeers)), Tone::Dim);
+        assert_eq!(tone_for_problem(&alone.with_remedy(Remedy::ShowPeers)), StatusTone::Dim);
         let refused = PeerProblem::BroadcastsRefused { cause: String::new() };
-        assert_eq!(tone(&refused.into()), Tone::Notice);
-        assert_eq!(tone(&Problem::new(ProblemKind::DiskFull)), Tone::Bad);
+        assert_eq!(tone_for_problem(&refused.into()), StatusTone::Notice);
+        assert_eq!(tone_for_problem(&Problem::new(ProblemKind::DiskFull)), StatusTone::Bad);
     }
 }

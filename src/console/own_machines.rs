@@ -4,10 +4,10 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    form::{Form, Input},
-    markup::{Tone, badge, bare, plain},
-    proposals::hidden,
-    ui::{Icon, command, notice, row, tile},
+    form::{FormState, TextInput},
+    markup::{StatusTone, badge, strip_root_dot, render_untrusted_text},
+    proposals::hidden_field,
+    ui::{Icon, equivalent_command, notice, row, icon_tile},
 };
 use crate::{
     api::{
@@ -20,7 +20,7 @@ use crate::{
 
 /// The parts of a page's view of its people.
 #[derive(Default)]
-pub(crate) struct Parts {
+pub(crate) struct OwnMachineSections {
     /// A fold for each of the user's keys that is a member.
     pub folds: Vec<Markup>,
     /// Whether a fold is open because the user has to do something there.
@@ -29,8 +29,8 @@ pub(crate) struct Parts {
     pub naming: Markup,
 }
 
-pub(crate) fn parts(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Parts {
-    let mut parts = Parts::default();
+pub(crate) fn render_sections(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> OwnMachineSections {
+    let mut parts = OwnMachineSections::default();
     for own in seats.iter().filter(|_| !page.demonstration) {
         let member = own.public;
         let Ok(draft) = fetch_draft_unchecked(console.client, &page.page_id, &member, Vec::new(), 0) else {
@@ -38,7 +38,7 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnK
         };
         let list = MemberMachines::from_draft(&draft, member);
         if parts.naming.0.is_empty() {
-            parts.naming = naming(console, &list, own);
+            parts.naming = render_naming_notice(console, &list, own);
         }
 
         let title = if seats.len() == 1 {
@@ -48,90 +48,90 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnK
         };
         let needs_attention =
             list.this_machine().is_none() || console.unmerged.contains(&list.page);
-        let has_refusal = console.refused_form().is_some_and(is_form_of_fold);
+        let has_refusal = console.refused_form_name().is_some_and(is_machines_form);
         parts.needs_attention |= needs_attention;
         parts.folds.push(html! {
-            details .fold open[needs_attention || has_refusal] { summary { (title) } div { (body(console, &list, own)) } }
+            details .fold open[needs_attention || has_refusal] { summary { (title) } div { (render_machine_list(console, &list, own)) } }
         });
     }
     parts
 }
 
 /// Whether the form with this name is in the fold of the user's machines.
-pub(crate) fn is_form_of_fold(name: &str) -> bool {
+pub(crate) fn is_machines_form(name: &str) -> bool {
     ["add-machine-", "remove-machine-", "merge-machines-", "host-on-"]
         .iter()
         .any(|start| name.starts_with(start))
 }
 
 /// The notice that offers to name this machine. Empty once it has a name.
-fn naming(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+fn render_naming_notice(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
     let Some(machine) = list.this_machine().filter(|machine| machine.is_unnamed()) else {
         return html! {};
     };
 
-    let form = console.form(&format!("name-machine-{}", own.name));
+    let form = console.form_state(&format!("name-machine-{}", own.name));
     let body = html! {
-        p { "The members see this machine as " (plain(&machine.name)) ". A name such as “laptop” tells it from other machines." }
+        p { "The members see this machine as " (render_untrusted_text(&machine.name)) ". A name such as “laptop” tells it from other machines." }
         details .fold open[form.is_refused()] {
             summary { "Name this machine" }
-            div { (name_form(&form, list, own, "", "Save the machine's name")) }
+            div { (render_machine_name_form(&form, list, own, "", "Save the machine's name")) }
         }
     };
-    console.dismissible(&format!("unnamed machine {}", list.page_id), notice(Tone::Dim, "", body))
+    console.render_dismissible(&format!("unnamed machine {}", list.page_id), notice(StatusTone::Dim, "", body))
 }
 
 /// The form that lists this machine under a name.
-fn name_form(form: &Form, list: &MemberMachines, own: &OwnKey, name: &str, button: &str) -> Markup {
+fn render_machine_name_form(form: &FormState, list: &MemberMachines, own: &OwnKey, name: &str, button: &str) -> Markup {
     html! {
         form method="post" action="do" {
-            (hidden("page", &list.page_id.to_string())) (form.marker())
-            (form.input(Input::new("name", "Name of this machine").value(name).hint("The name is public.")))
-            (form.signature(std::slice::from_ref(own)))
+            (hidden_field("page", &list.page_id.to_string())) (form.render_form_name_field())
+            (form.render_text_input(TextInput::new("name", "Name of this machine").with_value(name).with_hint("The name is public.")))
+            (form.render_signing_fields(std::slice::from_ref(own)))
             button name="act" value="add-machine" { (button) }
         }
-        (command(&["machines", "add", bare(&list.page.to_string()), "--name", "NAME"]))
+        (equivalent_command(&["machines", "add", strip_root_dot(&list.page.to_string()), "--name", "NAME"]))
     }
 }
 
-fn body(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+fn render_machine_list(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
     let machine = |machine: &MemberMachine| {
-        let title = html! { (plain(&machine.name)) @if machine.is_this { " " (badge(Tone::Dim, "this machine")) } };
+        let title = html! { (render_untrusted_text(&machine.name)) @if machine.is_this { " " (badge(StatusTone::Dim, "this machine")) } };
         let about = html! { (capitalize(&text::describe_machine(machine, console.now))) };
         row(
-            tile(Icon::Machine, if machine.is_this { Tone::Good } else { Tone::Dim }),
+            icon_tile(Icon::Machine, if machine.is_this { StatusTone::Good } else { StatusTone::Dim }),
             title,
             about,
             html! {},
         )
     };
     html! {
-        @if console.unmerged.contains(&list.page) { (merging(console, list, own)) }
+        @if console.unmerged.contains(&list.page) { (render_merge_form(console, list, own)) }
         @if !list.machines.is_empty() { ul .rows { @for one in &list.machines { (machine(one)) } } }
         p .dim { "To set up another machine, join the club there with your recovery code." }
-        (adding(console, list, own))
-        (always_on(console, list, own))
-        @for one in list.machines.iter().filter(|machine| !(machine.is_this && machine.seals)) { (removing(console, list, one, own)) }
+        (render_add_machine_form(console, list, own))
+        (render_always_on_form(console, list, own))
+        @for one in list.machines.iter().filter(|machine| !(machine.is_this && machine.seals)) { (render_remove_machine_form(console, list, one, own)) }
     }
 }
 
 /// The form that takes the passphrase for a merge.
-fn merging(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
-    let form = console.form(&format!("merge-machines-{}", own.name));
+fn render_merge_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+    let form = console.form_state(&format!("merge-machines-{}", own.name));
     let body = html! {
         form method="post" action="do" {
-            (hidden("page", &list.page_id.to_string())) (form.marker()) (form.signature(std::slice::from_ref(own)))
+            (hidden_field("page", &list.page_id.to_string())) (form.render_form_name_field()) (form.render_signing_fields(std::slice::from_ref(own)))
             button name="act" value="merge-machines" { "Keep the changes of both" }
         }
     };
-    notice(Tone::Notice, &text::describe_unmerged_settings(&list.page), body)
+    notice(StatusTone::Notice, &text::describe_unmerged_settings(&list.page), body)
 }
 
-fn adding(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
-    let form = console.form(&format!("add-machine-{}", own.name));
+fn render_add_machine_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+    let form = console.form_state(&format!("add-machine-{}", own.name));
     let name = list.this_machine().map(|machine| machine.name.as_str());
     let button = if name.is_some() { "Save the machine's name" } else { "Add this machine" };
-    let fields = name_form(&form, list, own, name.unwrap_or_default(), button);
+    let fields = render_machine_name_form(&form, list, own, name.unwrap_or_default(), button);
     html! {
         @if name.is_some() {
             details .fold open[form.is_refused()] { summary { "Rename this machine" } div { (fields) } }
@@ -142,10 +142,10 @@ fn adding(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup 
     }
 }
 
-fn always_on(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
-    let form = console.form(&format!("host-on-{}", own.name));
-    let key = Input::new("node", "Key of the always-on machine")
-        .hint("On that machine, Network and `djdns peers` show the key.");
+fn render_always_on_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+    let form = console.form_state(&format!("host-on-{}", own.name));
+    let key = TextInput::new("node", "Key of the always-on machine")
+        .with_hint("On that machine, Network and `djdns peers` show the key.");
     html! {
         details .fold open[form.is_refused()] {
             summary { "Use an always-on machine" }
@@ -155,27 +155,27 @@ fn always_on(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Mark
                     "copy of your key. This machine keeps voting and opening services."
                 }
                 form method="post" action="do" {
-                    (hidden("page", &list.page_id.to_string())) (form.marker()) (form.input(key))
-                    (form.signature(std::slice::from_ref(own)))
+                    (hidden_field("page", &list.page_id.to_string())) (form.render_form_name_field()) (form.render_text_input(key))
+                    (form.render_signing_fields(std::slice::from_ref(own)))
                     button name="act" value="host-on" { "Let it make changes final" }
                 }
-                (command(&["host", bare(&list.page.to_string()), "--node", "KEY"]))
+                (equivalent_command(&["host", strip_root_dot(&list.page.to_string()), "--node", "KEY"]))
             }
         }
     }
 }
 
-fn removing(
+fn render_remove_machine_form(
     console: &Console<'_>,
     list: &MemberMachines,
     machine: &MemberMachine,
     own: &OwnKey,
 ) -> Markup {
     let node = machine.node.to_string();
-    let form = console.form(&format!("remove-machine-{}-{node}", own.name));
+    let form = console.form_state(&format!("remove-machine-{}-{node}", own.name));
     html! {
         details .fold open[form.is_refused()] {
-            summary { span { "Remove " (plain(&machine.name)) } }
+            summary { span { "Remove " (render_untrusted_text(&machine.name)) } }
             div {
                 p {
                     "It will no longer open the club's services. "
@@ -183,14 +183,14 @@ fn removing(
                     (text::KEY_STAYS_WARNING) ". If it is lost or stolen, " a href="key#replace" { "replace your key" } " too."
                 }
                 form method="post" action="do" {
-                    (hidden("page", &list.page_id.to_string())) (hidden("node", &node)) (hidden("name", &machine.name)) (form.marker())
+                    (hidden_field("page", &list.page_id.to_string())) (hidden_field("node", &node)) (hidden_field("name", &machine.name)) (form.render_form_name_field())
                     @if !machine.is_this {
-                        label .check { input type="checkbox" name="lost" checked[form.value("lost", "") == "on"]; " It is lost or stolen" }
+                        label .check { input type="checkbox" name="lost" checked[form.value_or("lost", "") == "on"]; " It is lost or stolen" }
                     }
-                    (form.signature(std::slice::from_ref(own)))
+                    (form.render_signing_fields(std::slice::from_ref(own)))
                     button .danger name="act" value="remove-machine" { "Remove the machine" }
                 }
-                (command(&["machines", "remove", &machine.name, bare(&list.page.to_string())]))
+                (equivalent_command(&["machines", "remove", &machine.name, strip_root_dot(&list.page.to_string())]))
             }
         }
     }

@@ -9,12 +9,12 @@ mod upload;
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View,
-    form::Form,
+    Console, FormFields, OwnKey, ConsoleView,
+    form::FormState,
     founding, history, invite,
-    markup::{Tone, bare, sanitize, counted, link, sentence},
+    markup::{StatusTone, strip_root_dot, sanitize, format_count, build_url, render_sentence},
     pages, participants,
-    proposals::{self, hidden},
+    proposals::{self, hidden_field},
     ui::{self, Icon, icon},
 };
 use crate::{
@@ -33,11 +33,11 @@ const NAMES_SHOWN: usize = 50;
 const PARTICIPANTS_SHOWN: usize = founding::PARTICIPANTS_MAX;
 
 /// The values of `show` for the views without the table of names.
-const OTHER_VIEWS: [&str; 8] =
+const VIEWS_WITHOUT_NAME_TABLE: [&str; 8] =
     ["people", "history", "invite", "settings", "add", "name", "site", "music"];
 
 /// The page that is shown, and the user's part in it.
-struct OpenPage {
+struct DisplayedPage {
     report: PageReport,
     name: Name,
     /// The user's keys that are participants.
@@ -48,22 +48,22 @@ struct OpenPage {
     is_claimed: bool,
 }
 
-impl OpenPage {
+impl DisplayedPage {
     fn id(&self) -> &str {
         &self.report.summary.page_id
     }
 
     fn title(&self) -> &str {
-        bare(&self.report.summary.name)
+        strip_root_dot(&self.report.summary.name)
     }
 
-    fn noun(&self) -> &'static str {
-        if self.is_claimed { "name" } else { pages::noun(&self.report.summary) }
+    fn page_kind_noun(&self) -> &'static str {
+        if self.is_claimed { "name" } else { pages::page_kind_noun(&self.report.summary) }
     }
 
     /// The address of one of the page's views.
-    fn link(&self, show: &str) -> String {
-        link("page", &[("id", self.id()), ("show", show)])
+    fn view_url(&self, show: &str) -> String {
+        build_url("page", &[("id", self.id()), ("show", show)])
     }
 
     /// Whether the user changes names without a request.
@@ -72,37 +72,37 @@ impl OpenPage {
     }
 
     /// The verb on the user's buttons.
-    fn verb(&self) -> &'static str {
+    fn button_verb(&self) -> &'static str {
         if self.can_propose() { "Propose" } else { "Request" }
     }
 
     /// The fields that every form about this page has.
-    fn form_fields(&self, form: &Form) -> Markup {
-        html! { (form.marker()) (hidden("page", self.id())) (form.signature(&self.signers)) }
+    fn render_common_fields(&self, form: &FormState) -> Markup {
+        html! { (form.render_form_name_field()) (hidden_field("page", self.id())) (form.render_signing_fields(&self.signers)) }
     }
 
     /// The heading of a view that changes the page.
-    fn subheading(&self, title: &str, lead: &str) -> Markup {
+    fn render_subheading(&self, title: &str, lead: &str) -> Markup {
         html! {
-            (ui::back_link(&self.link(""), &to_unicode_name(self.title())))
+            (ui::back_link(&self.view_url(""), &to_unicode_name(self.title())))
             (ui::page_header(title, html! { (sanitize(lead)) }, html! {}))
         }
     }
 
     /// The ending of a name in this page, such as `.ourclub`.
-    fn suffix(&self) -> String {
+    fn domain_suffix(&self) -> String {
         if self.name.is_root() { String::new() } else { format!(".{}", to_unicode_name(self.title())) }
     }
 }
 
-pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let show = query.get("show");
     let after = Owner::parse(query.get("after"), &Name::root()).ok();
     let of = ExcerptQuery {
         page: query.get("id").to_owned(),
         find: query.get("find").to_owned(),
         after: after.filter(|_| !query.get("after").is_empty()),
-        names: if OTHER_VIEWS.contains(&show) { 0 } else { NAMES_SHOWN },
+        names: if VIEWS_WITHOUT_NAME_TABLE.contains(&show) { 0 } else { NAMES_SHOWN },
         participants: PARTICIPANTS_SHOWN,
         subject: ExcerptSubject::Overview,
     };
@@ -114,71 +114,71 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
         report.freshness = freshness.to_string_with_names(console.people);
     }
     let name = Name::parse(&report.summary.name).map_err(ClientError::refused)?;
-    let seats = console.seats_on(&report.summary);
+    let seats = console.own_participant_keys_on(&report.summary);
     let signers =
         if seats.is_empty() { console.keys.unwrap_or_default().to_vec() } else { seats.clone() };
     let is_claimed = seats.is_empty()
         && console.keys.is_some()
         && is_claimed_page(console.client, &report.summary.page_id);
-    let page = OpenPage { report, name, seats, signers, is_claimed };
+    let page = DisplayedPage { report, name, seats, signers, is_claimed };
     let report = &page.report;
     let summary = &page.report.summary;
     let seats = &page.seats;
     let content = match show {
-        "add" => return Ok(editor::add_view(console, &page, query)),
-        "name" => return editor::name_view(console, &page, query),
+        "add" => return Ok(editor::render_add_name_view(console, &page, query)),
+        "name" => return editor::render_edit_name_view(console, &page, query),
         "site" => return Ok(upload::site_view(console, &page, query)),
         "music" => return Ok(upload::music_view(console, &page)),
         "people" => html! {
-            (super::grants::shown(console, report, seats, query.get("holder"))?)
-            (participants::section(console, report, seats))
+            (super::grants::render_grants(console, report, seats, query.get("holder"))?)
+            (participants::render_member_list(console, report, seats))
         },
         "history" => html! {
             (super::successors::history_link(console, page.id()))
-            (history::section(console, summary, seats, query)?)
+            (history::render_history_section(console, summary, seats, query)?)
         },
         "settings" => html! {
-            (settings::section(console, &page, &sealed_by, sealed_by_count))
-            (super::successors::settings(console, report, seats))
+            (settings::render_settings_section(console, &page, &sealed_by, sealed_by_count))
+            (super::successors::render_settings_section(console, report, seats))
         },
         "invite" => html! {
             @if report.roster.iter().all(|seat| seat.node.is_none()) {
-                (ui::notice(Tone::Notice, "Requests to join cannot arrive yet", html! {
-                    p { "A member has to choose a machine for this " (page.noun()) " first." }
+                (ui::notice(StatusTone::Notice, "Requests to join cannot arrive yet", html! {
+                    p { "A member has to choose a machine for this " (page.page_kind_noun()) " first." }
                 }))
                 (next_steps::host_form(report, seats))
             }
-            (invite::section(console, summary)?)
+            (invite::render_invite_section(console, summary)?)
         },
         _ => html! {
             (founding::dismissible_notice(console, report))
-            @if !page.is_claimed { (next_steps::missing(report, console, seats)) }
-            (table::section(console, &page, &names, more, query))
+            @if !page.is_claimed { (next_steps::render_missing_steps(report, console, seats)) }
+            (table::render_name_table(console, &page, &names, more, query))
             @if query.get("find").is_empty() && query.get("after").is_empty() {
-                (proposals::section(console, summary, seats)?)
+                (proposals::render_open_proposals(console, summary, seats)?)
             }
         },
     };
-    Ok(View::new(sanitize(&to_unicode_name(page.title())), html! { (head(console, &page, show)) (content) }))
+    Ok(ConsoleView::new(sanitize(&to_unicode_name(page.title())), html! { (render_page_header(console, &page, show)) (content) }))
 }
 
-fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
+fn render_page_header(console: &Console<'_>, page: &DisplayedPage, show: &str) -> Markup {
     let summary = &page.report.summary;
     let lead = html! {
         @if summary.demonstration { "A demonstration that anyone can change. " }
-        (counted(summary.participants, "member")) " decide" @if summary.participants == 1 { "s" }
+        (format_count(summary.participants, "member")) " decide" @if summary.participants == 1 { "s" }
         " on these names."
     };
     let actions = html! {
         @if console.keys.is_some() {
-            a .button .adds href=(page.link("add")) { (icon(Icon::Plus)) "Add a name" }
+            a .button .adds href=(page.view_url("add")) { (icon(Icon::Plus)) "Add a name" }
         }
         @if page.can_propose() {
-            a .button .secondary .adds href=(page.link("site")) { (icon(Icon::Globe)) "Add a site" }
-            a .button .secondary .adds href=(page.link("music")) { (icon(Icon::Music)) "Add music" }
+            a .button .secondary .adds href=(page.view_url("site")) { (icon(Icon::Globe)) "Add a site" }
+            a .button .secondary .adds href=(page.view_url("music")) { (icon(Icon::Music)) "Add music" }
         }
     };
-    let show = if OTHER_VIEWS.contains(&show) { show } else { "" };
+    let show = if VIEWS_WITHOUT_NAME_TABLE.contains(&show) { show } else { "" };
     // On a phone, these buttons would push the invitation off the first screen.
     let (lead, actions) = if show == "invite" { (html! {}, html! {}) } else { (lead, actions) };
     let tabs = [
@@ -189,16 +189,16 @@ fn head(console: &Console<'_>, page: &OpenPage, show: &str) -> Markup {
         ("settings", "Settings", true),
     ];
     let tabs = tabs.into_iter().filter(|(.., exists)| *exists);
-    let tabs: Vec<_> = tabs.map(|(tab, text, _)| (page.link(tab), text, tab == show)).collect();
+    let tabs: Vec<_> = tabs.map(|(tab, text, _)| (page.view_url(tab), text, tab == show)).collect();
     let notice = |title: &str, details: &str| {
-        let details = ui::fold("Details", html! { p { (sentence(details)) } });
+        let details = ui::collapsible("Details", html! { p { (render_sentence(details)) } });
         console
-            .dismissible(&format!("{title} {}", page.id()), ui::notice(Tone::Dim, title, details))
+            .render_dismissible(&format!("{title} {}", page.id()), ui::notice(StatusTone::Dim, title, details))
     };
     html! {
         (ui::page_header(&to_unicode_name(page.title()), lead, actions))
         (ui::tabs(&to_unicode_name(page.title()), &tabs))
         @if !page.report.fresh { (notice("This machine may not have the newest changes", &page.report.freshness)) }
-        @if let Some((state, details)) = pages::copy_state(summary) { (notice(state, &details)) }
+        @if let Some((state, details)) = pages::describe_copy_state(summary) { (notice(state, &details)) }
     }
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, KEYS_ASKED, View, founding, hierarchy,
-    markup::{Tone, badge, bare, counted, domain, link, number, plain},
-    proposals::hidden,
-    ui::{self, Icon, command, icon},
+    Console, FormFields, KEY_LOOKUPS_MAX, ConsoleView, founding, hierarchy,
+    markup::{StatusTone, badge, strip_root_dot, format_count, render_domain_name, build_url, format_number, render_untrusted_text},
+    proposals::hidden_field,
+    ui::{self, Icon, equivalent_command, icon},
 };
 use crate::{
     api::{
@@ -23,12 +23,12 @@ use crate::{
 
 /// The consent to replace a page, or the public names at `name`. Without it the command refuses, and shows who has signed
 /// the new page.
-pub(super) fn replace_box(name: &str) -> Markup {
+pub(super) fn render_replace_checkbox(name: &str) -> Markup {
     let usage = OutsideUse::for_name_text(name);
     html! {
         @if let Some(usage) = usage {
-            (ui::notice(Tone::Notice, "", html! {
-                p { (domain(name)) " " (usage.describe_use()) ". On this machine the page would replace all " (usage.describe_replaced_names()) " below it." }
+            (ui::notice(StatusTone::Notice, "", html! {
+                p { (render_domain_name(name)) " " (usage.describe_use()) ". On this machine the page would replace all " (usage.describe_replaced_names()) " below it." }
             }))
         }
         label .check {
@@ -40,28 +40,28 @@ pub(super) fn replace_box(name: &str) -> Markup {
 }
 
 /// Pages that peers have and in which the user participates. Peers are queried once, not with every update.
-fn offered(console: &mut Console<'_>) -> Markup {
-    let keys = console.keys.unwrap_or_default().iter().take(KEYS_ASKED);
+fn render_pages_from_peers(console: &mut Console<'_>) -> Markup {
+    let keys = console.keys.unwrap_or_default().iter().take(KEY_LOOKUPS_MAX);
     let keys = keys.map(|own| own.public.raw()).collect();
-    let offered = console.load(|client| client.offered_pages(keys));
+    let offered = console.load_or_default(|client| client.offered_pages(keys));
     html! {
         // The list is left alone, because each update would query the peers again.
         section .offered .stack data-still {
             @for page in &offered {
                 form .card method="post" action="do" {
                     p {
-                        "You are a member of " strong { (domain(&page.page)) } ", which another machine has. Compare its id with the id that your friends \
+                        "You are a member of " strong { (render_domain_name(&page.page)) } ", which another machine has. Compare its id with the id that your friends \
                          see: " code { (page.page_id) }
                     }
                     @if page.replaces.is_some() {
-                        (ui::notice(Tone::Notice, "", html! {
+                        (ui::notice(StatusTone::Notice, "", html! {
                             p { "Another page has this name on this machine. Press “Fetch the club” to compare the two first." }
                         }))
                     }
-                    @if page.replaces.is_some() || OutsideUse::for_name_text(&page.page).is_some() { (replace_box(&page.page)) }
-                    (hidden("act", "trust")) (hidden("page", &page.page_id)) (hidden("name", &page.page))
+                    @if page.replaces.is_some() || OutsideUse::for_name_text(&page.page).is_some() { (render_replace_checkbox(&page.page)) }
+                    (hidden_field("act", "trust")) (hidden_field("page", &page.page_id)) (hidden_field("name", &page.page))
                     div .buttons { button { "Fetch the club" } }
-                    (command(&["page", "join", bare(&page.page), &page.page_id]))
+                    (equivalent_command(&["page", "join", strip_root_dot(&page.page), &page.page_id]))
                 }
             }
         }
@@ -71,22 +71,22 @@ fn offered(console: &mut Console<'_>) -> Markup {
 /// The most pages that are listed in each group (choice: a readable number).
 const ROWS_SHOWN: usize = 200;
 /// The most pages whose rosters are read to find a founding (choice: each costs a request).
-const ROSTERS_READ: usize = 20;
+const ROSTERS_READ_MAX: usize = 20;
 /// With more pages, the list has a search field (choice: a screen).
 const ROWS_WITHOUT_SEARCH: usize = 10;
 
 /// Whether a user of this machine chose the page, or participates in it.
-pub(super) fn is_own(page: &PageSummary) -> bool {
+pub(super) fn is_own_page(page: &PageSummary) -> bool {
     !page.demonstration && page.kept.is_none_or(Kept::is_users_choice)
 }
 
 /// The everyday word for a page.
-pub(super) fn noun(page: &PageSummary) -> &'static str {
-    if is_own(page) && page.name != "." { "club" } else { "page" }
+pub(super) fn page_kind_noun(page: &PageSummary) -> &'static str {
+    if is_own_page(page) && page.name != "." { "club" } else { "page" }
 }
 
 /// The unusual state of this machine's copy of a page, in a sentence and in detail. Staleness has its own notice.
-pub(super) fn copy_state(page: &PageSummary) -> Option<(&'static str, String)> {
+pub(super) fn describe_copy_state(page: &PageSummary) -> Option<(&'static str, String)> {
     let plain = PageSummary {
         linked: true,
         demonstration: false,
@@ -106,7 +106,7 @@ pub(super) fn copy_state(page: &PageSummary) -> Option<(&'static str, String)> {
 }
 
 /// The number of names in use, including the names that are not final yet.
-fn names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
+fn count_names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
     if page.soft_entries == 0 {
         return page.entries;
     }
@@ -119,14 +119,14 @@ pub(super) fn title(page: &PageSummary) -> String {
     if page.name == "." { "The root page".to_owned() } else { crate::text::display_domain(&page.name) }
 }
 
-pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let pages = lookup::list_current_pages(console.client)?;
     let find = query.get("find").to_lowercase();
     let is_meant = |page: &&PageSummary| {
         page.name.to_lowercase().contains(&find) || page.page_id.starts_with(&find)
     };
     let (own, rest): (Vec<_>, Vec<_>) =
-        pages.iter().filter(is_meant).partition(|page| is_own(page));
+        pages.iter().filter(is_meant).partition(|page| is_own_page(page));
     let (demonstration, mut fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
     let copies = console.client.light_copy_reports(None).unwrap_or_default();
@@ -134,105 +134,105 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
 
     // Each page is listed once. The hierarchy has the linked pages, unless another list says more about them.
     let mut elsewhere: BTreeSet<&str> = BTreeSet::new();
-    for page in pages.iter().filter(|page| is_own(page) || copy_state(page).is_some()) {
+    for page in pages.iter().filter(|page| is_own_page(page) || describe_copy_state(page).is_some()) {
         elsewhere.insert(&page.page_id);
     }
     elsewhere.extend(copies.iter().map(|copy| copy.summary.page_id.as_str()));
     let linked = console.client.fetch_page_hierarchy()?;
-    let rows = hierarchy::rows(&linked, &find, &elsewhere);
+    let rows = hierarchy::find_matching_rows(&linked, &find, &elsewhere);
     let in_hierarchy: BTreeSet<String> = rows.iter().map(|row| row.page.to_string()).collect();
     fetched.retain(|page| !in_hierarchy.contains(&page.page_id));
-    let hierarchy = hierarchy::card(&linked, &rows, console.now);
+    let hierarchy = hierarchy::render_hierarchy_card(&linked, &rows, console.now);
 
     let begin = html! {
         a .button href="found" { (icon(Icon::Plus)) "Found a club" }
         a .button .secondary href="join" { "Join a club" }
     };
-    let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.summary)).any(is_own);
+    let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.summary)).any(is_own_page);
     let lead = html! { "Each club has its own names, sites and services." };
     let main = html! {
         (ui::page_header("Clubs", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))
         @if (pages.len() + copies.len()).max(linked.pages.len()) > ROWS_WITHOUT_SEARCH || !find.is_empty() {
             form .find role="search" {
-                (ui::field("Find a club or page", html! { input type="search" name="find" value=(find); }, "", ""))
+                (ui::labelled_field("Find a club or page", html! { input type="search" name="find" value=(find); }, "", ""))
                 button .secondary { "Find" }
             }
         }
-        @if console.keys.is_some() { (offered(console)) }
+        @if console.keys.is_some() { (render_pages_from_peers(console)) }
         @if !find.is_empty() && hierarchy.0.is_empty() && own.len() + fetched.len() + light.len() + demonstration.len() == 0 {
-            (ui::empty(Icon::Search, "Nothing matches", "", html! { a .button .secondary href="pages" { "Show all" } }))
+            (ui::empty_state(Icon::Search, "Nothing matches", "", html! { a .button .secondary href="pages" { "Show all" } }))
         } @else if !has_own && find.is_empty() {
-            div .card { (ui::empty(Icon::People, "You have no club yet", "Found a club with your friends, or join with an invitation.", begin)) }
+            div .card { (ui::empty_state(Icon::People, "You have no club yet", "Found a club with your friends, or join with an invitation.", begin)) }
         }
-        (group(console, "Your clubs", &own))
+        (render_page_group(console, "Your clubs", &own))
         (hierarchy)
-        (group(console, "Pages fetched for queries", &fetched))
-        (light_group(&light))
-        (group(console, "Demonstration", &demonstration))
-        (command(&["page", "list"]))
+        (render_page_group(console, "Pages fetched for queries", &fetched))
+        (render_light_copies(&light))
+        (render_page_group(console, "Demonstration", &demonstration))
+        (equivalent_command(&["page", "list"]))
     };
-    Ok(View::new("Clubs", main))
+    Ok(ConsoleView::new("Clubs", main))
 }
 
 /// A card with a list of pages. Empty without pages.
-fn group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Markup {
+fn render_page_group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Markup {
     if pages.is_empty() {
         return html! {};
     }
     let body = html! {
         ul .rows {
             @for (n, page) in pages.iter().take(ROWS_SHOWN).enumerate() {
-                @let report = (n < ROSTERS_READ && is_own(page)).then(|| founding::small_page(console, page)).flatten();
-                @let names = if n < ROSTERS_READ { names_in_use(console, page) } else { page.entries };
-                @let open = if n < ROSTERS_READ { console.client.count_undecided_proposals(page) } else { page.open_operations.saturating_sub(page.soft_entries) };
-                (row(page, names, open, report.and_then(|report| founding::state(&report, console.people))))
+                @let report = (n < ROSTERS_READ_MAX && is_own_page(page)).then(|| founding::load_page_if_small(console, page)).flatten();
+                @let names = if n < ROSTERS_READ_MAX { count_names_in_use(console, page) } else { page.entries };
+                @let open = if n < ROSTERS_READ_MAX { console.client.count_undecided_proposals(page) } else { page.open_operations.saturating_sub(page.soft_entries) };
+                (render_page_row(page, names, open, report.and_then(|report| founding::describe_founding_state(&report, console.people))))
             }
         }
-        @if pages.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(pages.len())) ". Search for the other pages." } }
+        @if pages.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (format_number(pages.len())) ". Search for the other pages." } }
     };
     ui::card(title, html! {}, body)
 }
 
 /// A card with the light copies. They have no views of their own, which would need the whole page.
-fn light_group(copies: &[&LightCopyReport]) -> Markup {
+fn render_light_copies(copies: &[&LightCopyReport]) -> Markup {
     if copies.is_empty() {
         return html! {};
     }
     let row = |page: &PageSummary| {
         let remarks = remarks::format_page_remarks(page);
         let tile = match page.forked {
-            Some(_) => ui::tile(Icon::Error, Tone::Bad),
-            None => ui::tile(Icon::Page, Tone::Dim),
+            Some(_) => ui::icon_tile(Icon::Error, StatusTone::Bad),
+            None => ui::icon_tile(Icon::Page, StatusTone::Dim),
         };
         let details = html! {
             "light copy: peers send the parts that queries need"
-            @if !remarks.is_empty() { " · " (plain(&remarks)) }
+            @if !remarks.is_empty() { " · " (render_untrusted_text(&remarks)) }
         };
-        ui::row(tile, html! { (plain(&title(page))) }, details, html! {})
+        ui::row(tile, html! { (render_untrusted_text(&title(page))) }, details, html! {})
     };
     let body = html! {
         ul .rows { @for copy in copies.iter().take(ROWS_SHOWN) { (row(&copy.summary)) } }
-        @if copies.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (number(copies.len())) ". Search for the other pages." } }
+        @if copies.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (format_number(copies.len())) ". Search for the other pages." } }
     };
     ui::card("Light copies", html! {}, body)
 }
 
-fn row(page: &PageSummary, names: usize, open: usize, founding: Option<String>) -> Markup {
+fn render_page_row(page: &PageSummary, names: usize, open: usize, founding: Option<String>) -> Markup {
     let tile = match page {
-        _ if page.damaged.is_some() || page.forked.is_some() => ui::tile(Icon::Error, Tone::Bad),
-        _ if is_own(page) => ui::tile(Icon::People, Tone::Good),
-        _ => ui::tile(Icon::Page, Tone::Dim),
+        _ if page.damaged.is_some() || page.forked.is_some() => ui::icon_tile(Icon::Error, StatusTone::Bad),
+        _ if is_own_page(page) => ui::icon_tile(Icon::People, StatusTone::Good),
+        _ => ui::icon_tile(Icon::Page, StatusTone::Dim),
     };
-    let name = html! { a href=(link("page", &[("id", &page.page_id)])) { (plain(&title(page))) } };
+    let name = html! { a href=(build_url("page", &[("id", &page.page_id)])) { (render_untrusted_text(&title(page))) } };
     let details = html! {
-        (counted(names, "name")) " · " (counted(page.participants, "member"))
+        (format_count(names, "name")) " · " (format_count(page.participants, "member"))
         @if !page.linked { br; "Its names do not work on this machine" }
         @if page.stale { br; "This machine may not have the newest changes" }
-        @if let Some((state, _)) = copy_state(page) { br; (state) }
-        @if let Some(founding) = founding { br; "Being founded: " (plain(&founding)) }
+        @if let Some((state, _)) = describe_copy_state(page) { br; (state) }
+        @if let Some(founding) = founding { br; "Being founded: " (render_untrusted_text(&founding)) }
     };
     let open = html! {
-        @if open > 0 { (badge(Tone::Dim, &counted(open, "open proposal"))) }
+        @if open > 0 { (badge(StatusTone::Dim, &format_count(open, "open proposal"))) }
     };
     ui::row(tile, name, details, open)
 }

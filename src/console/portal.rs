@@ -4,8 +4,8 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    markup::Tone,
-    ui::{self, command},
+    markup::StatusTone,
+    ui::{self, equivalent_command},
 };
 use crate::{
     api::{problem::Problem, public_names::PublicNamesProblem},
@@ -15,12 +15,12 @@ use crate::{
 };
 
 /// Takes the problems that have a button here, and shows them. A read-only console has the command instead.
-pub(super) fn take_from(console: &Console<'_>, problems: &mut Vec<Problem>) -> Markup {
+pub(super) fn extract_portal_notices(console: &Console<'_>, problems: &mut Vec<Problem>) -> Markup {
     let mut notice = html! {};
     problems.retain(|problem| {
         notice = match problem.as_public_names() {
-            Some(PublicNamesProblem::MayBePortal) => offer(console),
-            Some(PublicNamesProblem::PortalMode(mode)) => reminder(console, &mode.describe()),
+            Some(PublicNamesProblem::MayBePortal) => render_portal_mode_offer(console),
+            Some(PublicNamesProblem::PortalMode(mode)) => render_portal_mode_reminder(console, &mode.describe()),
             _ => return true,
         };
         false
@@ -28,29 +28,29 @@ pub(super) fn take_from(console: &Console<'_>, problems: &mut Vec<Problem>) -> M
     notice
 }
 
-fn offer(console: &Console<'_>) -> Markup {
+fn render_portal_mode_offer(console: &Console<'_>) -> Markup {
     let duration = lasted(PORTAL_DEFAULT.as_secs());
     let body = html! {
         p {
             "Hotels and trains often have one. It opens only if djdns trusts this network for a few minutes. "
             "The network can then see and forge the public names that you look up, but not the names of your clubs."
         }
-        (button(console, "portal-on", &format!("Use this network’s resolver for {duration}")))
-        (command(&["portal"]))
+        (render_portal_mode_button(console, "portal-on", &format!("Use this network’s resolver for {duration}")))
+        (equivalent_command(&["portal"]))
     };
-    ui::notice(Tone::Notice, "This network may have a login page", body)
+    ui::notice(StatusTone::Notice, "This network may have a login page", body)
 }
 
-fn reminder(console: &Console<'_>, fact: &str) -> Markup {
+fn render_portal_mode_reminder(console: &Console<'_>, fact: &str) -> Markup {
     let body = html! {
         p { (capitalize(fact)) ". Open any http:// address in a new tab, and log in." }
-        (button(console, "portal-off", "I have logged in: protect names again"))
-        (command(&["portal", "--off"]))
+        (render_portal_mode_button(console, "portal-off", "I have logged in: protect names again"))
+        (equivalent_command(&["portal", "--off"]))
     };
-    ui::notice(Tone::Notice, "", body)
+    ui::notice(StatusTone::Notice, "", body)
 }
 
-fn button(console: &Console<'_>, action: &str, label: &str) -> Markup {
+fn render_portal_mode_button(console: &Console<'_>, action: &str, label: &str) -> Markup {
     html! {
         @if console.keys.is_some() {
             form method="post" action="do" { button name="act" value=(action) { (label) } }

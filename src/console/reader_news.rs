@@ -4,10 +4,10 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    markup::{Tone, bare, plain},
-    proposals::hidden,
+    markup::{StatusTone, strip_root_dot, render_untrusted_text},
+    proposals::hidden_field,
     successors,
-    ui::{self, command},
+    ui::{self, equivalent_command},
 };
 use crate::{
     api::{
@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// Takes the problems that have a button here, and shows them. A read-only console keeps them as problems.
-pub(super) fn take_from(console: &mut Console<'_>, problems: &mut Vec<Problem>) -> Markup {
+pub(super) fn extract_successor_notices(console: &mut Console<'_>, problems: &mut Vec<Problem>) -> Markup {
     if console.keys.is_none() {
         return html! {};
     }
@@ -39,38 +39,38 @@ pub(super) fn take_from(console: &mut Console<'_>, problems: &mut Vec<Problem>) 
         false
     });
 
-    let all = if has_news { console.load(Client::successor_news_for_reader) } else { Vec::new() };
+    let all = if has_news { console.load_or_default(Client::successor_news_for_reader) } else { Vec::new() };
     html! {
-        @for news in &all { (cards(console, news)) }
-        @for link in &links { (link_notice(console, link)) }
+        @for news in &all { (render_successor_cards(console, news)) }
+        @for link in &links { (render_outdated_link_notice(console, link)) }
     }
 }
 
-fn cards(console: &mut Console<'_>, news: &SuccessorNews) -> Markup {
+fn render_successor_cards(console: &mut Console<'_>, news: &SuccessorNews) -> Markup {
     let page = news.page.to_string();
-    let succession = console.load(|client| client.fetch_succession(&page, SuccessorDetailLevel::Card).map(Some));
+    let succession = console.load_or_default(|client| client.fetch_succession(&page, SuccessorDetailLevel::Card).map(Some));
 
     html! {
-        (ui::notice(Tone::Notice, "", html! {
-            p { (plain(&headline(news))) ". This machine still uses the old page." }
+        (ui::notice(StatusTone::Notice, "", html! {
+            p { (render_untrusted_text(&headline(news))) ". This machine still uses the old page." }
         }))
-        @if let Some(succession) = &succession { (successors::cards(console, succession)) }
+        @if let Some(succession) = &succession { (successors::render_successor_cards(console, succession)) }
     }
 }
 
-fn link_notice(console: &mut Console<'_>, link: &OutdatedLink) -> Markup {
+fn render_outdated_link_notice(console: &mut Console<'_>, link: &OutdatedLink) -> Markup {
     let name = link.name.to_string();
-    let seats = console.seats(&name);
-    let form = console.form(&format!("ask-parent-{name}"));
+    let seats = console.own_participant_keys(&name);
+    let form = console.form_state(&format!("ask-parent-{name}"));
 
     let body = html! {
-        p { (plain(&describe_outdated_link(link, "").fact)) ". Its readers get the old records." }
-        p { "If no other member has asked " (plain(&format_parent_name(&link.name))) " for the new link yet, you can." }
+        p { (render_untrusted_text(&describe_outdated_link(link, "").fact)) ". Its readers get the old records." }
+        p { "If no other member has asked " (render_untrusted_text(&format_parent_name(&link.name))) " for the new link yet, you can." }
         form .stack method="post" action="do" {
-            (form.marker()) (hidden("page", &name)) (form.signature(&seats))
+            (form.render_form_name_field()) (hidden_field("page", &name)) (form.render_signing_fields(&seats))
             div .buttons { button .secondary name="act" value="ask-parent" { "Ask for the new link" } }
-            (command(&["page", "ask-parent", bare(&name)]))
+            (equivalent_command(&["page", "ask-parent", strip_root_dot(&name)]))
         }
     };
-    console.dismissible(&format!("outdated link {name}"), ui::notice(Tone::Notice, "", body))
+    console.render_dismissible(&format!("outdated link {name}"), ui::notice(StatusTone::Notice, "", body))
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View, founding, invite,
-    markup::{Tone, sanitize, domain, link, plain},
-    proposals::hidden,
-    ui::{self, command},
+    Console, FormFields, OwnKey, ConsoleView, founding, invite,
+    markup::{StatusTone, sanitize, render_domain_name, build_url, render_untrusted_text},
+    proposals::hidden_field,
+    ui::{self, equivalent_command},
     welcome,
 };
 use crate::{
@@ -20,16 +20,16 @@ use crate::{
 };
 
 /// The address to which the form that saves a recovery code is sent, and the name of the file.
-pub(crate) const CODE_FILE: &str = "djdns-recovery-code.txt";
+pub(crate) const RECOVERY_CODE_FILE: &str = "djdns-recovery-code.txt";
 
 /// The reminder on the home view, for a member whose key has no copy.
-pub(crate) fn reminder(console: &Console<'_>) -> Markup {
+pub(crate) fn render_key_backup_reminder(console: &Console<'_>) -> Markup {
     html! {
         @if let Some(key) = &console.key_without_copy {
-            (ui::notice(Tone::Notice, "Save your recovery code", html! {
+            (ui::notice(StatusTone::Notice, "Save your recovery code", html! {
                 p { "If you lose this machine, the code brings your vote back." }
                 form .buttons method="post" action="do" {
-                    (hidden("key", key))
+                    (hidden_field("key", key))
                     a .button .small href="key" { "Get the code" }
                     button .quiet .small name="act" value="skip-code" { "Do not remind me" }
                 }
@@ -39,7 +39,7 @@ pub(crate) fn reminder(console: &Console<'_>) -> Markup {
 }
 
 /// The card on the home view that leads to [`key_view`].
-pub(crate) fn card(console: &Console<'_>) -> Markup {
+pub(crate) fn render_key_link_card(console: &Console<'_>) -> Markup {
     let body = html! {
         p .dim { "Your key signs your votes. Keep its recovery code on paper, and replace the key if it was stolen." }
         div .buttons { a .button .secondary .small href="key" { "Recovery code" } }
@@ -48,7 +48,7 @@ pub(crate) fn card(console: &Console<'_>) -> Markup {
 }
 
 /// Shows the recovery code on request, and offers to replace the key.
-pub(crate) fn key_view(console: &mut Console<'_>) -> View {
+pub(crate) fn key_view(console: &mut Console<'_>) -> ConsoleView {
     let left = console.client.old_key_problems();
     let machines = console.client.machines(None, None).unwrap_or_default();
     let console = &*console;
@@ -57,36 +57,36 @@ pub(crate) fn key_view(console: &mut Console<'_>) -> View {
         (ui::back_link("./", "Home"))
         (ui::page_header("Your key", html! {}, html! {}))
         @match console.keys {
-            None => { (welcome::read_only()) }
+            None => { (welcome::render_read_only_notice()) }
             Some([]) => { p { "You get a key when you found or join a club." } }
             Some(keys) => {
-                (ui::card("Recovery code", html! {}, code_forms(console, keys)))
-                @if !left.is_empty() { (ui::card("Your old key", html! {}, resume_form(console, keys, &left))) }
-                div #replace { (ui::card("Was your key stolen?", html! {}, replace_form(console, keys, &machines))) }
+                (ui::card("Recovery code", html! {}, render_recovery_code_forms(console, keys)))
+                @if !left.is_empty() { (ui::card("Your old key", html! {}, render_resume_replacement_form(console, keys, &left))) }
+                div #replace { (ui::card("Was your key stolen?", html! {}, render_replace_key_form(console, keys, &machines))) }
             }
         }
     };
-    View::new("Your key", main)
+    ConsoleView::new("Your key", main)
 }
 
-fn code_forms(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
-    let form = console.form("show-code");
+fn render_recovery_code_forms(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
+    let form = console.form_state("show-code");
     let code = console.report.as_ref().and_then(|report| report.recovery_code.as_ref());
     html! {
         p { "With this code and any invitation, you get your vote back on a new machine. Anyone who has the code can vote as you, so show it to no one." }
         @if let Some(code) = code {
             // An update would take the code away, because the console does not keep it.
-            form .stack method="post" action=(CODE_FILE) data-still {
+            form .stack method="post" action=(RECOVERY_CODE_FILE) data-still {
                 (ui::copy_box("the recovery code", code.as_str()))
                 p { "Write it on paper, or save it to a place other than this machine, such as a USB stick." }
-                (hidden("code", code.as_str()))
+                (hidden_field("code", code.as_str()))
                 div .buttons { button { "Save as a file" } }
             }
         } @else {
             form .stack method="post" action="do" {
-                (form.marker()) (form.signature(keys))
+                (form.render_form_name_field()) (form.render_signing_fields(keys))
                 div .buttons { button name="act" value="show-code" { "Show the recovery code" } }
-                (command(&["key", "code"]))
+                (equivalent_command(&["key", "code"]))
             }
         }
     }
@@ -97,9 +97,9 @@ fn theft_question(n: usize, holder: &str, label: &str) -> Markup {
     let field = format!("stolen-{n}");
     html! {
         div role="group" aria-label=(sanitize(label)) {
-            (hidden(&format!("holder-{n}"), holder))
-            label .check { input type="radio" name=(field) value="no"; span { "I still have " (plain(label)) } }
-            label .check { input type="radio" name=(field) value="yes"; span { (plain(label)) " was stolen" } }
+            (hidden_field(&format!("holder-{n}"), holder))
+            label .check { input type="radio" name=(field) value="no"; span { "I still have " (render_untrusted_text(label)) } }
+            label .check { input type="radio" name=(field) value="yes"; span { (render_untrusted_text(label)) " was stolen" } }
         }
     }
 }
@@ -107,16 +107,16 @@ fn theft_question(n: usize, holder: &str, label: &str) -> Markup {
 /// Lets the user say that her old key has no name in a page that cannot be searched.
 fn light_copy_question(n: usize, page: &str) -> Markup {
     html! {
-        (hidden(&format!("holder-{n}"), page))
+        (hidden_field(&format!("holder-{n}"), page))
         label .check {
             input type="checkbox" name=(format!("stolen-{n}")) value="no";
-            span { "My old key owns no name in " (plain(page)) }
+            span { "My old key owns no name in " (render_untrusted_text(page)) }
         }
     }
 }
 
-fn resume_form(console: &Console<'_>, keys: &[OwnKey], left: &[OldKeyProblem]) -> Markup {
-    let form = console.form("resume-replacement");
+fn render_resume_replacement_form(console: &Console<'_>, keys: &[OwnKey], left: &[OldKeyProblem]) -> Markup {
+    let form = console.form_state("resume-replacement");
     let undecided = left.iter().filter_map(|problem| match problem {
         OldKeyProblem::Undecided { selector, .. } => Some(selector),
         _ => None,
@@ -129,18 +129,18 @@ fn resume_form(console: &Console<'_>, keys: &[OwnKey], left: &[OldKeyProblem]) -
 
     html! {
         form .stack method="post" action="do" {
-            ul { @for problem in left { li { (plain(&capitalize(&problem.advice().fact))) "." } } }
+            ul { @for problem in left { li { (render_untrusted_text(&capitalize(&problem.advice().fact))) "." } } }
             @for (n, selector) in undecided.enumerate() { (theft_question(n, selector, selector)) }
             @for (n, page) in (questions..).zip(unsearched) { (light_copy_question(n, &crate::text::display_domain(page))) }
-            (form.marker()) (form.signature(keys))
+            (form.render_form_name_field()) (form.render_signing_fields(keys))
             div .buttons { button .secondary name="act" value="resume-replacement" { "Continue the replacement" } }
-            (command(&["key", "replace", "--resume"]))
+            (equivalent_command(&["key", "replace", "--resume"]))
         }
     }
 }
 
-fn replace_form(console: &Console<'_>, keys: &[OwnKey], lists: &[MemberMachines]) -> Markup {
-    let form = console.form("replace-key");
+fn render_replace_key_form(console: &Console<'_>, keys: &[OwnKey], lists: &[MemberMachines]) -> Markup {
+    let form = console.form_state("replace-key");
     let machines = lists.iter().flat_map(|list| &list.machines).filter(|machine| !machine.is_this);
     let others: BTreeMap<String, &str> =
         machines.map(|machine| (machine.node.short_form(), machine.name.as_str())).collect_tree();
@@ -149,52 +149,52 @@ fn replace_form(console: &Console<'_>, keys: &[OwnKey], lists: &[MemberMachines]
         form .stack method="post" action="do" {
             p { "If a machine with your key was stolen, or another person has seen your recovery code, ask your clubs to accept a new key. The other members vote on that. The names and services of a stolen machine end too." }
             @for (n, (node, name)) in others.iter().enumerate() { (theft_question(n, node, name)) }
-            (form.marker()) (form.signature(keys))
-            (super::seats::departure_step(&form))
+            (form.render_form_name_field()) (form.render_signing_fields(keys))
+            (super::seats::render_departure_confirmation(&form))
             div .buttons { button .secondary name="act" value="replace-key" { "Replace my key" } }
-            (command(&["key", "replace"]))
+            (equivalent_command(&["key", "replace"]))
         }
     }
 }
 
 /// The form for a member who has a recovery code.
-pub(crate) fn code_view(console: &mut Console<'_>, query: &Fields) -> View {
-    let form = console.form("recover");
+pub(crate) fn render_enter_code_view(console: &mut Console<'_>, query: &FormFields) -> ConsoleView {
+    let form = console.form_state("recover");
     let area = |name: &str, default: &str, rows: u8| {
         html! {
             textarea name=(name) rows=(rows) required spellcheck="false" autocomplete="off" autocapitalize="none"
-                aria-invalid=[form.error(name).map(|_| "true")] { (form.value(name, default)) }
+                aria-invalid=[form.show_field_error(name).map(|_| "true")] { (form.value_or(name, default)) }
         }
     };
-    let error = |name: &str| form.error(name).unwrap_or_default().to_owned();
+    let error = |name: &str| form.show_field_error(name).unwrap_or_default().to_owned();
     let lead = html! { "Get your vote back on a new machine, or use a second machine. The club does not have to vote on this." };
     let main = html! {
         (ui::back_link("join", "Join a club"))
         (ui::page_header("Join with your recovery code", lead, html! {}))
-        @if console.keys.is_none() { (welcome::read_only()) } @else {
+        @if console.keys.is_none() { (welcome::render_read_only_notice()) } @else {
             form .card .start-form method="post" action="do" {
-                (form.marker()) (hidden("act", "recover"))
-                (ui::field("Invitation", area("line", query.get("line"), 4), "Any member can send you an invitation.", &error("line")))
-                (ui::field("Recovery code", area("code", "", 2), "12 groups of 5 letters and digits.", &error("code")))
-                @if form.is_about("replace") || form.value("replace", "") == "on" { (super::pages::replace_box("")) }
-                (welcome::daemon_consent(console))
+                (form.render_form_name_field()) (hidden_field("act", "recover"))
+                (ui::labelled_field("Invitation", area("line", query.get("line"), 4), "Any member can send you an invitation.", &error("line")))
+                (ui::labelled_field("Recovery code", area("code", "", 2), "12 groups of 5 letters and digits.", &error("code")))
+                @if form.has_error_at("replace") || form.value_or("replace", "") == "on" { (super::pages::render_replace_checkbox("")) }
+                (welcome::render_daemon_start_note(console))
                 div .buttons { button { "Restore my membership" } }
-                (command(&["join", "DJDNS:…", "--recover"]))
+                (equivalent_command(&["join", "DJDNS:…", "--recover"]))
             }
         }
     };
-    View::new("Join with your recovery code", main)
+    ConsoleView::new("Join with your recovery code", main)
 }
 
 /// Waits for the club of a member who has entered a recovery code, and asks which machines are gone.
-pub(crate) fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn render_lost_machines_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let id = query.get("id");
     let body = if console.client.page_report(id).is_err() {
         html! { p data-live="1000" { (ui::spinner()) " Looking for the club. The machine of another member has to be on." } }
-    } else if let Some(own) = console.seats(id).into_iter().next() {
+    } else if let Some(own) = console.own_participant_keys(id).into_iter().next() {
         let member = own.public;
         let draft = fetch_draft_unchecked(console.client, id, &member, Vec::new(), 0)?;
-        machines_form(console, &MemberMachines::from_draft(&draft, member), own)
+        render_lost_machines_form(console, &MemberMachines::from_draft(&draft, member), own)
     } else {
         html! {
             p { "Your recovery code belongs to no member of this club." }
@@ -202,18 +202,18 @@ pub(crate) fn machines_view(console: &mut Console<'_>, query: &Fields) -> Result
         }
     };
     let main = html! { (ui::page_header("Welcome back", html! {}, html! {})) section .card .start-form { (body) } };
-    Ok(View::new("Welcome back", main))
+    Ok(ConsoleView::new("Welcome back", main))
 }
 
-fn machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> Markup {
-    let form = console.form("restore");
+fn render_lost_machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> Markup {
+    let form = console.form_state("restore");
     let others: Vec<_> = list.machines.iter().filter(|machine| !machine.is_this).collect();
     html! {
         form .stack method="post" action="do" {
             // Enter must not answer yes.
             button disabled hidden {}
-            (form.marker()) (hidden("act", "restore")) (hidden("page", &list.page_id.to_string())) (hidden("member", &own.key))
-            (form.signature(std::slice::from_ref(&own)))
+            (form.render_form_name_field()) (hidden_field("act", "restore")) (hidden_field("page", &list.page_id.to_string())) (hidden_field("member", &own.key))
+            (form.render_signing_fields(std::slice::from_ref(&own)))
             @if !others.is_empty() {
                 h2 { "Is your old machine gone for good?" }
                 p { "Answer yes only if it will never run djdns again. This machine then takes over its work for the club." }
@@ -221,7 +221,7 @@ fn machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> M
             div .buttons {
                 button { @if others.is_empty() { "Use this machine" } @else { "No, I still use it" } }
                 @for machine in &others {
-                    button .secondary name="lost" value=(machine.node.to_string()) { "Yes, " (plain(&machine.name)) " is gone for good" }
+                    button .secondary name="lost" value=(machine.node.to_string()) { "Yes, " (render_untrusted_text(&machine.name)) " is gone for good" }
                 }
             }
         }
@@ -229,33 +229,33 @@ fn machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> M
 }
 
 /// Asks a person who joins under the name of a member whether that member is the person.
-pub(crate) fn namesake_view(console: &mut Console<'_>, page: &str, name: &str) -> Result<View> {
+pub(crate) fn render_name_clash_view(console: &mut Console<'_>, page: &str, name: &str) -> Result<ConsoleView> {
     let page = console.client.page_report(page)?;
-    let line = invite::to(&page.summary, None).unwrap_or_default();
+    let line = invite::build_invitation_line(&page.summary, None).unwrap_or_default();
     let members = page
         .roster
         .iter()
         .filter(|seat| seat.name.as_deref().is_some_and(|own| is_namesake(own, name)));
     let members: Vec<&str> = members.map(|seat| seat.key.as_str()).collect();
-    let form = console.form("lost-key");
+    let form = console.form_state("lost-key");
     let lead =
-        html! { (domain(&page.summary.name)) " already has a member called " (plain(name)) "." };
+        html! { (render_domain_name(&page.summary.name)) " already has a member called " (render_untrusted_text(name)) "." };
     let main = html! {
         (ui::page_header("Is this you?", lead, html! {}))
         form .card .start-form method="post" action="do" {
-            (form.marker()) (hidden("act", "lost-key")) (hidden("line", &line)) (hidden("name", &sanitize(name)))
+            (form.render_form_name_field()) (hidden_field("act", "lost-key")) (hidden_field("line", &line)) (hidden_field("name", &sanitize(name)))
             p { "With your recovery code, you are back at once. Without it, the other members vote on a new key for you." }
-            (form.signature(console.keys.unwrap_or_default()))
+            (form.render_signing_fields(console.keys.unwrap_or_default()))
             div .buttons {
-                a .button href=(link("recover", &[("line", &line)])) { "Yes, and I have my recovery code" }
+                a .button href=(build_url("recover", &[("line", &line)])) { "Yes, and I have my recovery code" }
                 @for member in &members {
                     button .secondary name="member" value=(member) {
-                        "Yes, but I have no code" @if members.len() > 1 { " (my old key begins with " (founding::code(member)) ")" }
+                        "Yes, but I have no code" @if members.len() > 1 { " (my old key begins with " (founding::key_comparison_code(member)) ")" }
                     }
                 }
-                a .button .secondary href=(link("join", &[("line", &line)])) { "No, choose another name" }
+                a .button .secondary href=(build_url("join", &[("line", &line)])) { "No, choose another name" }
             }
         }
     };
-    Ok(View::new("Is this you?", main))
+    Ok(ConsoleView::new("Is this you?", main))
 }

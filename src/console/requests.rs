@@ -3,11 +3,11 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, View,
-    form::Input,
-    markup::{Tone, badge, bare, counted, number, plain},
-    proposals::{Voice, contents, details, hidden},
-    ui::{Icon, back_link, command, empty, field, icon, page_header},
+    Console, FormFields, ConsoleView,
+    form::TextInput,
+    markup::{StatusTone, badge, strip_root_dot, format_count, format_number, render_untrusted_text},
+    proposals::{SentenceRenderer, contents, render_details, hidden_field},
+    ui::{Icon, back_link, equivalent_command, empty_state, labelled_field, icon, page_header},
 };
 use crate::{
     api::{petition::mark::TriageMark, sentence::ChangeReview},
@@ -16,58 +16,58 @@ use crate::{
 };
 
 /// The requests in one view (choice: with their owners, they fit into the default number of slots).
-const SHOWN: usize = 100;
+const REQUESTS_SHOWN: usize = 100;
 
 /// The mark of a request as a badge.
-pub(crate) fn mark_badge(request: &Petition) -> Markup {
+pub(crate) fn render_request_badge(request: &Petition) -> Markup {
     let tone = |mark: TriageMark| match mark {
-        TriageMark::FromOwner | TriageMark::ProvedSeal => Tone::Good,
-        TriageMark::NotFromOwner | TriageMark::UnprovedSeal => Tone::Bad,
-        TriageMark::Contested | TriageMark::Outdated | TriageMark::NoOwner => Tone::Notice,
-        TriageMark::New | TriageMark::Join => Tone::Dim,
+        TriageMark::FromOwner | TriageMark::ProvedSeal => StatusTone::Good,
+        TriageMark::NotFromOwner | TriageMark::UnprovedSeal => StatusTone::Bad,
+        TriageMark::Contested | TriageMark::Outdated | TriageMark::NoOwner => StatusTone::Notice,
+        TriageMark::New | TriageMark::Join => StatusTone::Dim,
     };
     let mark = request.triage_mark().filter(|mark| *mark != TriageMark::Join);
     html! { @if let Some(mark) = mark { (badge(tone(mark), mark.label())) } }
 }
 
-pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let id = query.get("requests");
     let text = query.get("find").to_owned();
     let PetitionList { page, mut petitions } = console.client.petitions(id, false)?;
     petitions.retain(|request| request.standing.is_some());
     let filter = RequestFilter { mark: TriageMark::parse(query.get("only")), text, ..RequestFilter::default() };
     let matching: Vec<&Petition> = petitions.iter().filter(|petition| filter.matches(petition)).collect();
-    let shown = &matching[..matching.len().min(SHOWN)];
+    let shown = &matching[..matching.len().min(REQUESTS_SHOWN)];
     let reviews = console.client.fetch_reviews(id, shown.iter().map(|request| request.id))?;
-    let seats = console.seats(id);
-    let form = console.form("requests");
-    let voice = Voice::of(console);
-    let lead = html! { @if !petitions.is_empty() { (counted(petitions.len(), "request")) " (" (request::format_mark_counts(&petitions)) ")" } };
+    let seats = console.own_participant_keys(id);
+    let form = console.form_state("requests");
+    let voice = SentenceRenderer::for_console(console);
+    let lead = html! { @if !petitions.is_empty() { (format_count(petitions.len(), "request")) " (" (request::format_mark_counts(&petitions)) ")" } };
     let is_checked = |request: &Petition| {
-        let is_kept = || form.has("request", &request.id.to_string());
+        let is_kept = || form.has_value("request", &request.id.to_string());
         if form.is_refused() { is_kept() } else { filter.includes_in_decision(request, true) }
     };
     let title = format!("Requests to {}", crate::text::display_domain(&page));
     let main = html! {
         (back_link("inbox", "Votes"))
         (page_header(&title, lead, html! {}))
-        (filters(id, &filter))
+        (render_filters(id, &filter))
         @if shown.is_empty() {
-            (empty(Icon::Success, if petitions.is_empty() { "No request waits" } else { "No request matches" }, "", html! {}))
+            (empty_state(Icon::Success, if petitions.is_empty() { "No request waits" } else { "No request matches" }, "", html! {}))
         } @else {
             // The list must not change between reading and deciding.
             form .card method="post" action="do" data-still {
                 button disabled hidden {}
-                (hidden("page", id)) (form.marker())
+                (hidden_field("page", id)) (form.render_form_name_field())
                 ul .rows {
                     @for request in shown {
-                        (row(voice, request, reviews.get(request.id), (!seats.is_empty()).then(|| is_checked(request))))
+                        (render_request_row(voice, request, reviews.get(request.id), (!seats.is_empty()).then(|| is_checked(request))))
                     }
                 }
-                @if matching.len() > SHOWN { p .dim { (number(matching.len() - SHOWN)) " more will appear as you decide." } }
+                @if matching.len() > REQUESTS_SHOWN { p .dim { (format_number(matching.len() - REQUESTS_SHOWN)) " more will appear as you decide." } }
                 @if !seats.is_empty() {
-                    (form.input(Input::new("reason", "Reason").hint("Needed to refuse. The senders of refused requests can read it.")))
-                    (form.signature(&seats))
+                    (form.render_text_input(TextInput::new("reason", "Reason").with_hint("Needed to refuse. The senders of refused requests can read it.")))
+                    (form.render_signing_fields(&seats))
                     div .buttons {
                         button name="act" value="approve-requests" { (icon(Icon::Check)) "Approve the selected" }
                         button .secondary name="act" value="refuse-requests" { (icon(Icon::Cross)) "Refuse the selected" }
@@ -75,12 +75,12 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
                 }
             }
         }
-        (command(&["requests", bare(&page)]))
+        (equivalent_command(&["requests", strip_root_dot(&page)]))
     };
-    Ok(View::new(super::markup::sanitize(&title), main))
+    Ok(ConsoleView::new(super::markup::sanitize(&title), main))
 }
 
-fn filters(page: &str, filter: &RequestFilter) -> Markup {
+fn render_filters(page: &str, filter: &RequestFilter) -> Markup {
     let marks = html! {
         select name="only" {
             option value="" { "all requests" }
@@ -91,22 +91,22 @@ fn filters(page: &str, filter: &RequestFilter) -> Markup {
     };
     html! {
         form .find role="search" action="inbox" {
-            (hidden("requests", page))
-            (field("Name, address or words", html! { input type="search" name="find" value=(filter.text) autocomplete="off"; }, "", ""))
-            (field("Show", marks, "", ""))
+            (hidden_field("requests", page))
+            (labelled_field("Name, address or words", html! { input type="search" name="find" value=(filter.text) autocomplete="off"; }, "", ""))
+            (labelled_field("Show", marks, "", ""))
             button .secondary { (icon(Icon::Search)) "Filter" }
         }
     }
 }
 
 /// `is_checked` is `None` for a user who cannot decide.
-fn row(
-    voice: Voice<'_>,
+fn render_request_row(
+    voice: SentenceRenderer<'_>,
     request: &Petition,
     review: Option<&ChangeReview>,
     is_checked: Option<bool>,
 ) -> Markup {
-    let sentence = review.map_or_else(|| plain(&request.summary), |review| voice.sentence(review));
+    let sentence = review.map_or_else(|| render_untrusted_text(&request.summary), |review| voice.render_proposal_sentence(review));
     // The badge says enough about a routine request.
     let is_routine = request.triage_mark() == Some(TriageMark::New)
         && request.related.is_empty()
@@ -122,12 +122,12 @@ fn row(
                     None => { p { (sentence) } }
                 }
                 div .row-details {
-                    @if !request.message.is_empty() { blockquote { (plain(&request.message)) } }
-                    @if let Some(review) = review { (details(voice, review)) }
-                    @if !is_routine || !request.checked_links.is_empty() { (contents::notes(voice, &request::build_request_notes(request), true)) }
+                    @if !request.message.is_empty() { blockquote { (render_untrusted_text(&request.message)) } }
+                    @if let Some(review) = review { (render_details(voice, review)) }
+                    @if !is_routine || !request.checked_links.is_empty() { (contents::render_notes(voice, &request::build_request_notes(request), true)) }
                 }
             }
-            div .row-end { code { (request.id.short()) } (mark_badge(request)) }
+            div .row-end { code { (request.id.short()) } (render_request_badge(request)) }
         }
     }
 }

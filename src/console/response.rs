@@ -7,12 +7,12 @@ use hyper::{
     header::{self, HeaderValue},
 };
 
-use super::{Page, assets};
+use super::{HtmlPage, assets};
 
 /// The response with a page.
 ///
 /// Scripts and styles come from the console alone, forms go there, and no other page may show it in a frame.
-pub(crate) fn of_page(page: Page) -> Response<Full<Bytes>> {
+pub(crate) fn build_page_response(page: HtmlPage) -> Response<Full<Bytes>> {
     let media = page.media.unwrap_or_default();
     let policy = format!(
         "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self' {media}; \
@@ -20,17 +20,17 @@ pub(crate) fn of_page(page: Page) -> Response<Full<Bytes>> {
         if media.is_empty() { "'none'" } else { &media }
     );
     let status = StatusCode::from_u16(page.status).unwrap_or(StatusCode::OK);
-    response(status, "text/html; charset=utf-8", &policy, page.html.into())
+    build_response(status, "text/html; charset=utf-8", &policy, page.html.into())
 }
 
 /// The file with this name, if the console has it.
-pub(crate) fn of_asset(name: &str) -> Option<Response<Full<Bytes>>> {
-    let (media_type, text) = assets::asset(name)?;
+pub(crate) fn build_asset_response(name: &str) -> Option<Response<Full<Bytes>>> {
+    let (media_type, text) = assets::find_asset(name)?;
     let body = Bytes::from_static(text.as_bytes());
-    Some(response(StatusCode::OK, media_type, "default-src 'none'", body))
+    Some(build_response(StatusCode::OK, media_type, "default-src 'none'", body))
 }
 
-fn response(
+fn build_response(
     status: StatusCode,
     media_type: &'static str,
     policy: &str,

@@ -4,10 +4,10 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    form::{Form, Input},
-    markup::{Tone, sentence},
-    proposals::{advice, hidden, signature},
-    ui::{command, notice},
+    form::{FormState, TextInput},
+    markup::{StatusTone, render_sentence},
+    proposals::{render_advice, hidden_field, render_signing_fields},
+    ui::{equivalent_command, notice},
 };
 use crate::{
     api::seats::{DepartureForecast, SeatLoanProblem},
@@ -15,12 +15,12 @@ use crate::{
 };
 
 /// The fields at which a form is refused before a departure, with and without vanished members.
-pub(super) const DEPARTURE: &str = "departure";
-pub(super) const VANISHED: &str = "vanished";
+pub(super) const DEPARTURE_FIELD: &str = "departure";
+pub(super) const VANISHED_FIELD: &str = "vanished";
 
 /// The parts of a page's view of its people.
 #[derive(Default)]
-pub(crate) struct Parts {
+pub(crate) struct SeatSections {
     /// The warnings about powerful nodes.
     pub warnings: Markup,
     /// The user's lent and borrowed seats, with the buttons that take a seat back.
@@ -29,38 +29,38 @@ pub(crate) struct Parts {
     pub before_leaving: Markup,
 }
 
-pub(crate) fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> Parts {
-    let Some(overview) = console.load(|client| client.seat_overview(page).map(Some)) else {
-        return Parts::default();
+pub(crate) fn render_sections(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> SeatSections {
+    let Some(overview) = console.load_or_default(|client| client.seat_overview(page).map(Some)) else {
+        return SeatSections::default();
     };
     let mut departures: Vec<DepartureForecast> = Vec::new();
     for own in keys {
-        let departure = console.load(|client| client.forecast_departure(page, own.public, None));
+        let departure = console.load_or_default(|client| client.forecast_departure(page, own.public, None));
         departures.extend(departure.map(|departure| *departure));
     }
 
     let people = console.people;
     let club = display_domain(&overview.page);
-    let line = |tone, line: String| advice(tone, &Advice::from(line));
+    let line = |tone, line: String| render_advice(tone, &Advice::from(line));
     let warnings = html! {
-        @for node in &overview.concentrated { (line(Tone::Notice, text::describe_powerful_node(node, &overview.page, people))) }
-        @for node in &overview.powerful { (line(Tone::Dim, text::describe_powerful_node(node, &overview.page, people))) }
+        @for node in &overview.concentrated { (line(StatusTone::Notice, text::describe_powerful_node(node, &overview.page, people))) }
+        @for node in &overview.powerful { (line(StatusTone::Dim, text::describe_powerful_node(node, &overview.page, people))) }
     };
     let sign_here = |own: &OwnKey| {
         html! {
             form .cluster method="post" action="do" {
-                (hidden("page", page)) (hidden("old-node-lost", "on")) (signature(std::slice::from_ref(own)))
+                (hidden_field("page", page)) (hidden_field("old-node-lost", "on")) (render_signing_fields(std::slice::from_ref(own)))
                 button .danger name="act" value="host" { "That machine is gone for good: sign here" }
             }
         }
     };
     let own_seat = html! {
-        @if let Some(borrowed) = text::describe_borrowed_seats(&overview) { (lines(&borrowed)) }
+        @if let Some(borrowed) = text::describe_borrowed_seats(&overview) { (render_paragraphs(&borrowed)) }
         @for loan in &overview.own {
-            (lines(&text::describe_own_loan(loan, &overview, people)))
+            (render_paragraphs(&text::describe_own_loan(loan, &overview, people)))
             @if let Some(own) = keys.iter().find(|own| own.public == loan.lender) {
                 form .cluster method="post" action="do" {
-                    (hidden("page", page)) (signature(std::slice::from_ref(own)))
+                    (hidden_field("page", page)) (render_signing_fields(std::slice::from_ref(own)))
                     button .secondary name="act" value="take-back" { "Take my seat and vote back" }
                 }
                 @if loan.trouble == Some(SeatLoanProblem::NoQuorum) { (sign_here(own)) }
@@ -73,25 +73,25 @@ pub(crate) fn parts(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> P
     };
     let before_leaving = html! {
         @for departure in &departures {
-            (super::ui::fold("Before you leave or lend in turn", html! {
-                (lines(&text::describe_departure(departure, people).to_string()))
+            (super::ui::collapsible("Before you leave or lend in turn", html! {
+                (render_paragraphs(&text::describe_departure(departure, people).to_string()))
                 p { "If you lend in turn, the lent votes pass on, but the lent seats stay on your machine." }
                 @if !departure.vanished.is_empty() {
-                    form .cluster method="post" action="do" { (hidden("page", page)) (signature(keys)) (vanished_button()) }
-                    (command(&["people", &club, "prune"]))
+                    form .cluster method="post" action="do" { (hidden_field("page", page)) (render_signing_fields(keys)) (render_remove_vanished_button()) }
+                    (equivalent_command(&["people", &club, "prune"]))
                 }
             }))
         }
     };
 
-    Parts { warnings, own_seat, before_leaving }
+    SeatSections { warnings, own_seat, before_leaving }
 }
 
-fn lines(text: &str) -> Markup {
-    html! { @for line in text.lines() { p { (sentence(line)) "." } } }
+fn render_paragraphs(text: &str) -> Markup {
+    html! { @for line in text.lines() { p { (render_sentence(line)) "." } } }
 }
 
-fn vanished_button() -> Markup {
+fn render_remove_vanished_button() -> Markup {
     html! {
         button .secondary name="act" value="remove-vanished" { "Remove the vanished first" }
         " " span .dim { (member_batch::DURATION_HINT) }
@@ -99,31 +99,31 @@ fn vanished_button() -> Markup {
 }
 
 /// In a form that was refused before a delegate's departure: what would remain, and the user's options.
-pub(crate) fn departure_step(form: &Form) -> Markup {
-    let Some(remaining) = form.error(DEPARTURE).or_else(|| form.error(VANISHED)) else {
-        return html! { @if form.value(DEPARTURE, "") == "on" { (hidden(DEPARTURE, "on")) } };
+pub(crate) fn render_departure_confirmation(form: &FormState) -> Markup {
+    let Some(remaining) = form.show_field_error(DEPARTURE_FIELD).or_else(|| form.show_field_error(VANISHED_FIELD)) else {
+        return html! { @if form.value_or(DEPARTURE_FIELD, "") == "on" { (hidden_field(DEPARTURE_FIELD, "on")) } };
     };
 
     html! {
-        (notice(Tone::Notice, "", lines(remaining)))
-        @if form.is_about(VANISHED) { p { (vanished_button()) } }
-        label .check { input type="checkbox" name=(DEPARTURE); " Continue all the same" }
+        (notice(StatusTone::Notice, "", render_paragraphs(remaining)))
+        @if form.has_error_at(VANISHED_FIELD) { p { (render_remove_vanished_button()) } }
+        label .check { input type="checkbox" name=(DEPARTURE_FIELD); " Continue all the same" }
     }
 }
 
 /// The fields with which a newcomer chooses to lend.
-pub(crate) fn newcomer_fields(form: &Form) -> Markup {
-    let delegate = Input::new("lend-to", "Lend to")
-        .hint("The name of a member, who then votes and signs for you. You can take both back.");
+pub(crate) fn render_newcomer_loan_fields(form: &FormState) -> Markup {
+    let delegate = TextInput::new("lend-to", "Lend to")
+        .with_hint("The name of a member, who then votes and signs for you. You can take both back.");
 
     html! {
-        details .fold open[!form.value("lend-to", "").is_empty()] {
+        details .fold open[!form.value_or("lend-to", "").is_empty()] {
             summary { "Lend my vote and seat" }
             div {
-                (form.input(delegate))
+                (form.render_text_input(delegate))
                 p .dim { (text::SEAT_EXPLANATION) }
                 label .check {
-                    input type="checkbox" name="allow-concentration" checked[form.value("allow-concentration", "") == "on"];
+                    input type="checkbox" name="allow-concentration" checked[form.value_or("allow-concentration", "") == "on"];
                     " Also if one machine then signs for over 30 %"
                 }
                 p .dim { (text::CONCENTRATION_EXPLANATION) }

@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    markup::{Tone, counted, sentence},
+    markup::{StatusTone, format_count, render_sentence},
     notices,
-    ui::{self, command},
+    ui::{self, equivalent_command},
 };
 use crate::{
     api::{
@@ -26,7 +26,7 @@ const WARNINGS_SHOWN: usize = 3;
 
 /// How this machine's programs reach djdns.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Machine {
+pub(crate) struct MachineDnsSetup {
     /// Whether they send their DNS queries to djdns.
     pub asks_djdns: bool,
     /// The top-level labels whose sites and services they open by https.
@@ -36,7 +36,7 @@ pub(crate) struct Machine {
 }
 
 /// The warning for the top of the home view, if names do not resolve or changes are refused.
-pub(crate) fn trouble(console: &Console<'_>, report: &NodeStatus) -> Markup {
+pub(crate) fn render_failure_warning(console: &Console<'_>, report: &NodeStatus) -> Markup {
     // The page of a request to join is missing until it arrives, and the request shows that.
     let is_awaited = |problem: &Problem| {
         !console.joins.is_empty()
@@ -47,15 +47,15 @@ pub(crate) fn trouble(console: &Console<'_>, report: &NodeStatus) -> Markup {
     });
     html! {
         @if let Some(error) = error {
-            (ui::notice(Tone::Bad, "Something is wrong on this machine", html! {
-                p { (sentence(&capitalize(headline(error).text))) ". " a href="#machine" { "Show the details" } }
+            (ui::notice(StatusTone::Bad, "Something is wrong on this machine", html! {
+                p { (render_sentence(&capitalize(headline(error).text))) ". " a href="#machine" { "Show the details" } }
             }))
         }
     }
 }
 
 /// The first problems that ask the user to do something.
-fn urgent<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem> {
+fn select_urgent_problems<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem> {
     // A member gets the warning of absences with its button.
     let has_own_notice = |problem: &Problem| {
         !console.keys.unwrap_or_default().is_empty()
@@ -66,7 +66,7 @@ fn urgent<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem>
                 ))
     };
     let asking = listed_problems(&report.problems).filter(|problem| {
-        notices::tone(problem) == Tone::Notice
+        notices::tone_for_problem(problem) == StatusTone::Notice
             && !notices::is_dismissed(console, problem)
             && !has_own_notice(problem)
     });
@@ -74,40 +74,40 @@ fn urgent<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem>
 }
 
 /// The warnings for the upper part of the home view.
-pub(crate) fn warnings(console: &Console<'_>, report: &NodeStatus) -> Markup {
-    html! { @for problem in urgent(console, report) { (notices::of_problem(console, problem)) } }
+pub(crate) fn render_warnings(console: &Console<'_>, report: &NodeStatus) -> Markup {
+    html! { @for problem in select_urgent_problems(console, report) { (notices::render_problem_notice(console, problem)) } }
 }
 
 /// The card at the end of the home view. `example` is a name of the user's page.
-pub(crate) fn card(console: &Console<'_>, report: &NodeStatus, example: Option<&str>) -> Markup {
-    let urgent = urgent(console, report);
+pub(crate) fn render_machine_card(console: &Console<'_>, report: &NodeStatus, example: Option<&str>) -> Markup {
+    let urgent = select_urgent_problems(console, report);
     let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = listed_problems(&report.problems)
         .filter(|problem| !urgent.contains(problem))
         .partition(|problem| notices::is_dismissed(console, problem));
     let state = match report.daemon {
-        Some(_) => ui::status(Tone::Good, "Running"),
-        None => ui::status(Tone::Dim, "Not running"),
+        Some(_) => ui::status_dot(StatusTone::Good, "Running"),
+        None => ui::status_dot(StatusTone::Dim, "Not running"),
     };
     let list = |problems: &[&Problem], noun: &str| {
-        let all = html! { @for problem in problems { (notices::of_problem(console, problem)) } };
-        html! { @if !problems.is_empty() { (ui::fold(&counted(problems.len(), noun), all)) } }
+        let all = html! { @for problem in problems { (notices::render_problem_notice(console, problem)) } };
+        html! { @if !problems.is_empty() { (ui::collapsible(&format_count(problems.len(), noun), all)) } }
     };
     let body = html! {
         @match &console.machine {
-            Some(machine) => (programs(machine, example)),
+            Some(machine) => (render_system_dns_setup(machine, example)),
             None if report.daemon.is_none() => p .dim { "djdns starts when you found or join a club." },
             None => p .dim { "djdns answers DNS queries at " (joined(&report.dns, " and ")) "." },
         }
-        (super::autostart::fold(console))
+        (super::autostart::render_notice_settings(console))
         (list(&rest, "notice"))
         (list(&dismissed, "dismissed notice"))
         @if console.keys.is_some() { p .small { a href=(super::uninstall::PATH) { "Remove djdns" } } }
-        (command(&["status"]))
+        (equivalent_command(&["status"]))
     };
     html! { div #machine { (ui::card("This machine", state, body)) } }
 }
 
-fn programs(machine: &Machine, example: Option<&str>) -> Markup {
+fn render_system_dns_setup(machine: &MachineDnsSetup, example: Option<&str>) -> Markup {
     let line = html! {
         @if Platform::CURRENT == Platform::Windows {
             p { "Right-click PowerShell in the Start menu, choose “Run as administrator”, and paste this line:" }
@@ -126,7 +126,7 @@ fn programs(machine: &Machine, example: Option<&str>) -> Markup {
                 Some(host) => format!("Make https://{} work in every program", crate::text::display_domain(host)),
                 None => "Let every program use djdns".to_owned(),
             };
-            (ui::fold(&summary, html! { div .stack { (line) } }))
+            (ui::collapsible(&summary, html! { div .stack { (line) } }))
         }
     }
 }

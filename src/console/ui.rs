@@ -21,14 +21,14 @@
 use maud::{Markup, html};
 
 pub(crate) use super::icon::{Icon, icon};
-use super::markup::{Tone, sanitize, plain, typed_line};
+use super::markup::{StatusTone, sanitize, render_untrusted_text, shell_quote_line};
 
 /// The heading of a view, a sentence below it, and the view's main buttons. Both may be empty.
 pub(crate) fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {
     html! {
         header .page-header {
             div {
-                h1 { (plain(title)) }
+                h1 { (render_untrusted_text(title)) }
                 @if !lead.0.is_empty() { p .lead { (lead) } }
             }
             @if !actions.0.is_empty() { div .buttons { (actions) } }
@@ -38,7 +38,7 @@ pub(crate) fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup 
 
 /// A link to the view above this view. It comes before the [`page_header`].
 pub(crate) fn back_link(href: &str, text: &str) -> Markup {
-    html! { a .back href=(href) { (icon(Icon::Back)) (plain(text)) } }
+    html! { a .back href=(href) { (icon(Icon::Back)) (render_untrusted_text(text)) } }
 }
 
 /// Links to the parts of a view: address, text, and whether the part is shown.
@@ -56,13 +56,13 @@ pub(crate) fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Markup {
 pub(crate) fn card(title: &str, aside: Markup, body: Markup) -> Markup {
     html! {
         section .card {
-            header { h2 { (plain(title)) } (aside) }
+            header { h2 { (render_untrusted_text(title)) } (aside) }
             (body)
         }
     }
 }
 
-/// An item of `ul.rows`: a [`tile`] or [`avatar`], a title, details below it, and buttons or a badge at the end.
+/// An item of `ul.rows`: a [`icon_tile`] or [`avatar`], a title, details below it, and buttons or a badge at the end.
 ///
 /// All but the title may be empty.
 pub(crate) fn row(picture: Markup, title: Markup, details: Markup, end: Markup) -> Markup {
@@ -78,47 +78,47 @@ pub(crate) fn row(picture: Markup, title: Markup, details: Markup, end: Markup) 
     }
 }
 
-/// An icon on a tinted square. [`Tone::Good`] is the accent colour.
-pub(crate) fn tile(symbol: Icon, tone: Tone) -> Markup {
+/// An icon on a tinted square. [`StatusTone::Good`] is the accent colour.
+pub(crate) fn icon_tile(symbol: Icon, tone: StatusTone) -> Markup {
     html! { span class={ "tile " (tone) } { (icon(symbol)) } }
 }
 
 /// The number of `.hue-N` classes.
-const HUES: usize = 8;
+const HUE_COUNT: usize = 8;
 
 /// The class that tints an element. The same name always has the same colour.
-pub(crate) fn hue(name: &str) -> String {
+pub(crate) fn hue_class(name: &str) -> String {
     let first = usize::from(name.bytes().next().unwrap_or_default());
-    format!("hue-{}", (first + 3 * name.len()) % HUES)
+    format!("hue-{}", (first + 3 * name.len()) % HUE_COUNT)
 }
 
 /// A circle with the first letter of a name. Screen readers skip it.
 pub(crate) fn avatar(name: &str) -> Markup {
     let own = name.strip_prefix("demo:").unwrap_or(name);
     let letter = own.chars().find(|letter| letter.is_alphanumeric()).unwrap_or('?');
-    html! { span class={ "avatar " (hue(own)) } aria-hidden="true" data-letter=(letter) {} }
+    html! { span class={ "avatar " (hue_class(own)) } aria-hidden="true" data-letter=(letter) {} }
 }
 
 /// A coloured dot with words, such as "On".
-pub(crate) fn status(tone: Tone, words: &str) -> Markup {
+pub(crate) fn status_dot(tone: StatusTone, words: &str) -> Markup {
     html! { span class={ "status " (tone) } { (sanitize(words)) } }
 }
 
-/// A message in a box: a success, a warning ([`Tone::Notice`]), an error, or information ([`Tone::Dim`]).
+/// A message in a box: a success, a warning ([`StatusTone::Notice`]), an error, or information ([`StatusTone::Dim`]).
 ///
 /// The title or the body may be empty.
-pub(crate) fn notice(tone: Tone, title: &str, body: Markup) -> Markup {
+pub(crate) fn notice(tone: StatusTone, title: &str, body: Markup) -> Markup {
     let symbol = match tone {
-        Tone::Good => Icon::Success,
-        Tone::Notice => Icon::Warning,
-        Tone::Bad => Icon::Error,
-        Tone::Dim => Icon::Info,
+        StatusTone::Good => Icon::Success,
+        StatusTone::Notice => Icon::Warning,
+        StatusTone::Bad => Icon::Error,
+        StatusTone::Dim => Icon::Info,
     };
     html! {
         div class={ "message " (tone) } {
             (icon(symbol))
             div {
-                @if !title.is_empty() { p .message-title { (super::markup::sentence(title)) } }
+                @if !title.is_empty() { p .message-title { (super::markup::render_sentence(title)) } }
                 (body)
             }
         }
@@ -126,10 +126,10 @@ pub(crate) fn notice(tone: Tone, title: &str, body: Markup) -> Markup {
 }
 
 /// The placeholder of an empty list, with the buttons for the next step.
-pub(crate) fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Markup {
+pub(crate) fn empty_state(symbol: Icon, title: &str, text: &str, next: Markup) -> Markup {
     html! {
         div .empty {
-            (tile(symbol, Tone::Dim))
+            (icon_tile(symbol, StatusTone::Dim))
             p .empty-title { (sanitize(title)) }
             @if !text.is_empty() { p { (sanitize(text)) } }
             @if !next.0.is_empty() { div .buttons { (next) } }
@@ -140,19 +140,19 @@ pub(crate) fn empty(symbol: Icon, title: &str, text: &str, next: Markup) -> Mark
 /// A control (`input`, `select` or `textarea`) with its label. The hint and the error may be empty.
 ///
 /// Both are inside the label, so screen readers read them with the control and no ids are needed.
-pub(crate) fn field(label: &str, control: Markup, hint: &str, error: &str) -> Markup {
+pub(crate) fn labelled_field(label: &str, control: Markup, hint: &str, error: &str) -> Markup {
     html! {
         label .field .invalid[!error.is_empty()] {
             span .label { (sanitize(label)) }
             (control)
-            @if !error.is_empty() { span .error role="alert" { (super::markup::sentence(error)) } }
+            @if !error.is_empty() { span .error role="alert" { (super::markup::render_sentence(error)) } }
             @if !hint.is_empty() { span .hint { (sanitize(hint)) } }
         }
     }
 }
 
 /// Content that is hidden until its summary is clicked. Live updates keep it open.
-pub(crate) fn fold(summary: &str, body: Markup) -> Markup {
+pub(crate) fn collapsible(summary: &str, body: Markup) -> Markup {
     html! { details .fold { summary { (sanitize(summary)) } div { (body) } } }
 }
 
@@ -168,7 +168,7 @@ pub(crate) fn copy_box(what: &str, text: &str) -> Markup {
     }
 }
 
-/// A command line behind a small toggle. [`command`] builds the line from words.
+/// A command line behind a small toggle. [`equivalent_command`] builds the line from words.
 pub(crate) fn command_toggle(line: &str) -> Markup {
     html! {
         details .cli {
@@ -179,7 +179,7 @@ pub(crate) fn command_toggle(line: &str) -> Markup {
 }
 
 /// A bar that shows how much is done.
-pub(crate) fn progress(label: &str, done: u64, total: u64) -> Markup {
+pub(crate) fn progress_bar(label: &str, done: u64, total: u64) -> Markup {
     html! { progress aria-label=(sanitize(label)) value=(done.min(total)) max=(total.max(1)) {} }
 }
 
@@ -189,11 +189,11 @@ pub(crate) fn spinner() -> Markup {
 }
 
 /// A large number with its label, for a `.stats` row.
-pub(crate) fn stat(label: &str, value: &str) -> Markup {
+pub(crate) fn stat_figure(label: &str, value: &str) -> Markup {
     html! { div .stat { span .figure { (sanitize(value)) } span .dim { (sanitize(label)) } } }
 }
 
 /// The command that does the same as the adjacent part of the page, behind a toggle.
-pub(crate) fn command(words: &[&str]) -> Markup {
-    command_toggle(&format!("djdns {}", typed_line(words)))
+pub(crate) fn equivalent_command(words: &[&str]) -> Markup {
+    command_toggle(&format!("djdns {}", shell_quote_line(words)))
 }

@@ -3,10 +3,10 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, View,
-    markup::{Tone, link},
-    proposals::hidden,
-    ui::{self, Icon, command, icon},
+    Console, ConsoleView,
+    markup::{StatusTone, build_url},
+    proposals::hidden_field,
+    ui::{self, Icon, equivalent_command, icon},
 };
 use crate::client::{Result, pages::lookup};
 
@@ -15,7 +15,7 @@ const DEMONSTRATION_PAGE: &str = "ff.ct.";
 const DEMONSTRATION_NAME: &str = "brickwindows.ff.ct";
 
 /// The top of the home view for a user without a page.
-pub(crate) fn choices(has_demonstration: bool) -> Markup {
+pub(crate) fn render_start_choices(has_demonstration: bool) -> Markup {
     let lead = html! {
         "Give your group its own names, such as www.ourclub, for its sites, services and music. "
         "You decide on them together, and they live on your own machines."
@@ -23,7 +23,7 @@ pub(crate) fn choices(has_demonstration: bool) -> Markup {
     let choice = |href: &str, symbol, title: &str, text: &str| {
         html! {
             a .card .choice href=(href) {
-                (ui::tile(symbol, Tone::Good))
+                (ui::icon_tile(symbol, StatusTone::Good))
                 div { h2 { (title) } p .dim { (text) } }
                 (icon(Icon::Forward))
             }
@@ -51,7 +51,7 @@ pub(crate) fn demonstration_card() -> Markup {
 }
 
 /// Suggestions to try in the demonstration.
-pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<View> {
+pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let pages = lookup::list_all_pages(console.client)?;
     let page = pages.iter().find(|page| page.demonstration && page.name == DEMONSTRATION_PAGE);
     let lead = html! {
@@ -60,14 +60,14 @@ pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<View> {
     };
     let row = |symbol, title: &str, text: &str, href: &str, button: &str| {
         let button = html! { a .button .secondary .small href=(href) { (button) } };
-        ui::row(ui::tile(symbol, Tone::Good), html! { (title) }, html! { (text) }, button)
+        ui::row(ui::icon_tile(symbol, StatusTone::Good), html! { (title) }, html! { (text) }, button)
     };
     let begin = html! { a .button href="found" { "Found a club" } a .button .secondary href="join" { "Join a club" } };
     let main = html! {
         (ui::back_link("./", "Home"))
         (ui::page_header("Demonstration", lead, html! {}))
         @if let Some(page) = page {
-            @let tab = |show: &str| link("page", &[("id", &page.page_id), ("show", show)]);
+            @let tab = |show: &str| build_url("page", &[("id", &page.page_id), ("show", show)]);
             div .card {
                 ul .rows {
                     (row(Icon::Page, "Look at a page", "A page holds a club's names. The names of this page end in ff.ct.",
@@ -79,28 +79,28 @@ pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<View> {
                     (row(Icon::People, "Meet the members", "Each member has a vote. A new member needs four of the five.",
                         &tab("people"), "Show the people"))
                     (row(Icon::Search, "Ask why", "Every answer can be traced to a page, and to the people who decided on it.",
-                        &link("why", &[("name", DEMONSTRATION_NAME)]), "Explain a name"))
+                        &build_url("why", &[("name", DEMONSTRATION_NAME)]), "Explain a name"))
                 }
             }
             (ui::card("Ready for your own club?", html! {}, html! { div .buttons { (begin) } }))
         } @else {
-            (ui::empty(Icon::Search, "The demonstration was removed from this machine", "", begin))
+            (ui::empty_state(Icon::Search, "The demonstration was removed from this machine", "", begin))
         }
     };
-    Ok(View::new("Demonstration", main))
+    Ok(ConsoleView::new("Demonstration", main))
 }
 
 /// Whether a daemon runs and can be reached.
-pub(crate) fn daemon_runs(console: &mut Console<'_>) -> bool {
+pub(crate) fn is_daemon_running(console: &mut Console<'_>) -> bool {
     console.client.daemon_runs().unwrap_or(false)
 }
 
 /// For a form that needs the daemon: says that the form starts it, if none runs.
-pub(crate) fn daemon_consent(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_daemon_start_note(console: &mut Console<'_>) -> Markup {
     html! {
-        @if !daemon_runs(console) {
-            (hidden("start", "on"))
-            (ui::notice(Tone::Dim, "", html! {
+        @if !is_daemon_running(console) {
+            (hidden_field("start", "on"))
+            (ui::notice(StatusTone::Dim, "", html! {
                 p { "This also starts djdns in the background, now and each time you log in, so that your friends can reach this machine. It shows a notice when a vote waits." }
             }))
         }
@@ -108,7 +108,7 @@ pub(crate) fn daemon_consent(console: &mut Console<'_>) -> Markup {
 }
 
 /// The warning that no daemon runs, with the button that starts it.
-pub(crate) fn stopped(console: &Console<'_>) -> Markup {
+pub(crate) fn render_daemon_stopped_warning(console: &Console<'_>) -> Markup {
     let body = html! {
         p { "Names do not resolve, and your friends cannot reach this machine." }
         @if console.keys.is_some() {
@@ -117,30 +117,30 @@ pub(crate) fn stopped(console: &Console<'_>) -> Markup {
             }
         }
     };
-    ui::notice(Tone::Notice, "djdns is not running", body)
+    ui::notice(StatusTone::Notice, "djdns is not running", body)
 }
 
 /// Stands in place of a form on the daemon's own address.
-pub(crate) fn read_only() -> Markup {
+pub(crate) fn render_read_only_notice() -> Markup {
     let body = html! {
         p { "To act with your own key, open the console with this command on this machine:" }
         (ui::copy_box("the command", "djdns open"))
     };
-    ui::notice(Tone::Dim, "This address is read-only", body)
+    ui::notice(StatusTone::Dim, "This address is read-only", body)
 }
 
 /// The form that makes a key. `back` is the view that shows it.
-pub(crate) fn new_key(back: &str) -> Markup {
+pub(crate) fn render_new_key_form(back: &str) -> Markup {
     let name = html! { input name="name" required maxlength="63" autocomplete="off" pattern="[A-Za-z0-9._\\-]+"; };
     let passphrase = html! { input type="password" name="passphrase" autocomplete="new-password"; };
     html! {
         form .stack method="post" action="do" {
             p { "A key signs your votes and proposals. Its secret stays on this machine." }
-            (hidden("back", back))
-            (ui::field("Key name", name, "Letters, digits and . _ -", ""))
-            (ui::field("Passphrase (optional)", passphrase, "With a passphrase, you enter it for each vote.", ""))
+            (hidden_field("back", back))
+            (ui::labelled_field("Key name", name, "Letters, digits and . _ -", ""))
+            (ui::labelled_field("Passphrase (optional)", passphrase, "With a passphrase, you enter it for each vote.", ""))
             div .buttons { button name="act" value="new-key" { "Create a key" } }
-            (command(&["key", "new", "NAME"]))
+            (equivalent_command(&["key", "new", "NAME"]))
         }
     }
 }

@@ -3,11 +3,11 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, Fields, OwnKey, View, history,
+    Console, FormFields, OwnKey, ConsoleView, history,
     hooks::ViewHooks,
-    markup::{Tone, badge, link, plain, sentence},
-    proposals::{VotableItem, Place, cards, hidden, signature},
-    ui::{Icon, card, command, empty, field, fold, notice, page_header, row, tile},
+    markup::{StatusTone, badge, build_url, render_untrusted_text, render_sentence},
+    proposals::{VotableItem, VotingContext, render_cards, hidden_field, render_signing_fields},
+    ui::{Icon, card, equivalent_command, empty_state, labelled_field, collapsible, notice, page_header, row, icon_tile},
 };
 use crate::{
     api::lookup::{AnswerStatus, NameExplanation, ForwardTrace, LookupResult, AnswerOrigin, ResponseCode, LookupPathPage},
@@ -19,10 +19,10 @@ use crate::{
 };
 
 /// The record types to choose from. The address of the view accepts any other type too.
-const TYPES: [&str; 12] =
+const RECORD_TYPE_CHOICES: [&str; 12] =
     ["A", "AAAA", "CNAME", "MX", "TXT", "SRV", "HTTPS", "CAA", "NS", "PTR", "SOA", "ANY"];
 
-pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let typed = query.get("name");
     let chosen = query.get("type").to_uppercase();
     let chosen = if chosen.is_empty() { "A" } else { &chosen };
@@ -31,9 +31,9 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let found = match (crate::client::parse::parse_name_or_url(typed), chosen.parse::<RecordType>()) {
         _ if typed.is_empty() => {
             let text = "Enter a name to see its answer, which page it comes from, and who set it.";
-            empty(Icon::Search, "Look up any name", text, html! {})
+            empty_state(Icon::Search, "Look up any name", text, html! {})
         }
-        (Ok(name), Ok(rtype)) => explained(console, name, rtype)?,
+        (Ok(name), Ok(rtype)) => render_explanation(console, name, rtype)?,
         (Err(refusal), _) => {
             name_error = format!("This is not a valid name: {refusal}");
             html! {}
@@ -50,71 +50,71 @@ pub(crate) fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     };
     let types = html! {
         select name="type" aria-invalid=[invalid(type_error)] {
-            @for rtype in TYPES { option selected[rtype == chosen] { (rtype) } }
-            @if !TYPES.contains(&chosen) { option selected { (super::markup::sanitize(chosen)) } }
+            @for rtype in RECORD_TYPE_CHOICES { option selected[rtype == chosen] { (rtype) } }
+            @if !RECORD_TYPE_CHOICES.contains(&chosen) { option selected { (super::markup::sanitize(chosen)) } }
         }
     };
     let main = html! {
         (page_header("Why?", html! { "Find out why a name opens, or why it does not." }, html! {}))
         form .card .lookup role="search" {
-            (field("Name", name, "", &name_error))
-            (field("Type", types, "", type_error))
+            (labelled_field("Name", name, "", &name_error))
+            (labelled_field("Type", types, "", type_error))
             button { "Explain" }
         }
         (found)
     };
-    Ok(View::new("Why?", main))
+    Ok(ConsoleView::new("Why?", main))
 }
 
-fn explained(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup> {
+fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup> {
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
     let (resolved, explanation) = console.client.look_up_and_explain(&name, rtype, offline)?;
-    let (destination, remarks) = Features::explain(console, &name);
+    let (destination, remarks) = Features::render_name_explanation(console, &name);
     // A site or a service opens without an address.
     let is_answered =
         destination.is_some() && rtype == RecordType::A && resolved.records.is_empty();
     let seats = explanation
         .page
         .as_ref()
-        .map_or_else(Vec::new, |page| console.seats(&page.page.to_string()));
+        .map_or_else(Vec::new, |page| console.own_participant_keys(&page.page.to_string()));
     Ok(html! {
         // Each update would query the upstream resolvers again.
         @if resolved.forwarded.is_some() { span hidden data-still {} }
         @if let Some(card) = destination { (card) }
-        @if !is_answered { (answers(&resolved, &explanation)) }
+        @if !is_answered { (render_answer(&resolved, &explanation)) }
         (remarks)
-        (last_changes(console, &explanation, &seats))
+        (render_last_changes(console, &explanation, &seats))
         @if explanation.code == Some(ResponseCode::NxDomain) { (request_form(console, &explanation, &seats)) }
-        (path(console, &resolved, &explanation))
-        (proposals(console, &explanation, &seats))
+        (render_resolution_path(console, &resolved, &explanation))
+        (render_related_proposals(console, &explanation, &seats))
     })
 }
 
-fn answers(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
+fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
     let is_found = !resolved.records.is_empty();
     let (tone, state, meaning) = match explanation.status {
-        AnswerStatus::Final => (Tone::Good, "final", "The members agreed on this answer."),
+        AnswerStatus::Final => (StatusTone::Good, "final", "The members agreed on this answer."),
         AnswerStatus::NotFinal => (
-            Tone::Notice,
+            StatusTone::Notice,
             "not final yet",
             "A change has enough votes and is in use. It becomes final when enough machines have signed it.",
         ),
         AnswerStatus::Contested => (
-            Tone::Notice,
+            StatusTone::Notice,
             "contested",
             "Conflicting changes have enough votes. The change with the most votes is in use.",
         ),
         AnswerStatus::NotFound if is_found => {
-            (Tone::Good, "built in", "djdns itself answers this name.")
+            (StatusTone::Good, "built in", "djdns itself answers this name.")
         }
-        AnswerStatus::NotFound => (Tone::Dim, "not found", ""),
-        AnswerStatus::OutsidePages => (Tone::Dim, "outside the pages", "No page has this name."),
-        AnswerStatus::Unknown => (Tone::Dim, "unknown", ""),
+        AnswerStatus::NotFound => (StatusTone::Dim, "not found", ""),
+        AnswerStatus::OutsidePages => (StatusTone::Dim, "outside the pages", "No page has this name."),
+        AnswerStatus::Unknown => (StatusTone::Dim, "unknown", ""),
     };
     let body = html! {
         @if let Some(target) = resolved.missing_alias_target() {
-            (notice(Tone::Notice, "This alias leads nowhere", html! { p { (plain(&target)) " does not exist." } }))
+            (notice(StatusTone::Notice, "This alias leads nowhere", html! { p { (render_untrusted_text(&target)) " does not exist." } }))
         }
         @if is_found {
             @if !meaning.is_empty() { p .dim { (meaning) } }
@@ -124,9 +124,9 @@ fn answers(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
                     tbody {
                         @for row in &resolved.records {
                             tr {
-                                td .data { (plain(&display_domain(&row.name))) }
+                                td .data { (render_untrusted_text(&display_domain(&row.name))) }
                                 td { span .badge .dim { (row.rtype) } }
-                                td .data { code { (plain(&row.data)) } }
+                                td .data { code { (render_untrusted_text(&row.data)) } }
                                 td .number .dim { (lasted(row.ttl.into())) }
                             }
                         }
@@ -140,28 +140,28 @@ fn answers(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
                 rcode => { "The query failed (" (rcode) ")." },
             } }
         }
-        (command(&["resolve", &display_domain(&resolved.name), &resolved.rtype.to_string(), "--trace"]))
+        (equivalent_command(&["resolve", &display_domain(&resolved.name), &resolved.rtype.to_string(), "--trace"]))
     };
     card(&display_domain(&resolved.name), badge(tone, state), body)
 }
 
 /// Who has set or removed the name, and why.
-fn last_changes(console: &mut Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
-    let rows = history::of_name(console, explanation, seats);
+fn render_last_changes(console: &mut Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
+    let rows = history::render_name_history(console, explanation, seats);
     html! { @if !rows.0.is_empty() { (card("Last final change", html! {}, html! { ul .rows .history { (rows) } })) } }
 }
 
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
-fn path(console: &Console<'_>, resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
+fn render_resolution_path(console: &Console<'_>, resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
     let sentences = explanation.sentences(console.people);
     let reasons = html! {
-        @for line in sentences.iter().flat_map(|words| words.lines()) { p { (sentence(line)) } }
-        @for note in &resolved.note_texts() { p { (plain(note)) } }
+        @for line in sentences.iter().flat_map(|words| words.lines()) { p { (render_sentence(line)) } }
+        @for note in &resolved.note_texts() { p { (render_untrusted_text(note)) } }
     };
     let proofs = html! {
         @for step in &resolved.pages {
             p {
-                (plain(&page_name(step))) ", seal " (step.height) ": " (sentence(&step.proof_text()))
+                (render_untrusted_text(&page_name(step))) ", seal " (step.height) ": " (render_sentence(&step.proof_text()))
                 @if let Some(id) = &step.operation { "; set by " code { (id.short()) } }
             }
         }
@@ -180,14 +180,14 @@ fn path(console: &Console<'_>, resolved: &LookupResult, explanation: &NameExplan
         }
         @for step in &resolved.pages {
             @if let Some(why) = &step.stale {
-                (notice(Tone::Dim, &format!("{} may be out of date", page_name(step)), fold("Details", html! { p { (sentence(&why.to_string_with_names(console.people))) } })))
+                (notice(StatusTone::Dim, &format!("{} may be out of date", page_name(step)), collapsible("Details", html! { p { (render_sentence(&why.to_string_with_names(console.people))) } })))
             }
         }
         @if !is_settled && !reasons.0.is_empty() { div .stack { (reasons) } }
         @if is_settled || !proofs.0.is_empty() {
-            (fold("Technical details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
+            (collapsible("Technical details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
         }
-        (command(&["explain", &display_domain(&explanation.name)]))
+        (equivalent_command(&["explain", &display_domain(&explanation.name)]))
     };
     card("Where the answer comes from", html! {}, body)
 }
@@ -199,46 +199,46 @@ fn page_name(step: &LookupPathPage) -> String {
 fn page_row(step: &LookupPathPage, above: Option<&LookupPathPage>) -> Markup {
     let is_proved = step.proof.is_valid();
     let (tone, state) = match (is_proved, step.forked, &step.stale) {
-        (false, ..) => (Tone::Bad, "not verified"),
-        (_, Some(_), _) => (Tone::Bad, "contradicts itself"),
-        (_, _, Some(_)) => (Tone::Notice, "may be out of date"),
-        _ => (Tone::Good, "verified"),
+        (false, ..) => (StatusTone::Bad, "not verified"),
+        (_, Some(_), _) => (StatusTone::Bad, "contradicts itself"),
+        (_, _, Some(_)) => (StatusTone::Notice, "may be out of date"),
+        _ => (StatusTone::Good, "verified"),
     };
-    let title = html! { a href=(link("page", &[("id", &step.page.to_string())])) { (plain(&page_name(step))) } };
+    let title = html! { a href=(build_url("page", &[("id", &step.page.to_string())])) { (render_untrusted_text(&page_name(step))) } };
     let details = html! {
         @match above {
             None => "This machine trusts this page.",
-            Some(above) if is_proved => { (plain(&page_name(above))) " links to this page." },
+            Some(above) if is_proved => { (render_untrusted_text(&page_name(above))) " links to this page." },
             Some(_) => "The link to this page could not be verified.",
         }
     };
-    row(tile(Icon::Page, tone), title, details, badge(tone, state))
+    row(icon_tile(Icon::Page, tone), title, details, badge(tone, state))
 }
 
 fn upstream_row(step: &ForwardTrace) -> Markup {
     let (tone, title) = match step.origin {
-        AnswerOrigin::Override => (Tone::Dim, "A local entry on this machine"),
-        AnswerOrigin::Cache => (Tone::Dim, "This machine's cache"),
-        AnswerOrigin::Expired => (Tone::Notice, "An expired answer from this machine's cache"),
-        AnswerOrigin::Failed => (Tone::Bad, "No upstream resolver responded"),
-        AnswerOrigin::Upstream => (Tone::Dim, "An upstream resolver"),
+        AnswerOrigin::Override => (StatusTone::Dim, "A local entry on this machine"),
+        AnswerOrigin::Cache => (StatusTone::Dim, "This machine's cache"),
+        AnswerOrigin::Expired => (StatusTone::Notice, "An expired answer from this machine's cache"),
+        AnswerOrigin::Failed => (StatusTone::Bad, "No upstream resolver responded"),
+        AnswerOrigin::Upstream => (StatusTone::Dim, "An upstream resolver"),
     };
-    let details = html! { @if let Some((from, _)) = &step.by { "Answered by " (plain(from)) } };
-    row(tile(Icon::Globe, tone), html! { (title) }, details, html! {})
+    let details = html! { @if let Some((from, _)) = &step.by { "Answered by " (render_untrusted_text(from)) } };
+    row(icon_tile(Icon::Globe, tone), html! { (title) }, details, html! {})
 }
 
 /// The proposals that set the name or would change it.
-fn proposals(console: &mut Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
+fn render_related_proposals(console: &mut Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
     let (page, id) = &explanation
         .page
         .as_ref()
         .map(|page| (page.name.to_string(), page.page.to_string()))
         .unwrap_or_default();
-    let items = VotableItem::first(&[], &explanation.operations, &[]);
+    let items = VotableItem::select_displayed(&[], &explanation.operations, &[]);
     html! {
         @if !explanation.operations.is_empty() {
             h2 { "Proposals that affect this name" }
-            div .stack { (cards(console, Place { page, id, back: "", seats }, &items)) }
+            div .stack { (render_cards(console, VotingContext { page, id, back: "", seats }, &items)) }
         }
     }
 }
@@ -253,29 +253,29 @@ fn request_form(console: &Console<'_>, explanation: &NameExplanation, seats: &[O
     let keys = if votes { seats } else { console.keys.unwrap_or_default() };
     let (verb, act, label) =
         if votes { ("propose", "set", "Propose it") } else { ("request", "ask", "Request it") };
-    let form = console.form("wanted");
+    let form = console.form_state("wanted");
     let input = |label: &str, name: &str, example: &str, is_required: bool| {
-        let error = form.error(name);
+        let error = form.show_field_error(name);
         let control = html! {
-            input name=(name) value=(form.value(name, "")) required[is_required] maxlength="500" autocomplete="off"
+            input name=(name) value=(form.value_or(name, "")) required[is_required] maxlength="500" autocomplete="off"
                 placeholder=(example) aria-invalid=[error.map(|_| "true")];
         };
-        field(label, control, "", error.unwrap_or_default())
+        labelled_field(label, control, "", error.unwrap_or_default())
     };
     let body = html! {
-        p .dim { "The members of " (plain(&display_domain(&page.name))) " decide." }
+        p .dim { "The members of " (render_untrusted_text(&display_domain(&page.name))) " decide." }
         @if !keys.is_empty() {
             form method="post" action="do" {
-                (form.marker()) (hidden("page", &page.page.to_string())) (hidden("owner", owner)) (hidden("type", "A"))
+                (form.render_form_name_field()) (hidden_field("page", &page.page.to_string())) (hidden_field("owner", owner)) (hidden_field("type", "A"))
                 div .fields {
                     (input("Address", "data", "192.0.2.1", true))
                     (input("Message", "reason", "Optional", false))
                 }
-                (signature(keys))
+                (render_signing_fields(keys))
                 button name="act" value=(act) { (label) }
             }
         }
-        (command(&[verb, &display_domain(&page.name), "set", owner, "A", "ADDRESS"]))
+        (equivalent_command(&[verb, &display_domain(&page.name), "set", owner, "A", "ADDRESS"]))
     };
     card("Do you want this name?", html! {}, body)
 }

@@ -6,11 +6,11 @@ use crate::{
     api::{report::PageSummary, sentence::ChangeReview},
     client::Client,
     console::{
-        Console, FeatureView, Machine, OwnKey,
+        Console, FeatureView, MachineDnsSetup, OwnKey,
         hooks::{NameButtons, ViewHooks},
         server::{
-            hooks::{Download, ServerHooks},
-            submission::{Parsed, Submission},
+            hooks::{DownloadHandler, ServerHooks},
+            submission::{FormParseResult, FormSubmission},
         },
     },
     features::{gateway, music, services, sites, system},
@@ -28,7 +28,7 @@ impl ViewHooks for Features {
         Box::new(gateway::console::OpenButtons::new(console))
     }
 
-    fn below_every_view() -> Markup {
+    fn render_persistent_footer() -> Markup {
         music::console::player::bar()
     }
 
@@ -43,37 +43,37 @@ impl ViewHooks for Features {
         gateway::console::add_site(club, seats)
     }
 
-    fn explain(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup) {
-        match console.load(|client| client.find_web_target(name)) {
+    fn render_name_explanation(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup) {
+        match console.load_or_default(|client| client.find_web_target(name)) {
             Some(web) => (Some(gateway::console::web_card(console, name, &web)), html! {}),
             None => (None, sites::console::kept_versions(console, name)),
         }
     }
 
-    fn proposal_parts(review: &ChangeReview, media: Option<&str>) -> Markup {
+    fn render_proposal_extras(review: &ChangeReview, media: Option<&str>) -> Markup {
         html! {
             (music::console::proposed_albums(&review.albums, media))
             (sites::console::proposed(review))
         }
     }
 
-    fn media_server(console: &mut Console<'_>) -> Option<String> {
+    fn media_server_url(console: &mut Console<'_>) -> Option<String> {
         console.media()
     }
 }
 
 impl ServerHooks for Features {
-    const DOWNLOADS: &[(&str, Download)] =
+    const DOWNLOADS: &[(&str, DownloadHandler)] =
         &[(sites::console::DOWNLOAD, sites::console::server::download)];
 
-    const ACTIONS: &[fn(&mut Submission<'_>) -> Parsed] = &[
+    const ACTIONS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
         music::console::server::parse,
         sites::console::server::parse,
         services::console::parse,
         gateway::console::server::parse,
     ];
 
-    fn this_machine(client: &mut Client) -> Option<Machine> {
+    fn machine_dns_setup(client: &mut Client) -> Option<MachineDnsSetup> {
         system::console::machine(client)
     }
 

@@ -5,14 +5,14 @@ use maud::{Markup, html};
 use crate::{
     api::vote_flow::VoteDistribution,
     console::{
-        markup::{Tone, badge, counted, number, plain},
-        proposals::Voice,
+        markup::{StatusTone, badge, format_count, format_number, render_untrusted_text},
+        proposals::SentenceRenderer,
     },
     text::vote_flow::format_share,
     util::plural::percent,
 };
 
-pub(crate) fn chart(voice: Voice<'_>, carriers: &VoteDistribution) -> Markup {
+pub(crate) fn render_vote_weight_chart(voice: SentenceRenderer<'_>, carriers: &VoteDistribution) -> Markup {
     let longest = carriers.strongest.first().map_or(0, |carrier| carrier.share);
     let longest =
         longest.max(carriers.others_share).max(carriers.abstains).max(carriers.names_need);
@@ -51,18 +51,18 @@ pub(crate) fn chart(voice: Voice<'_>, carriers: &VoteDistribution) -> Markup {
                         @let key = carrier.key.to_string();
                         tr {
                             th scope="row" {
-                                (plain(&voice.name(&key)))
-                                @if voice.is_own(&key) { " (you)" }
-                                @if carrier.is_silent { " " (badge(Tone::Notice, "silent")) }
+                                (render_untrusted_text(&voice.person_name(&key)))
+                                @if voice.is_own_key(&key) { " (you)" }
+                                @if carrier.is_silent { " " (badge(StatusTone::Notice, "silent")) }
                             }
                             (bar(&[("own", 0, carrier.own), ("lent", carrier.own, carrier.share)]))
                             td .number { (format_share(carrier.share)) span .visually-hidden { ", own vote " (format_share(carrier.own)) } }
-                            td .number { (number(carrier.lenders)) }
+                            td .number { (format_number(carrier.lenders)) }
                         }
                     }
                     @if carriers.others > 0 {
                         tr {
-                            th .dim scope="row" { (counted(carriers.others, "more member")) }
+                            th .dim scope="row" { (format_count(carriers.others, "more member")) }
                             (bar(&[("rest", 0, carriers.others_share)]))
                             td .number { (format_share(carriers.others_share)) }
                             td {}

@@ -6,30 +6,30 @@ use crate::{
     api::report::{PageReport, PageSummary},
     console::{
         Console, OwnKey, founding, invite,
-        markup::{Tone, bare, link, abbreviate_id},
+        markup::{StatusTone, strip_root_dot, build_url, abbreviate_id},
         pages,
-        proposals::{hidden, signature},
-        ui::{self, command},
+        proposals::{hidden_field, render_signing_fields},
+        ui::{self, equivalent_command},
     },
 };
 
 /// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.
-pub(crate) fn missing(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_missing_steps(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
     let summary = &page.summary;
-    let name = bare(&summary.name);
+    let name = strip_root_dot(&summary.name);
     html! {
         @if !summary.linked && console.keys.is_some() {
             form .card method="post" action="do" {
-                p { "These names work on this machine once you trust this " (pages::noun(summary)) "." }
-                (hidden("page", &summary.page_id)) (hidden("name", &summary.name))
-                (pages::replace_box(&summary.name))
-                button name="act" value="trust" { "Trust the " (pages::noun(summary)) }
-                (command(&["page", "join", name, &abbreviate_id(&summary.page_id)]))
+                p { "These names work on this machine once you trust this " (pages::page_kind_noun(summary)) "." }
+                (hidden_field("page", &summary.page_id)) (hidden_field("name", &summary.name))
+                (pages::render_replace_checkbox(&summary.name))
+                button name="act" value="trust" { "Trust the " (pages::page_kind_noun(summary)) }
+                (equivalent_command(&["page", "join", name, &abbreviate_id(&summary.page_id)]))
             }
         }
         @if console.joins.iter().any(|join| join.page == summary.page_id) {
-            (ui::notice(Tone::Dim, "You asked to join this club", html! {
-                p { a href=(link("joining", &[("id", &summary.page_id)])) { "Show the steps" } }
+            (ui::notice(StatusTone::Dim, "You asked to join this club", html! {
+                p { a href=(build_url("joining", &[("id", &summary.page_id)])) { "Show the steps" } }
             }))
         } @else {
             @if seats.is_empty() && !summary.demonstration { (join_form(console, summary)) }
@@ -44,16 +44,16 @@ pub(crate) fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
     let is_unnamed =
         |own: &&OwnKey| page.roster.iter().any(|participant| participant.key == own.key && participant.node.is_none());
     let unnamed: Vec<OwnKey> = seats.iter().filter(is_unnamed).cloned().collect();
-    let name = bare(&summary.name);
+    let name = strip_root_dot(&summary.name);
     html! {
         @if !unnamed.is_empty() && !summary.demonstration {
             form .card method="post" action="do" {
                 p {
                     "You have no machine in this club yet. Changes become final once enough members' machines sign them."
                 }
-                (hidden("page", &summary.page_id)) (signature(&unnamed))
+                (hidden_field("page", &summary.page_id)) (render_signing_fields(&unnamed))
                 button name="act" value="host" { "Use this machine" }
-                (command(&["host", name]))
+                (equivalent_command(&["host", name]))
             }
         }
     }
@@ -61,18 +61,18 @@ pub(crate) fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
 
 /// The form that requests to join the page, as an invitation does.
 fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
-    let (Some(keys), Ok(line)) = (console.keys, invite::to(page, None)) else { return html! {} };
-    let form = console.form("join");
+    let (Some(keys), Ok(line)) = (console.keys, invite::build_invitation_line(page, None)) else { return html! {} };
+    let form = console.form_state("join");
     html! {
         details .fold open[form.is_refused()] {
             summary { "You are not a member. Ask to join" }
             form .card .start-form method="post" action="do" {
-                (form.marker()) (hidden("line", &line))
+                (form.render_form_name_field()) (hidden_field("line", &line))
                 (founding::own_name_field(&form, "name", keys))
-                (form.signature(keys))
-                @if !page.linked { (pages::replace_box(&page.name)) }
+                (form.render_signing_fields(keys))
+                @if !page.linked { (pages::render_replace_checkbox(&page.name)) }
                 div .buttons { button name="act" value="join" { "Request to join" } }
-                (command(&["join", &line]))
+                (equivalent_command(&["join", &line]))
             }
         }
     }

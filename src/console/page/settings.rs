@@ -2,51 +2,51 @@
 
 use maud::{Markup, html};
 
-use super::OpenPage;
+use super::DisplayedPage;
 use crate::{
     api::report::Kept,
     console::{
         Console,
-        form::Input,
-        markup::{Tone, domain, number, plain, time},
-        proposals::hidden,
-        ui::{self, Icon, command, icon},
+        form::TextInput,
+        markup::{StatusTone, render_domain_name, format_number, render_untrusted_text, render_timestamp},
+        proposals::hidden_field,
+        ui::{self, Icon, equivalent_command, icon},
     },
     time::Timestamp,
 };
 
 /// `signers` are some of the `count` participants whose machines signed the newest seal.
-pub(super) fn section(
+pub(super) fn render_settings_section(
     console: &Console<'_>,
-    page: &OpenPage,
+    page: &DisplayedPage,
     signers: &[String],
     count: usize,
 ) -> Markup {
     let report = &page.report;
     let facts = html! {
         dl .facts {
-            dt { "Founded" } dd { (time(Timestamp(report.created), console.now)) }
+            dt { "Founded" } dd { (render_timestamp(Timestamp(report.created), console.now)) }
             dt { "Last made final" }
             dd {
-                (time(Timestamp(report.sealed), console.now))
-                @if !signers.is_empty() { " by " (plain(&console.people.names(signers))) }
-                @if count > signers.len() { " and " (number(count - signers.len())) " more" }
+                (render_timestamp(Timestamp(report.sealed), console.now))
+                @if !signers.is_empty() { " by " (render_untrusted_text(&console.people.names(signers))) }
+                @if count > signers.len() { " and " (format_number(count - signers.len())) " more" }
             }
             dt { "On this machine" }
             dd { @if report.summary.linked { "Trusted: its names work here" } @else { "Not trusted: its names do not work here" } }
         }
-        (ui::fold("Details", html! { p { "The id of this " (page.noun()) ":" } (ui::copy_box("the id", page.id())) }))
-        (command(&["page", "show", page.title()]))
+        (ui::collapsible("Details", html! { p { "The id of this " (page.page_kind_noun()) ":" } (ui::copy_box("the id", page.id())) }))
+        (equivalent_command(&["page", "show", page.title()]))
     };
     html! {
-        (ui::card(&format!("About this {}", page.noun()), html! {}, facts))
-        @if !page.seats.is_empty() && !report.summary.demonstration { (leave(console, page)) }
-        @if console.keys.is_some() { (forget(console, page)) }
+        (ui::card(&format!("About this {}", page.page_kind_noun()), html! {}, facts))
+        @if !page.seats.is_empty() && !report.summary.demonstration { (render_leave_form(console, page)) }
+        @if console.keys.is_some() { (render_forget_page_form(console, page)) }
     }
 }
 
-fn leave(console: &Console<'_>, page: &OpenPage) -> Markup {
-    let form = console.form("leave");
+fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
+    let form = console.form_state("leave");
     let body = html! {
         @if page.report.summary.participants == 1 {
             p { "You are the only member, so you cannot leave. Invite another person first, or remove the club from this machine." }
@@ -56,11 +56,11 @@ fn leave(console: &Console<'_>, page: &OpenPage) -> Markup {
                 summary { "Leave the club…" }
                 form .stack method="post" action="do" {
                     p { "To come back, you have to be admitted again." }
-                    (form.input(Input::new("reason", "Reason (optional)")))
-                    (crate::console::seats::departure_step(&form))
-                    (page.form_fields(&form))
-                    div .buttons { button .danger name="act" value="leave" { (icon(Icon::Leave)) "Leave " (domain(page.title())) } }
-                    (command(&["page", "leave", page.title()]))
+                    (form.render_text_input(TextInput::new("reason", "Reason (optional)")))
+                    (crate::console::seats::render_departure_confirmation(&form))
+                    (page.render_common_fields(&form))
+                    div .buttons { button .danger name="act" value="leave" { (icon(Icon::Leave)) "Leave " (render_domain_name(page.title())) } }
+                    (equivalent_command(&["page", "leave", page.title()]))
                 }
             }
         }
@@ -68,34 +68,34 @@ fn leave(console: &Console<'_>, page: &OpenPage) -> Markup {
     ui::card("Leave", html! {}, body)
 }
 
-fn forget(console: &Console<'_>, page: &OpenPage) -> Markup {
-    let form = console.form("forget");
+fn render_forget_page_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
+    let form = console.form_state("forget");
     let summary = &page.report.summary;
     let is_trusted =
         summary.linked && (summary.kept == Some(Kept::Trusted) || summary.demonstration);
     let verb = if is_trusted { "Stop trusting" } else { "Remove" };
-    let only_copy = form.error("force");
+    let only_copy = form.show_field_error("force");
     let body = html! {
         p {
-            "This deletes this machine's copy of the " (page.noun()) ". Other machines keep their copies. "
+            "This deletes this machine's copy of the " (page.page_kind_noun()) ". Other machines keep their copies. "
             @if is_trusted { "Its names stop working here." }
             @else if summary.linked { "A page that you trust links to it, so it is fetched again when you use one of its names." }
         }
         details .fold open[form.is_refused()] {
-            summary { (verb) " the " (page.noun()) "…" }
+            summary { (verb) " the " (page.page_kind_noun()) "…" }
             form .stack method="post" action="do" {
                 @if !page.seats.is_empty() && summary.participants > 1 && !summary.demonstration {
-                    (ui::notice(Tone::Notice, "You are still a member", html! {
+                    (ui::notice(StatusTone::Notice, "You are still a member", html! {
                         p { "Leave first. Otherwise your vote stays missing, and the other members may be unable to make changes final." }
                     }))
                 }
                 @if let Some(error) = only_copy {
-                    div role="alert" { (ui::notice(Tone::Bad, "This may be the only copy", html! { p { (plain(error)) } })) }
+                    div role="alert" { (ui::notice(StatusTone::Bad, "This may be the only copy", html! { p { (render_untrusted_text(error)) } })) }
                     label .check { input type="checkbox" name="force" aria-invalid="true"; "Delete it even if it is lost permanently" }
                 }
-                (form.marker()) (hidden("page", page.id()))
-                div .buttons { button .danger name="act" value="forget" { (icon(Icon::Trash)) (verb) " " (domain(page.title())) } }
-                (command(&["page", "forget", page.title(), "--untrust"]))
+                (form.render_form_name_field()) (hidden_field("page", page.id()))
+                div .buttons { button .danger name="act" value="forget" { (icon(Icon::Trash)) (verb) " " (render_domain_name(page.title())) } }
+                (equivalent_command(&["page", "forget", page.title(), "--untrust"]))
             }
         }
     };

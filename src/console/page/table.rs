@@ -2,16 +2,16 @@
 
 use maud::{Markup, html};
 
-use super::OpenPage;
+use super::DisplayedPage;
 use crate::{
     api::excerpt::NameRow,
     client::ListedName,
     console::{
-        Console, Fields,
+        Console, FormFields,
         hooks::{NameButtons, ViewHooks},
-        markup::{Tone, badge, sanitize, counted, domain, link, number, plain},
-        proposals::hidden,
-        ui::{self, Icon, command, icon},
+        markup::{StatusTone, badge, sanitize, format_count, render_domain_name, build_url, format_number, render_untrusted_text},
+        proposals::hidden_field,
+        ui::{self, Icon, equivalent_command, icon},
     },
     hooks::Features,
     page::{name::Owner, record::RecordType},
@@ -21,15 +21,15 @@ use crate::{
 /// Records of one name that the table lists (choice: a name's own view has all of them).
 const RECORDS_SHOWN: usize = 6;
 /// Proposed names that are listed above the table (choice: the proposals follow in full).
-const PROPOSED_SHOWN: usize = 5;
+const PROPOSED_NAMES_SHOWN: usize = 5;
 
 /// The names that match the query. `more` names follow them.
-pub(super) fn section(
+pub(super) fn render_name_table(
     console: &mut Console<'_>,
-    page: &OpenPage,
+    page: &DisplayedPage,
     names: &[NameRow],
     more: usize,
-    query: &Fields,
+    query: &FormFields,
 ) -> Markup {
     let find = query.get("find");
     let is_first = query.get("after").is_empty();
@@ -38,38 +38,38 @@ pub(super) fn section(
     let (new, names) = listed.split_at(listed.partition_point(|name| name.records.is_empty()));
     let buttons = Features::name_buttons(console);
     let can_edit = console.keys.is_some();
-    let proposals = format!("{}#proposals", page.link(""));
+    let proposals = format!("{}#proposals", page.view_url(""));
     let takes_folders = page.can_propose();
     html! {
         section #names .card .names aria-label="Names"
-            data-drop-site=[takes_folders.then(|| page.link("site"))]
-            data-drop-music=[takes_folders.then(|| page.link("music"))] {
-            @if is_whole && names.is_empty() && new.is_empty() { (no_names(console, page)) } @else {
+            data-drop-site=[takes_folders.then(|| page.view_url("site"))]
+            data-drop-music=[takes_folders.then(|| page.view_url("music"))] {
+            @if is_whole && names.is_empty() && new.is_empty() { (render_empty_state(console, page)) } @else {
                 div .names-bar {
                     form .find role="search" action="page" {
-                        (hidden("id", page.id()))
+                        (hidden_field("id", page.id()))
                         input type="search" name="find" value=(find) aria-label="Search the names"
                             placeholder="Name or address" autocomplete="off";
                         button .secondary { (icon(Icon::Search)) "Search" }
                     }
                     p .dim .small role="status" {
-                        @if !is_first { (counted(names.len() + more, "more name")) }
-                        @else if find.is_empty() { (counted(names.len() + more, "name")) }
-                        @else { (counted(names.len() + more, "name")) " found" }
+                        @if !is_first { (format_count(names.len() + more, "more name")) }
+                        @else if find.is_empty() { (format_count(names.len() + more, "name")) }
+                        @else { (format_count(names.len() + more, "name")) " found" }
                     }
                 }
                 @if names.is_empty() && new.is_empty() {
-                    (ui::empty(Icon::Search, "No names found", "The search looks at names, addresses, texts and album titles.", html! {
-                        a .button .secondary href=(page.link("")) { "Show all names" }
+                    (ui::empty_state(Icon::Search, "No names found", "The search looks at names, addresses, texts and album titles.", html! {
+                        a .button .secondary href=(page.view_url("")) { "Show all names" }
                     }))
                 } @else {
                     table {
                         thead { tr { th { "Name" } th { "Leads to" } th { span .visually-hidden { "Actions" } } } }
                         tbody {
-                            @for row in new.iter().take(PROPOSED_SHOWN) {
+                            @for row in new.iter().take(PROPOSED_NAMES_SHOWN) {
                                 tr .proposed {
                                     th scope="row" { (name_cell(page, &row.owner.to_string())) }
-                                    td { (badge(Tone::Dim, "Proposed, waits for votes")) }
+                                    td { (badge(StatusTone::Dim, "Proposed, waits for votes")) }
                                     td .actions {
                                         a .button .quiet .small href=(proposals) { "See the votes" }
                                         (edit_link(page, &row.owner, can_edit))
@@ -85,30 +85,30 @@ pub(super) fn section(
                 @if more > 0 || !is_first {
                     div .buttons {
                         @if !is_first {
-                            a .button .quiet href=(link("page", &[("id", page.id()), ("find", find)])) { "First names" }
+                            a .button .quiet href=(build_url("page", &[("id", page.id()), ("find", find)])) { "First names" }
                         }
                         @if let Some(last) = names.last().filter(|_| more > 0) {
                             @let after = last.owner.to_string();
-                            a .button .secondary href=(link("page", &[("id", page.id()), ("find", find), ("after", &after)])) {
-                                "Next names (" (number(more)) " more)"
+                            a .button .secondary href=(build_url("page", &[("id", page.id()), ("find", find), ("after", &after)])) {
+                                "Next names (" (format_number(more)) " more)"
                             }
                         }
                     }
                 }
-                (command(&["names", page.title()]))
+                (equivalent_command(&["names", page.title()]))
             }
         }
     }
 }
 
-fn no_names(console: &Console<'_>, page: &OpenPage) -> Markup {
+fn render_empty_state(console: &Console<'_>, page: &DisplayedPage) -> Markup {
     let text =
-        format!("A name such as www{} can lead to a site, a machine or a service.", page.suffix());
+        format!("A name such as www{} can lead to a site, a machine or a service.", page.domain_suffix());
     let next = html! {
-        @if page.can_propose() { a .button href=(page.link("site")) { "Add a site" } }
-        @if console.keys.is_some() { a .button .secondary href=(page.link("add")) { "Add a name" } }
+        @if page.can_propose() { a .button href=(page.view_url("site")) { "Add a site" } }
+        @if console.keys.is_some() { a .button .secondary href=(page.view_url("add")) { "Add a name" } }
     };
-    ui::empty(Icon::Name, "No names yet", &text, next)
+    ui::empty_state(Icon::Name, "No names yet", &text, next)
 }
 
 pub(super) fn record_icon(rtype: RecordType) -> Icon {
@@ -126,18 +126,18 @@ pub(super) fn record_icon(rtype: RecordType) -> Icon {
 }
 
 /// A full name, with the page's part dimmed. A name in another script also has its readable form.
-fn name_cell(page: &OpenPage, owner: &str) -> Markup {
+fn name_cell(page: &DisplayedPage, owner: &str) -> Markup {
     let readable = owner.contains("xn--").then(|| idna::domain_to_unicode(owner).0);
     html! {
-        @if let Some(readable) = readable { (plain(&readable)) " " span .suffix { "(" (plain(owner)) (plain(&page.suffix())) ")" } }
-        @else if owner == "@" { (domain(page.title())) } @else {
-            bdi { (sanitize(owner)) span .suffix { (sanitize(&page.suffix())) } }
+        @if let Some(readable) = readable { (render_untrusted_text(&readable)) " " span .suffix { "(" (render_untrusted_text(owner)) (render_untrusted_text(&page.domain_suffix())) ")" } }
+        @else if owner == "@" { (render_domain_name(page.title())) } @else {
+            bdi { (sanitize(owner)) span .suffix { (sanitize(&page.domain_suffix())) } }
         }
     }
 }
 
 fn table_row(
-    page: &OpenPage,
+    page: &DisplayedPage,
     row: &ListedName,
     buttons: &dyn NameButtons,
     can_edit: bool,
@@ -150,12 +150,12 @@ fn table_row(
             th scope="row" { (name_cell(page, &owner)) }
             td {
                 @for one in row.descriptions().iter().take(RECORDS_SHOWN) {
-                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " (plain(&one.value_with_detail())) }
+                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " (render_untrusted_text(&one.value_with_detail())) }
                 }
-                @if let Some(fault) = &row.fault { div .small { (badge(Tone::Notice, "Leads nowhere")) " " (plain(fault)) } }
-                @if unlisted > 0 { div .dim .small { "and " (number(unlisted)) " more" } }
-                @if !row.proposals.is_empty() { (badge(Tone::Dim, "Change proposed")) " " }
-                @if !row.is_final { (badge(Tone::Dim, "In use, not final yet")) }
+                @if let Some(fault) = &row.fault { div .small { (badge(StatusTone::Notice, "Leads nowhere")) " " (render_untrusted_text(fault)) } }
+                @if unlisted > 0 { div .dim .small { "and " (format_number(unlisted)) " more" } }
+                @if !row.proposals.is_empty() { (badge(StatusTone::Dim, "Change proposed")) " " }
+                @if !row.is_final { (badge(StatusTone::Dim, "In use, not final yet")) }
             }
             td .actions {
                 @if let Ok(name) = row.owner.at(&page.name) { (buttons.main(&name, &has)) }
@@ -166,8 +166,8 @@ fn table_row(
 }
 
 /// The link to the view of one name.
-fn edit_link(page: &OpenPage, owner: &Owner, can_edit: bool) -> Markup {
-    let view = link("page", &[("id", page.id()), ("show", "name"), ("name", &owner.to_string())]);
+fn edit_link(page: &DisplayedPage, owner: &Owner, can_edit: bool) -> Markup {
+    let view = build_url("page", &[("id", page.id()), ("show", "name"), ("name", &owner.to_string())]);
     html! {
         a .button .quiet .small href=(view) {
             @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }

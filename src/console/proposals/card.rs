@@ -2,16 +2,16 @@
 
 use maud::{Markup, html};
 
-use super::{VotableItem, Place, ReviewsById, Voice, advice, contents, forms, tally::tally};
+use super::{VotableItem, VotingContext, ReviewsById, SentenceRenderer, render_advice, contents, forms, tally::render_tally};
 use crate::{
     api::sentence::{ChangeReview, SentencePart},
     client::{Petition, Proposal, ProposalState},
     console::{
         Console,
         hooks::ViewHooks,
-        markup::{Tone, badge, bare, link, number, plain, sentence, time},
-        requests::mark_badge,
-        ui::{avatar, command, fold, notice},
+        markup::{StatusTone, badge, strip_root_dot, build_url, format_number, render_untrusted_text, render_sentence, render_timestamp},
+        requests::render_request_badge,
+        ui::{avatar, equivalent_command, collapsible, notice},
     },
     hooks::Features,
     text::{request, review::standing, sentence::words},
@@ -19,17 +19,17 @@ use crate::{
 };
 
 /// The data that the cards of one page share.
-pub(crate) struct Cards<'c, 's> {
+pub(crate) struct CardRenderer<'c, 's> {
     pub console: &'c Console<'s>,
-    pub place: Place<'c>,
+    pub place: VotingContext<'c>,
     pub reviews: &'c ReviewsById,
     /// The address of the content server.
     pub media: Option<&'c str>,
 }
 
-impl Cards<'_, '_> {
-    pub(crate) fn card(&self, item: VotableItem<'_>) -> Markup {
-        let voice = Voice::of(self.console);
+impl CardRenderer<'_, '_> {
+    pub(crate) fn render_card(&self, item: VotableItem<'_>) -> Markup {
+        let voice = SentenceRenderer::for_console(self.console);
         let people = self.console.people;
         let id = item.id();
         let review = self.reviews.get(item.vote_target_id()).or(self.reviews.get(id));
@@ -55,16 +55,16 @@ impl Cards<'_, '_> {
         let needs_votes = votes.is_none_or(|votes| votes.needed.is_some());
         // The lines of a request have all its names.
         let is_several = matches!(item, VotableItem::Petition(petition) if petition.parts.len() > 1);
-        let records = contents::records(review.filter(|_| !is_several), &diffs);
+        let records = contents::render_record_changes(review.filter(|_| !is_several), &diffs);
         html! {
             article .card .proposal id={ "p" (id.short()) } tabindex="-1" {
                 header {
-                    (avatar(&voice.name(review.map_or(author.as_str(), ChangeReview::sponsor_key))))
+                    (avatar(&voice.person_name(review.map_or(author.as_str(), ChangeReview::sponsor_key))))
                     div {
                         h3 {
                             @match review {
-                                Some(review) => { (voice.sentence(review)) }
-                                None => { (plain(&voice.name(author))) ": " (plain(&summary)) }
+                                Some(review) => { (voice.render_proposal_sentence(review)) }
+                                None => { (render_untrusted_text(&voice.person_name(author))) ": " (render_untrusted_text(&summary)) }
                             }
                         }
                         p .dim .small {
@@ -73,19 +73,19 @@ impl Cards<'_, '_> {
                         }
                     }
                 }
-                @if !message.is_empty() { blockquote { (plain(message)) } }
+                @if !message.is_empty() { blockquote { (render_untrusted_text(message)) } }
                 @match review {
-                    Some(review) => { (self.contents(item, review)) }
+                    Some(review) => { (self.render_contents(item, review)) }
                     // Without a sentence, the records are all that a voter can read.
                     None => { (records) }
                 }
-                @if let VotableItem::Petition(petition) = item { (contents::notes(voice, &request::build_request_notes(petition), true)) }
-                (self.conflicts(item))
-                @if let VotableItem::Operation(operation) = item { (self.remarks(operation)) }
-                @if let Some(votes) = votes { (tally(voice, votes)) }
-                (forms::own_votes(voice, own))
+                @if let VotableItem::Petition(petition) = item { (contents::render_notes(voice, &request::build_request_notes(petition), true)) }
+                (self.render_conflicts(item))
+                @if let VotableItem::Operation(operation) = item { (self.render_warnings(operation)) }
+                @if let Some(votes) = votes { (render_tally(voice, votes)) }
+                (forms::render_own_votes(voice, own))
                 @match item {
-                    VotableItem::Petition(petition) => { (forms::decide(self.console, self.place, petition)) }
+                    VotableItem::Petition(petition) => { (forms::render_request_decision_form(self.console, self.place, petition)) }
                     _ if item.is_stranded() => {
                         p .dim .small {
                             "This " @if matches!(item, VotableItem::Operation(Proposal { batch: None, .. })) { (standing::WOULD_SPLIT_BATCH_LABEL) } @else { (standing::INCOMPLETE_BATCH_LABEL) }
@@ -95,34 +95,34 @@ impl Cards<'_, '_> {
                     VotableItem::Operation(Proposal { batch: Some(batch), .. }) => {
                         p {
                             "This is a batch, and one vote decides all its changes. "
-                            a href={ (link("page", &[("id", self.place.id)])) "#p" (batch.short()) } { "See the whole proposal" }
+                            a href={ (build_url("page", &[("id", self.place.id)])) "#p" (batch.short()) } { "See the whole proposal" }
                         }
                     }
-                    _ => { @if expires_in.is_some() { (forms::vote(self.console, self.place, &id.to_string(), own, is_taken_back)) } }
+                    _ => { @if expires_in.is_some() { (forms::render_vote_form(self.console, self.place, &id.to_string(), own, is_taken_back)) } }
                 }
-                @if !is_taken_back { (self.correction(item, author)) }
+                @if !is_taken_back { (self.render_correction_link(item, author)) }
                 footer {
-                    @if review.is_some() && !records.0.is_empty() { (fold(records_title(item), records)) }
-                    (self.command(item))
+                    @if review.is_some() && !records.0.is_empty() { (collapsible(records_title(item), records)) }
+                    (self.render_cli_command(item))
                 }
             }
         }
     }
 
-    fn contents(&self, item: VotableItem<'_>, review: &ChangeReview) -> Markup {
+    fn render_contents(&self, item: VotableItem<'_>, review: &ChangeReview) -> Markup {
         html! {
-            (contents::details(Voice::of(self.console), review))
+            (contents::render_details(SentenceRenderer::for_console(self.console), review))
             @if let VotableItem::Batch(batch) = item {
                 @if batch.size() > 2 {
-                    p { a href=(link("inbox", &[("page", self.place.id), ("batch", &batch.id.to_string())])) { "Read all " (number(batch.size())) " changes" } }
+                    p { a href=(build_url("inbox", &[("page", self.place.id), ("batch", &batch.id.to_string())])) { "Read all " (format_number(batch.size())) " changes" } }
                 }
             }
-            (Features::proposal_parts(review, self.media))
+            (Features::render_proposal_extras(review, self.media))
         }
     }
 
     /// The link by which the user corrects her own proposal of names.
-    fn correction(&self, item: VotableItem<'_>, author: &str) -> Markup {
+    fn render_correction_link(&self, item: VotableItem<'_>, author: &str) -> Markup {
         if self.place.seats.iter().all(|seat| seat.key != author) {
             return html! {};
         }
@@ -134,24 +134,24 @@ impl Cards<'_, '_> {
             [] => return html! {},
             [name] => {
                 let name = name.to_string();
-                (link("page", &[page, ("show", "name"), ("name", &name)]), "Correct this proposal")
+                (build_url("page", &[page, ("show", "name"), ("name", &name)]), "Correct this proposal")
             }
-            _ => (link("page", &[page]) + "#names", "Correct one of its names"),
+            _ => (build_url("page", &[page]) + "#names", "Correct one of its names"),
         };
         html! { p { a href=(address) { (label) } } }
     }
 
-    fn conflicts(&self, item: VotableItem<'_>) -> Markup {
-        let voice = Voice::of(self.console);
+    fn render_conflicts(&self, item: VotableItem<'_>) -> Markup {
+        let voice = SentenceRenderer::for_console(self.console);
         html! {
             @for rival in item.rivals() {
-                (notice(Tone::Dim, "", html! { p {
-                    (voice.text(&words!["This conflicts with ", SentencePart::Possessive(rival.author.to_string()), " "]))
+                (notice(StatusTone::Dim, "", html! { p {
+                    (voice.render_text(&words!["This conflicts with ", SentencePart::Possessive(rival.author.to_string()), " "]))
                     a href={ "#p" (rival.listed_id().short()) } {
                         "proposal "
                         @match self.reviews.get(rival.listed_id()) {
-                            Some(other) => { (voice.aim(other)) }
-                            None => { (plain(&rival.subject.named(self.console.people))) }
+                            Some(other) => { (voice.render_proposal_purpose(other)) }
+                            None => { (render_untrusted_text(&rival.subject.named(self.console.people))) }
                         }
                     }
                     ". Only one of the two can take effect."
@@ -161,20 +161,20 @@ impl Cards<'_, '_> {
     }
 
     /// Warnings, and what an operation waits for besides votes.
-    fn remarks(&self, operation: &Proposal) -> Markup {
+    fn render_warnings(&self, operation: &Proposal) -> Markup {
         use ProposalState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
         let state = operation.state;
         let reader = self.console.people.reader();
         let due = operation.seal_due.filter(|due| *due > self.console.now);
         html! {
-            @if let Some(warning) = &operation.quorum_warning { (advice(Tone::Notice, &standing::describe_quorum_warning(warning, reader))) }
+            @if let Some(warning) = &operation.quorum_warning { (render_advice(StatusTone::Notice, &standing::describe_quorum_warning(warning, reader))) }
             @match state {
                 Ratified | Passed => {
                     p .dim .small {
                         @if state == Ratified { "This is in effect. It becomes final " } @else { "This has enough votes. It takes effect " }
                         @match due {
-                            Some(due) => { (time(due, self.console.now)) "." }
-                            None => { "when enough machines have signed it. " a href=(link("page", &[("id", self.place.id), ("show", "people")])) { "See how far that is" } }
+                            Some(due) => { (render_timestamp(due, self.console.now)) "." }
+                            None => { "when enough machines have signed it. " a href=(build_url("page", &[("id", self.place.id), ("show", "people")])) { "See how far that is" } }
                         }
                     }
                 }
@@ -182,7 +182,7 @@ impl Cards<'_, '_> {
                 Withdrawn => { p .dim .small { "An approval opens this proposal again." } }
                 Waiting | Faulty => {
                     @let title = if state == Waiting { "This waits for another change" } else { "This change is not possible" };
-                    (notice(Tone::Dim, title, fold("Details", html! { p { (sentence(&operation.cause.to_string())) } })))
+                    (notice(StatusTone::Dim, title, collapsible("Details", html! { p { (render_sentence(&operation.cause.to_string())) } })))
                 }
                 _ => {}
             }
@@ -190,20 +190,20 @@ impl Cards<'_, '_> {
     }
 
     /// The command that decides the item, for users who can run it.
-    fn command(&self, item: VotableItem<'_>) -> Markup {
-        let page = bare(self.place.page);
+    fn render_cli_command(&self, item: VotableItem<'_>) -> Markup {
+        let page = strip_root_dot(self.place.page);
         let id = item.id().short();
         match item {
             _ if self.console.keys.is_some() && self.place.seats.is_empty() => html! {},
             _ if item.is_stranded() => html! {},
             VotableItem::Operation(Proposal { batch: Some(batch), .. }) => {
-                command(&["vote", page, &batch.short()])
+                equivalent_command(&["vote", page, &batch.short()])
             }
             VotableItem::Petition(Petition { joins_as: Some(_), author, .. }) => {
-                command(&["admit", page, &author.to_string()])
+                equivalent_command(&["admit", page, &author.to_string()])
             }
-            VotableItem::Petition(_) => command(&["propose", page, "--from-request", &id]),
-            _ => command(&["vote", page, &id]),
+            VotableItem::Petition(_) => equivalent_command(&["propose", page, "--from-request", &id]),
+            _ => equivalent_command(&["vote", page, &id]),
         }
     }
 }
@@ -218,27 +218,27 @@ fn records_title(item: VotableItem<'_>) -> &'static str {
 /// How far an item is, in a word or two. A batch has a badge for each state of its operations.
 pub(crate) fn state_badge(item: VotableItem<'_>) -> Markup {
     let of = |state: ProposalState| match state {
-        ProposalState::Open => (Tone::Dim, "needs votes"),
-        ProposalState::Ratified => (Tone::Good, "in effect"),
-        ProposalState::Passed => (Tone::Good, "accepted"),
-        ProposalState::Sealed => (Tone::Good, "final"),
-        ProposalState::Defeated => (Tone::Bad, "rejected"),
-        ProposalState::Faulty | ProposalState::Dropped => (Tone::Bad, "not possible"),
-        ProposalState::Outvoted => (Tone::Notice, "outvoted"),
-        ProposalState::Displaced | ProposalState::Superseded => (Tone::Notice, "replaced"),
-        ProposalState::Withdrawn => (Tone::Dim, "withdrawn"),
-        ProposalState::Expired => (Tone::Dim, "expired"),
-        ProposalState::Waiting | ProposalState::Unknown => (Tone::Notice, "waiting"),
+        ProposalState::Open => (StatusTone::Dim, "needs votes"),
+        ProposalState::Ratified => (StatusTone::Good, "in effect"),
+        ProposalState::Passed => (StatusTone::Good, "accepted"),
+        ProposalState::Sealed => (StatusTone::Good, "final"),
+        ProposalState::Defeated => (StatusTone::Bad, "rejected"),
+        ProposalState::Faulty | ProposalState::Dropped => (StatusTone::Bad, "not possible"),
+        ProposalState::Outvoted => (StatusTone::Notice, "outvoted"),
+        ProposalState::Displaced | ProposalState::Superseded => (StatusTone::Notice, "replaced"),
+        ProposalState::Withdrawn => (StatusTone::Dim, "withdrawn"),
+        ProposalState::Expired => (StatusTone::Dim, "expired"),
+        ProposalState::Waiting | ProposalState::Unknown => (StatusTone::Notice, "waiting"),
     };
     html! {
         @match item {
-            _ if item.is_stranded() => { (badge(Tone::Notice, "no longer offered")) }
-            VotableItem::Petition(petition) => { (badge(Tone::Notice, "request")) " " (mark_badge(petition)) }
+            _ if item.is_stranded() => { (badge(StatusTone::Notice, "no longer offered")) }
+            VotableItem::Petition(petition) => { (badge(StatusTone::Notice, "request")) " " (render_request_badge(petition)) }
             VotableItem::Operation(operation) => { @let (tone, words) = of(operation.state); (badge(tone, words)) }
             VotableItem::Batch(batch) => {
                 @for (state, count) in &batch.states {
                     @let (tone, words) = of(*state);
-                    @if batch.states.len() == 1 { (badge(tone, words)) } @else { (badge(tone, &format!("{words}: {}", number(*count)))) " " }
+                    @if batch.states.len() == 1 { (badge(tone, words)) } @else { (badge(tone, &format!("{words}: {}", format_number(*count)))) " " }
                 }
             }
         }

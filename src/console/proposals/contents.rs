@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::Voice;
+use super::SentenceRenderer;
 use crate::{
     api::{
         change::{DiffLine, SiteChange, ChangeTense},
@@ -10,7 +10,7 @@ use crate::{
         sentence::{DescriptionNote, ChangeReview},
     },
     console::{
-        markup::{Tone, plain},
+        markup::{StatusTone, render_untrusted_text},
         ui::{Icon, icon, notice},
     },
     id::Id,
@@ -19,51 +19,51 @@ use crate::{
 };
 
 /// The heading of a warning about a proposal.
-pub(crate) const CHECK: &str = "Check this before you vote";
+pub(crate) const WARNING_HEADING: &str = "Check this before you vote";
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
-pub(crate) fn details(voice: Voice<'_>, review: &ChangeReview) -> Markup {
+pub(crate) fn render_details(voice: SentenceRenderer<'_>, review: &ChangeReview) -> Markup {
     let parts = review.description.parts(review.tense);
     html! {
-        @if !parts.is_empty() { ul .parts { @for part in &parts { li { (voice.text(part)) } } } }
-        (notes(voice, &review.description.notes, review.tense == ChangeTense::Wants))
+        @if !parts.is_empty() { ul .parts { @for part in &parts { li { (voice.render_text(part)) } } } }
+        (render_notes(voice, &review.description.notes, review.tense == ChangeTense::Wants))
     }
 }
 
 /// All that a row shows below the sentence of a proposal: the votes with their reasons, the parts and the notes.
-pub(crate) fn body(voice: Voice<'_>, review: &ChangeReview) -> Markup {
+pub(crate) fn render_votes_and_details(voice: SentenceRenderer<'_>, review: &ChangeReview) -> Markup {
     let votes = review.votes.iter().flat_map(|votes| [votes.cast(), votes.outlook()]).flatten();
     let votes = Vec::from_iter(votes);
     html! {
-        @if !votes.is_empty() { p { (voice.texts(&votes)) } }
-        @if let Some(votes) = &review.votes { (reasons(voice, votes)) }
-        (details(voice, review))
+        @if !votes.is_empty() { p { (voice.render_texts(&votes)) } }
+        @if let Some(votes) = &review.votes { (render_voter_reasons(voice, votes)) }
+        (render_details(voice, review))
     }
 }
 
 /// The reasons that voters gave, each after its voter.
-pub(crate) fn reasons(voice: Voice<'_>, votes: &VoteSummary) -> Markup {
-    html! { @for reason in votes.describe_reasons() { blockquote { (voice.text(&reason)) } } }
+pub(crate) fn render_voter_reasons(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> Markup {
+    html! { @for reason in votes.describe_reasons() { blockquote { (voice.render_text(&reason)) } } }
 }
 
 /// The consequences as a list, and then the warnings. Once a proposal is not open, its warnings ask for nothing.
-pub(crate) fn notes(voice: Voice<'_>, notes: &[DescriptionNote], is_open: bool) -> Markup {
-    let (tone, title) = if is_open { (Tone::Notice, CHECK) } else { (Tone::Dim, "") };
+pub(crate) fn render_notes(voice: SentenceRenderer<'_>, notes: &[DescriptionNote], is_open: bool) -> Markup {
+    let (tone, title) = if is_open { (StatusTone::Notice, WARNING_HEADING) } else { (StatusTone::Dim, "") };
     html! {
         @if notes.iter().any(|note| !note.is_warning) {
             ul .consequences {
-                @for note in notes.iter().filter(|note| !note.is_warning) { li { (icon(Icon::Info)) span { (voice.text(&note.text)) } } }
+                @for note in notes.iter().filter(|note| !note.is_warning) { li { (icon(Icon::Info)) span { (voice.render_text(&note.text)) } } }
             }
         }
         @for note in notes.iter().filter(|note| note.is_warning) {
-            (notice(tone, title, html! { p { (voice.text(&note.text)) } }))
+            (notice(tone, title, html! { p { (voice.render_text(&note.text)) } }))
         }
     }
 }
 
 /// The removed and added records of operations or a petition, given their ids and all their lines.
 /// Empty if there are none.
-pub(crate) fn records(review: Option<&ChangeReview>, reports: &[(Id, &[DiffLine])]) -> Markup {
+pub(crate) fn render_record_changes(review: Option<&ChangeReview>, reports: &[(Id, &[DiffLine])]) -> Markup {
     let mut lines = Vec::new();
     for (id, report) in reports {
         let Some(data) = review.and_then(|review| review.diff(*id)) else {
@@ -75,10 +75,10 @@ pub(crate) fn records(review: Option<&ChangeReview>, reports: &[(Id, &[DiffLine]
             lines.extend(diff::describe_site_change(removed));
         }
     }
-    html! { @if !lines.is_empty() { (lines_list(&lines)) } }
+    html! { @if !lines.is_empty() { (render_diff_lines(&lines)) } }
 }
 
-pub(crate) fn lines_list(lines: &[DiffLine]) -> Markup {
+pub(crate) fn render_diff_lines(lines: &[DiffLine]) -> Markup {
     html! {
         ul .diff {
             @for line in lines {
@@ -91,7 +91,7 @@ pub(crate) fn lines_list(lines: &[DiffLine]) -> Markup {
                 li class=(class) {
                     span .sign aria-hidden="true" { (sign) }
                     span .visually-hidden { (meaning) }
-                    code { (plain(&line.text)) }
+                    code { (render_untrusted_text(&line.text)) }
                 }
             }
         }

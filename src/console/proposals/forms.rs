@@ -2,46 +2,46 @@
 
 use maud::{Markup, html};
 
-use super::Voice;
+use super::SentenceRenderer;
 use crate::{
     client::Petition,
     console::{
         Console, OwnKey,
-        form::Form,
-        markup::{Tone, plain},
-        ui::{Icon, field, icon},
+        form::FormState,
+        markup::{StatusTone, render_untrusted_text},
+        ui::{Icon, labelled_field, icon},
     },
     governance::ballot::Choice,
 };
 
 /// A field that is not shown.
-pub(crate) fn hidden(name: &str, value: &str) -> Markup {
+pub(crate) fn hidden_field(name: &str, value: &str) -> Markup {
     html! { input type="hidden" name=(name) value=(value); }
 }
 
 /// Which key signs, and its passphrase, for a form that shows no errors at its fields.
-pub(crate) fn signature(keys: &[OwnKey]) -> Markup {
-    Form::default().signature(keys)
+pub(crate) fn render_signing_fields(keys: &[OwnKey]) -> Markup {
+    FormState::default().render_signing_fields(keys)
 }
 
 /// The fields that say what a form decides. Without a first button that does nothing, Enter would press "Approve".
-fn target(place: Place<'_>, id: &str) -> Markup {
+fn render_target_fields(place: VotingContext<'_>, id: &str) -> Markup {
     html! {
         button disabled hidden {}
-        (hidden("page", place.id)) (hidden("id", id)) (hidden("back", place.back))
+        (hidden_field("page", place.id)) (hidden_field("id", id)) (hidden_field("back", place.back))
     }
 }
 
 /// "You approved this", for each of the user's keys that has voted.
-pub(crate) fn own_votes(voice: Voice<'_>, own: &[(String, Choice)]) -> Markup {
+pub(crate) fn render_own_votes(voice: SentenceRenderer<'_>, own: &[(String, Choice)]) -> Markup {
     html! {
         @for (key, choice) in own {
             @let (tone, symbol, verb) = match choice {
-                Choice::Approve => (Tone::Good, Icon::Check, " approved this"),
-                _ => (Tone::Bad, Icon::Cross, " rejected this"),
+                Choice::Approve => (StatusTone::Good, Icon::Check, " approved this"),
+                _ => (StatusTone::Bad, Icon::Cross, " rejected this"),
             };
             p class={ "own-vote " (tone) } {
-                (icon(symbol)) span { @if voice.is_own(key) { "You" } @else { (plain(&voice.name(key))) } (verb) }
+                (icon(symbol)) span { @if voice.is_own_key(key) { "You" } @else { (render_untrusted_text(&voice.person_name(key))) } (verb) }
             }
         }
     }
@@ -50,9 +50,9 @@ pub(crate) fn own_votes(voice: Voice<'_>, own: &[(String, Choice)]) -> Markup {
 /// The form that votes. `own` are the votes of the user's keys. Once all have voted, the form is folded away.
 ///
 /// `is_taken_back`: the card says that the author no longer wants the proposal.
-pub(crate) fn vote(
+pub(crate) fn render_vote_form(
     console: &Console<'_>,
-    place: Place<'_>,
+    place: VotingContext<'_>,
     id: &str,
     own: &[(String, Choice)],
     is_taken_back: bool,
@@ -66,19 +66,19 @@ pub(crate) fn vote(
         [seat] => choice(seat),
         _ => None,
     };
-    let form = console.form(&format!("vote-{id}"));
-    let reason = html! { input name="reason" maxlength="500" autocomplete="off" value=(form.value("reason", "")); };
-    let reason = field(
+    let form = console.form_state(&format!("vote-{id}"));
+    let reason = html! { input name="reason" maxlength="500" autocomplete="off" value=(form.value_or("reason", "")); };
+    let reason = labelled_field(
         "Reason",
         reason,
         "The other members can read it.",
-        form.error("reason").unwrap_or_default(),
+        form.show_field_error("reason").unwrap_or_default(),
     );
     let fields = html! {
         form .vote method="post" action="do" {
-            (target(place, id)) (form.marker()) (form.signature(&seats))
-            @if is_taken_back { (hidden("anyway", "on")) }
-            details .fold open[form.is_refused() && !form.value("reason", "").is_empty()] { summary { "Add a reason" } div { (reason) } }
+            (render_target_fields(place, id)) (form.render_form_name_field()) (form.render_signing_fields(&seats))
+            @if is_taken_back { (hidden_field("anyway", "on")) }
+            details .fold open[form.is_refused() && !form.value_or("reason", "").is_empty()] { summary { "Add a reason" } div { (reason) } }
             div .buttons {
                 @if only != Some(Choice::Approve) { button name="act" value="approve" { (icon(Icon::Check)) "Approve" @if is_taken_back { " anyway" } } }
                 @if only != Some(Choice::Reject) { button .secondary name="act" value="reject" { (icon(Icon::Cross)) "Reject" } }
@@ -92,19 +92,19 @@ pub(crate) fn vote(
 }
 
 /// The form that grants or refuses a request.
-pub(crate) fn decide(console: &Console<'_>, place: Place<'_>, petition: &Petition) -> Markup {
-    let form = console.form(&format!("request-{}", petition.id));
-    let error = form.error("reason").unwrap_or_default();
+pub(crate) fn render_request_decision_form(console: &Console<'_>, place: VotingContext<'_>, petition: &Petition) -> Markup {
+    let form = console.form_state(&format!("request-{}", petition.id));
+    let error = form.show_field_error("reason").unwrap_or_default();
     let reason = html! {
-        input name="reason" maxlength="500" autocomplete="off" value=(form.value("reason", "")) aria-invalid=[(!error.is_empty()).then_some("true")];
+        input name="reason" maxlength="500" autocomplete="off" value=(form.value_or("reason", "")) aria-invalid=[(!error.is_empty()).then_some("true")];
     };
     html! {
         @if !place.seats.is_empty() {
             form .vote method="post" action="do" {
-                (target(place, &petition.id.to_string())) (form.marker()) (form.signature(place.seats))
+                (render_target_fields(place, &petition.id.to_string())) (form.render_form_name_field()) (form.render_signing_fields(place.seats))
                 details .fold open[form.is_refused()] {
                     summary { "Add a reason" }
-                    div { (field("Reason", reason, "Needed to refuse. The sender of the request can read it.", error)) }
+                    div { (labelled_field("Reason", reason, "Needed to refuse. The sender of the request can read it.", error)) }
                 }
                 div .buttons {
                     button name="act" value="take-up" { (icon(Icon::Check)) @if petition.replaces_key() { "Replace the key" } @else if petition.joins_as.is_some() { "Admit" } @else { "Propose it" } }
@@ -117,7 +117,7 @@ pub(crate) fn decide(console: &Console<'_>, place: Place<'_>, petition: &Petitio
 
 /// A page, and the user's keys that vote on it.
 #[derive(Clone, Copy)]
-pub(crate) struct Place<'p> {
+pub(crate) struct VotingContext<'p> {
     /// The name of the page, and its id.
     pub page: &'p str,
     pub id: &'p str,

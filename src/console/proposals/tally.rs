@@ -2,17 +2,17 @@
 
 use maud::{Markup, html};
 
-use super::{Voice, contents::reasons};
+use super::{SentenceRenderer, contents::render_voter_reasons};
 use crate::{
     api::review::{VoterGroup, MissingApprovals, Voter, VoteSummary},
     console::{
-        markup::plain,
-        ui::{Icon, icon, progress},
+        markup::render_untrusted_text,
+        ui::{Icon, icon, progress_bar},
     },
     text::sentence::{format_number_with_noun, format_number},
 };
 
-pub(crate) fn tally(voice: Voice<'_>, votes: &VoteSummary) -> Markup {
+pub(crate) fn render_tally(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> Markup {
     let groups = [
         (&votes.agreed, "Agreed", "good", Icon::Check),
         (&votes.against, "Against", "bad", Icon::Cross),
@@ -23,40 +23,40 @@ pub(crate) fn tally(voice: Voice<'_>, votes: &VoteSummary) -> Markup {
             dl {
                 @for (group, label, tone, symbol) in groups {
                     @if !group.is_empty() {
-                        div class=(tone) { dt { (icon(symbol)) (label) } dd { (people(voice, group)) } }
+                        div class=(tone) { dt { (icon(symbol)) (label) } dd { (render_voter_group(voice, group)) } }
                     }
                 }
             }
             @if votes.needed.is_some() {
-                @if votes.needed != Some(MissingApprovals::Blocked) { (progress("Approval, of what is needed", votes.percent.into(), 100)) }
-                p .outlook { (voice.texts(&votes.outlook())) }
+                @if votes.needed != Some(MissingApprovals::Blocked) { (progress_bar("Approval, of what is needed", votes.percent.into(), 100)) }
+                p .outlook { (voice.render_texts(&votes.outlook())) }
             }
-            @for vote in &votes.lent { p .outlook { (voice.text(&vote.describe())) } }
-            (reasons(voice, votes))
+            @for vote in &votes.lent { p .outlook { (voice.render_text(&vote.describe())) } }
+            (render_voter_reasons(voice, votes))
         }
     }
 }
 
-fn name(voice: Voice<'_>, key: &str) -> Markup {
-    html! { @if voice.is_own(key) { "you" } @else { (plain(&voice.name(key))) } }
+fn render_voter_name(voice: SentenceRenderer<'_>, key: &str) -> Markup {
+    html! { @if voice.is_own_key(key) { "you" } @else { (render_untrusted_text(&voice.person_name(key))) } }
 }
 
-fn people(voice: Voice<'_>, group: &VoterGroup) -> Markup {
+fn render_voter_group(voice: SentenceRenderer<'_>, group: &VoterGroup) -> Markup {
     html! {
-        @for (n, voter) in group.named.iter().enumerate() { @if n > 0 { ", " } (person(voice, voter)) }
+        @for (n, voter) in group.named.iter().enumerate() { @if n > 0 { ", " } (render_voter(voice, voter)) }
         @if group.named.is_empty() { (format_number_with_noun(group.more, "member")) }
         @else if group.more > 0 { " and " (format_number(group.more)) " more" }
     }
 }
 
-fn person(voice: Voice<'_>, voter: &Voter) -> Markup {
+fn render_voter(voice: SentenceRenderer<'_>, voter: &Voter) -> Markup {
     html! {
-        (name(voice, &voter.key))
+        (render_voter_name(voice, &voter.key))
         @if voter.has_lent_power { " " span .dim { "(with lent votes)" } }
         @if !voter.lends_to.is_empty() {
             " " span .dim {
                 "(vote lent to "
-                @for (n, key) in voter.lends_to.iter().enumerate() { @if n > 0 { " and " } (name(voice, key)) }
+                @for (n, key) in voter.lends_to.iter().enumerate() { @if n > 0 { " and " } (render_voter_name(voice, key)) }
                 ")"
             }
         }

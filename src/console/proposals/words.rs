@@ -6,40 +6,40 @@ use crate::{
     api::sentence::{ChangeReview, RichText, SentencePart},
     console::{
         Console,
-        markup::{Tone, sentence, sentence_case},
-        ui::{fold, notice},
+        markup::{StatusTone, render_sentence, sentence_case},
+        ui::{collapsible, notice},
     },
     text::{advice::Advice, people::DisplayNames, sentence::ReaderContext},
 };
 
 /// The names by which the console calls people. A user with one key is "you".
 #[derive(Clone, Copy)]
-pub(crate) struct Voice<'v>(ReaderContext<'v>);
+pub(crate) struct SentenceRenderer<'v>(ReaderContext<'v>);
 
-impl<'v> Voice<'v> {
-    pub(crate) fn of(console: &Console<'v>) -> Voice<'v> {
+impl<'v> SentenceRenderer<'v> {
+    pub(crate) fn for_console(console: &Console<'v>) -> SentenceRenderer<'v> {
         let own = match console.keys {
             Some([only]) => Some(&*only.key),
             _ => None,
         };
-        Voice(ReaderContext { people: console.people, own })
+        SentenceRenderer(ReaderContext { people: console.people, own })
     }
 
-    pub(crate) fn with_people(self, people: &'v DisplayNames) -> Voice<'v> {
-        Voice(ReaderContext { people, ..self.0 })
+    pub(crate) fn with_people(self, people: &'v DisplayNames) -> SentenceRenderer<'v> {
+        SentenceRenderer(ReaderContext { people, ..self.0 })
     }
 
-    pub(crate) fn is_own(self, key: &str) -> bool {
+    pub(crate) fn is_own_key(self, key: &str) -> bool {
         self.0.is(key)
     }
 
     /// A person's name, also the user's.
-    pub(crate) fn name(self, key: &str) -> String {
+    pub(crate) fn person_name(self, key: &str) -> String {
         self.0.people.name(key)
     }
 
     /// Users' text has its own direction, so that it cannot reorder the sentence around it.
-    pub(crate) fn text(self, text: &RichText) -> Markup {
+    pub(crate) fn render_text(self, text: &RichText) -> Markup {
         html! {
             @for (n, word) in text.0.iter().enumerate() {
                 @let shown = word.text(self.0, n == 0);
@@ -53,34 +53,34 @@ impl<'v> Voice<'v> {
     }
 
     /// Sentences in a row.
-    pub(crate) fn texts(self, texts: &[RichText]) -> Markup {
-        html! { @for (n, text) in texts.iter().enumerate() { @if n > 0 { " " } (self.text(text)) } }
+    pub(crate) fn render_texts(self, texts: &[RichText]) -> Markup {
+        html! { @for (n, text) in texts.iter().enumerate() { @if n > 0 { " " } (self.render_text(text)) } }
     }
 
-    pub(crate) fn sentence(self, review: &ChangeReview) -> Markup {
-        self.text(&review.sentence(self.0))
+    pub(crate) fn render_proposal_sentence(self, review: &ChangeReview) -> Markup {
+        self.render_text(&review.sentence(self.0))
     }
 
     /// "to make wiki.ourclub point to …".
-    pub(crate) fn aim(self, review: &ChangeReview) -> Markup {
-        self.text(&review.description.aim())
+    pub(crate) fn render_proposal_purpose(self, review: &ChangeReview) -> Markup {
+        self.render_text(&review.description.aim())
     }
 }
 
 /// A fact as a notice. Its remedy needs a terminal, so it is folded away.
-pub(crate) fn advice(tone: Tone, Advice { fact, remedy, .. }: &Advice) -> Markup {
+pub(crate) fn render_advice(tone: StatusTone, Advice { fact, remedy, .. }: &Advice) -> Markup {
     let steps = html! {
-        @for line in remedy.lines() { p { (sentence(&full_sentence(line.trim_start().trim_start_matches("- ")))) } }
+        @for line in remedy.lines() { p { (render_sentence(&to_full_sentence(line.trim_start().trim_start_matches("- ")))) } }
     };
     let body = html! {
-        p { (sentence(&full_sentence(fact))) }
-        @if !remedy.is_empty() { (fold(if tone == Tone::Dim { "Details" } else { "What to do" }, steps)) }
+        p { (render_sentence(&to_full_sentence(fact))) }
+        @if !remedy.is_empty() { (collapsible(if tone == StatusTone::Dim { "Details" } else { "What to do" }, steps)) }
     };
     notice(tone, "", body)
 }
 
 /// The daemon's clause with a capital and a full stop. A name at its beginning keeps its case.
-fn full_sentence(clause: &str) -> String {
+fn to_full_sentence(clause: &str) -> String {
     sentence_case(clause.trim_end_matches('.')) + "."
 }
 
@@ -95,7 +95,7 @@ mod tests {
         let quoted = SentencePart::Quoted("<b>did:key:z1\u{202e}".to_owned());
         let text = words![SentencePart::Person("did:key:z1".to_owned()), " adds ", quoted];
         assert_eq!(
-            Voice(people.reader()).text(&text).into_string(),
+            SentenceRenderer(people.reader()).render_text(&text).into_string(),
             "<bdi>ann</bdi> adds <bdi class=\"named\">“&lt;b&gt;did:key:z1\u{fffd}”</bdi>"
         );
     }

@@ -20,13 +20,13 @@ mod votes;
 
 use super::{
     dismissed,
-    form_ui::passphrase_needed,
+    form_ui::missing_passphrase_message,
     hooks::ServerHooks,
-    submission::{Action, Parsed, Refusal, Submission},
+    submission::{FormAction, FormParseResult, FormRefusal, FormSubmission},
 };
 use crate::{console::OwnKey, hooks::Features};
 
-const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
+const FORM_PARSERS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
     machines::parse,
     names::parse,
     records::parse,
@@ -49,15 +49,15 @@ const PARTS: &[fn(&mut Submission<'_>) -> Parsed] = &[
 ///
 /// # Errors
 /// A message for the user if a field is missing or invalid.
-pub(crate) fn parse(form: &mut Submission<'_>, keys: &[OwnKey]) -> Result<Action, Refusal> {
+pub(crate) fn parse(form: &mut FormSubmission<'_>, keys: &[OwnKey]) -> Result<FormAction, FormRefusal> {
     let unknown =
-        Refusal::new(format!("the console has no action `{}`. Reload the page", form.get("act")));
-    let mut parts = PARTS.iter().chain(Features::ACTIONS);
+        FormRefusal::new(format!("the console has no action `{}`. Reload the page", form.get("act")));
+    let mut parts = FORM_PARSERS.iter().chain(Features::ACTIONS);
     let action = parts.find_map(|part| part(form).transpose()).ok_or(unknown)??;
     // Checked here, because some actions change something before they sign.
     let encrypted = keys.iter().find(|own| own.locked && own.name == form.get("as"));
     if let (Some(own), None) = (encrypted, form.passphrase()) {
-        return Err(Refusal::at("passphrase", passphrase_needed(&own.name)));
+        return Err(FormRefusal::for_field("passphrase", missing_passphrase_message(&own.name)));
     }
     if form.get("back") == "inbox" {
         "inbox".clone_into(&mut form.back);
@@ -68,10 +68,10 @@ pub(crate) fn parse(form: &mut Submission<'_>, keys: &[OwnKey]) -> Result<Action
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use crate::{beacon::Invitation, console::Fields, id::Id, page::name::Name};
+    use crate::{beacon::Invitation, console::FormFields, id::Id, page::name::Name};
 
     /// The equivalent command of a form.
-    pub(crate) fn parsed(form: &str) -> Result<String, Refusal> {
+    pub(crate) fn parsed(form: &str) -> Result<String, FormRefusal> {
         let keys = [("ann", false), ("safe", true)].map(|(name, locked)| {
             OwnKey::new(
                 name.to_owned(),
@@ -79,8 +79,8 @@ pub(crate) mod tests {
                 locked,
             )
         });
-        let fields = Fields::read(form.as_bytes());
-        let mut form = Submission::new(&fields, 1_800_000_000);
+        let fields = FormFields::from_urlencoded(form.as_bytes());
+        let mut form = FormSubmission::new(&fields, 1_800_000_000);
         parse(&mut form, &keys).map(|_| form.command_text())
     }
 

@@ -2,7 +2,7 @@
 
 use crate::{
     client::Id,
-    console::{abbreviate_id, typed_line},
+    console::{abbreviate_id, shell_quote_line},
 };
 
 /// The equivalent command of an action. It is shown, and never run.
@@ -14,13 +14,13 @@ pub(crate) struct CommandLine {
 
 impl CommandLine {
     /// Appends subcommands and positional arguments.
-    pub(crate) fn arguments(&mut self, arguments: &[&str]) -> &mut CommandLine {
+    pub(crate) fn add_arguments(&mut self, arguments: &[&str]) -> &mut CommandLine {
         self.arguments.extend(arguments.iter().map(|word| (*word).to_owned()));
         self
     }
 
     /// Appends an option, unless its name or its value is empty.
-    pub(crate) fn option(&mut self, name: &str, value: &str) -> &mut CommandLine {
+    pub(crate) fn add_option(&mut self, name: &str, value: &str) -> &mut CommandLine {
         if !name.is_empty() && !value.is_empty() {
             self.options.push(format!("--{name}={value}"));
         }
@@ -28,7 +28,7 @@ impl CommandLine {
     }
 
     /// Appends an option without a value, if it is set.
-    pub(crate) fn flag(&mut self, name: &str, is_set: bool) -> &mut CommandLine {
+    pub(crate) fn add_flag(&mut self, name: &str, is_set: bool) -> &mut CommandLine {
         if is_set {
             self.options.push(format!("--{name}"));
         }
@@ -36,17 +36,17 @@ impl CommandLine {
     }
 
     /// The quoted line. `--` precedes the first argument that a parser would take for an option.
-    pub(crate) fn quoted(&self) -> String {
+    pub(crate) fn to_shell_line(&self) -> String {
         let first = self.arguments.iter().position(|word| word.starts_with('-'));
         let (plain, escaped) = self.arguments.split_at(first.unwrap_or(self.arguments.len()));
         let mut words: Vec<&str> = plain.iter().chain(&self.options).map(String::as_str).collect();
         words.extend(first.map(|_| "--"));
         words.extend(escaped.iter().map(String::as_str));
-        format!("djdns {}", typed_line(&words))
+        format!("djdns {}", shell_quote_line(&words))
     }
 }
 
 /// Shortens a full id to the digits that commands accept. Returns other text unchanged.
-pub(crate) fn abbreviated(text: &str) -> String {
+pub(crate) fn abbreviate_if_id(text: &str) -> String {
     if Id::from_hex(text).is_some() { abbreviate_id(text) } else { text.to_owned() }
 }

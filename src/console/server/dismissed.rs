@@ -5,7 +5,7 @@
 
 use std::{io, path::Path};
 
-use super::submission::{AtField, Parsed, Refusal, Submission, action};
+use super::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action};
 use crate::{
     api::user_files::UserFile,
     client::{
@@ -18,33 +18,33 @@ use crate::{
 const IDS_MAX: usize = 256;
 
 /// The ids of the dismissed notices.
-pub(crate) fn all(client: &Client) -> Vec<Id> {
-    client.key_dir().map(|dir| read(&dir)).unwrap_or_default()
+pub(crate) fn load_dismissed_ids(client: &Client) -> Vec<Id> {
+    client.key_dir().map(|dir| read_ids(&dir)).unwrap_or_default()
 }
 
 /// The action that dismisses a notice. It has no result to show.
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "dismiss" {
         return Ok(None);
     }
-    let id = Id::from_hex(form.get("notice")).ok_or("the form names no notice").at("notice")?;
+    let id = Id::from_hex(form.get("notice")).ok_or("the form names no notice").at_field("notice")?;
     form.back = String::new();
-    action(move |client, _| {
+    accept_with_action(move |client, _| {
         let dir = client.key_dir()?;
-        add(&dir, id).map_err(|error| {
-            Refusal::new(format!("the notice cannot be dismissed\n{}: {error}", dir.display()))
+        add_id(&dir, id).map_err(|error| {
+            FormRefusal::new(format!("the notice cannot be dismissed\n{}: {error}", dir.display()))
         })?;
         Ok(String::new())
     })
 }
 
-fn read(dir: &Path) -> Vec<Id> {
+fn read_ids(dir: &Path) -> Vec<Id> {
     user_files::parse_id_lines(&UserFile::Dismissed.read(dir))
 }
 
-fn add(dir: &Path, id: Id) -> io::Result<()> {
+fn add_id(dir: &Path, id: Id) -> io::Result<()> {
     let _lock = UserFilesLock::acquire(dir)?;
-    let mut ids = read(dir);
+    let mut ids = read_ids(dir);
     ids.retain(|known| *known != id);
     ids.insert(0, id);
     ids.truncate(IDS_MAX);
@@ -61,10 +61,10 @@ mod tests {
         let id = |n: usize| Id::hash(&[n.to_string().as_bytes()]);
         std::fs::write(UserFile::Dismissed.path(dir.path()), b"\xff\xfe damaged\n").unwrap();
         for n in 0..=IDS_MAX {
-            add(dir.path(), id(n)).unwrap();
+            add_id(dir.path(), id(n)).unwrap();
         }
-        add(dir.path(), id(7)).unwrap();
-        let ids = read(dir.path());
+        add_id(dir.path(), id(7)).unwrap();
+        let ids = read_ids(dir.path());
         assert_eq!((ids.len(), ids[0], ids[1]), (IDS_MAX, id(7), id(IDS_MAX)));
         assert!(ids.contains(&id(1)) && !ids.contains(&id(0)));
     }

@@ -6,7 +6,7 @@ use super::uploads::Upload;
 use crate::{
     api::report::states::ProgressTask,
     client::{ClientError, NoteKind, Passphrase, Result, Ui},
-    console::Notes,
+    console::ActionNotes,
     text::advice::Advice,
     util::mutex::lock,
 };
@@ -23,7 +23,7 @@ pub(crate) struct FormUi {
 
 impl Ui for FormUi {
     fn passphrase(&self, key: &str) -> Result<Passphrase> {
-        self.passphrase.clone().ok_or_else(|| ClientError::refused(passphrase_needed(key)))
+        self.passphrase.clone().ok_or_else(|| ClientError::refused(missing_passphrase_message(key)))
     }
 
     fn note(&self, message: &str) {
@@ -56,8 +56,8 @@ impl Ui for FormUi {
 }
 
 /// Sorts the client's notes for display. The fact of a warning gets its own box.
-pub(crate) fn sorted(notes: &[(NoteKind, Advice)]) -> Notes {
-    let mut sorted = Notes::default();
+pub(crate) fn group_notes(notes: &[(NoteKind, Advice)]) -> ActionNotes {
+    let mut sorted = ActionNotes::default();
     for (kind, note) in notes {
         if *kind == NoteKind::Warning {
             sorted.warnings.push(note.fact.clone());
@@ -70,21 +70,21 @@ pub(crate) fn sorted(notes: &[(NoteKind, Advice)]) -> Notes {
 }
 
 /// Sorts the client's notes for a user who may never have seen a terminal. Only warnings and a summary stay in sight.
-pub(crate) fn folded(notes: &[(NoteKind, Advice)]) -> Notes {
-    let mut folded = Notes::default();
+pub(crate) fn group_notes_for_beginners(notes: &[(NoteKind, Advice)]) -> ActionNotes {
+    let mut folded = ActionNotes::default();
     for (kind, note) in notes {
         let list =
             if *kind == NoteKind::Warning { &mut folded.warnings } else { &mut folded.details };
         list.push(note.to_string().lines().collect::<Vec<_>>().join(". ") + ".");
     }
-    let summary = SUMMARIES.iter().filter(|(meant, _)| notes.iter().any(|(kind, _)| kind == meant));
+    let summary = NOTE_SUMMARIES.iter().filter(|(meant, _)| notes.iter().any(|(kind, _)| kind == meant));
     let summary: Vec<&str> = summary.map(|(_, sentence)| *sentence).collect();
     folded.remarks.extend((!summary.is_empty()).then(|| summary.join(" ")));
     folded
 }
 
 /// The notes that the user must not miss, each with its sentence outside the fold.
-const SUMMARIES: [(NoteKind, &str); 2] = [
+const NOTE_SUMMARIES: [(NoteKind, &str); 2] = [
     (
         NoteKind::NewKey,
         "You now have a key for voting. Save its recovery code, under “Your key” on Home.",
@@ -96,7 +96,7 @@ const SUMMARIES: [(NoteKind, &str); 2] = [
 ];
 
 /// The error for a form that has no passphrase for an encrypted key.
-pub(crate) fn passphrase_needed(key: &str) -> String {
+pub(crate) fn missing_passphrase_message(key: &str) -> String {
     format!("the key `{key}` has a passphrase. Enter it in the form")
 }
 
@@ -106,13 +106,13 @@ mod tests {
 
     #[test]
     fn warnings_and_a_summary_stay_in_sight() {
-        let notes = folded(&[
+        let notes = group_notes_for_beginners(&[
             (NoteKind::Warning, Advice::new("few".to_owned(), "One is lost".to_owned())),
             (NoteKind::PublicDht, "the DHT\nTurn it off".to_owned().into()),
         ]);
         assert_eq!(notes.warnings, ["few. One is lost."]);
         assert_eq!(notes.details, ["the DHT. Turn it off."]);
-        assert_eq!(notes.remarks, [SUMMARIES[1].1]);
+        assert_eq!(notes.remarks, [NOTE_SUMMARIES[1].1]);
     }
 
     #[test]
@@ -126,7 +126,7 @@ mod tests {
         assert_eq!(ui.passphrase("ann").unwrap().as_str(), "secret");
         assert!(!ui.can_confirm() && !ui.confirm("Replace the page?").unwrap());
         ui.warning("a warning", "Its remedy");
-        let Notes { warnings, remarks, .. } = sorted(&lock(&notes));
+        let ActionNotes { warnings, remarks, .. } = group_notes(&lock(&notes));
         assert_eq!([warnings, remarks], [["a warning"], ["Its remedy"]]);
         let error = FormUi { passphrase: None, notes, upload: None }.passphrase("ann").unwrap_err();
         assert!(error.to_string().contains("`ann` has a passphrase"), "{error}");

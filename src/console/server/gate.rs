@@ -13,7 +13,7 @@ use crate::random;
 
 /// The access that a request gets.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Passage {
+pub(crate) enum AccessDecision {
     /// It has the token: give it the cookie, and lead it to the folder.
     Enter,
     /// The path below the folder.
@@ -22,59 +22,59 @@ pub(crate) enum Passage {
 }
 
 /// The secrets of a console.
-pub(crate) struct Gate {
+pub(crate) struct AccessGate {
     /// `None` once it was used.
     token: Option<String>,
     folder: String,
     secret: String,
 }
 
-impl Gate {
-    pub(crate) fn new() -> Gate {
-        let [token, folder, secret] = [(); 3].map(|()| word());
-        Gate { token: Some(token), folder, secret }
+impl AccessGate {
+    pub(crate) fn new() -> AccessGate {
+        let [token, folder, secret] = [(); 3].map(|()| random_token());
+        AccessGate { token: Some(token), folder, secret }
     }
 
     /// The path that lets a browser in, without the first slash.
-    pub(crate) fn entrance(&self) -> String {
+    pub(crate) fn login_path(&self) -> String {
         format!("enter/{}", self.token.as_deref().unwrap_or_default())
     }
 
     /// The folder, with slashes around it.
-    pub(crate) fn folder(&self) -> String {
+    pub(crate) fn secret_path_prefix(&self) -> String {
         format!("/{}/", self.folder)
     }
 
     /// The cookie of the browser that entered.
-    pub(crate) fn cookie(&self) -> String {
-        format!("djdns={}; Path={}; HttpOnly; SameSite=Strict", self.secret, self.folder())
+    pub(crate) fn session_cookie(&self) -> String {
+        format!("djdns={}; Path={}; HttpOnly; SameSite=Strict", self.secret, self.secret_path_prefix())
     }
 
     /// Decides on a request.
-    pub(crate) fn pass<B>(&mut self, request: &Request<B>) -> Passage {
+    pub(crate) fn authorize_request<B>(&mut self, request: &Request<B>) -> AccessDecision {
         let path = request.uri().path();
         if let Some(token) = path.strip_prefix("/enter/") {
-            let fits = self.token.as_deref().is_some_and(|known| is_same(known, token));
+            let fits = self.token.as_deref().is_some_and(|known| constant_time_eq(known, token));
             let is_read = request.method() == Method::GET;
             return match fits && is_read {
                 true => {
                     self.token = None;
-                    Passage::Enter
+                    AccessDecision::Enter
                 }
-                false => Passage::Refused,
+                false => AccessDecision::Refused,
             };
         }
-        let Some(place) = path.strip_prefix(&*self.folder()) else { return Passage::Refused };
-        let has_cookie = cookies(request.headers()).any(|value| is_same(value, &self.secret));
-        match has_cookie && is_own(request) {
-            true => Passage::Inside(place.to_owned()),
-            false => Passage::Refused,
+        let Some(place) = path.strip_prefix(&*self.secret_path_prefix()) else { return AccessDecision::Refused };
+        let has_cookie = parse_cookies(request.headers()).any(|value| constant_time_eq(value, &self.secret));
+        match has_cookie && is_same_origin(request) {
+            true => AccessDecision::Inside(place.to_owned()),
+            false => AccessDecision::Refused,
         }
     }
 }
 
 /// Whether a request comes from the console, or is typed by the user. Browsers say so themselves (Fetch Metadata).
-fn is_own<B>(request: &Request<B>) -> bool {
+fn is_same_origin<B>(request: &Request<B>) -> bool {
     let headers = request.headers();
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let is_read = [Method::GET, Method::HEAD].contains(request.method());
@@ -88,7 +88,7 @@ fn is_own<B>(request: &Request<B>) -> bool {
     from_here && (!headers.contains_key(header::ORIGIN) || origin == Some(host))
 }
 
-fn cookies(headers: &HeaderMap) -> impl Iterator<Item = &str> {
+fn parse_cookies(headers: &HeaderMap) -> impl Iterator<Item = &str> {
     // Cookies of other programs on this host may have any bytes.
     let all = headers.get_all(header::COOKIE).into_iter();
     let all = all.flat_map(|value| value.as_bytes().split(|byte| *byte == b';'));
@@ -96,7 +96,7 @@ fn cookies(headers: &HeaderMap) -> impl Iterator<Item = &str> {
 }
 
 /// Compares secrets in a time that does not depend on where they differ.
-fn is_same(one: &str, other: &str) -> bool {
+fn constant_time_eq(one: &str, other: &str) -> bool {
     let one = one.as_bytes();
     let other = other.as_bytes();
     one.len() == other.len()
@@ -104,7 +104,7 @@ fn is_same(one: &str, other: &str) -> bool {
 }
 
 /// 128 random bits as letters.
-fn word() -> String {
+fn random_token() -> String {
     data_encoding::HEXLOWER.encode(&random::bytes::<16>())
 }
 
@@ -121,24 +121,24 @@ mod tests {
 
     #[test]
     fn a_token_works_once() {
-        let mut gate = Gate::new();
-        let entrance = format!("/{}", gate.entrance());
-        assert_eq!(gate.pass(&request("GET", "/enter/0", &[])), Passage::Refused);
-        assert_eq!(gate.pass(&request("GET", "/enter/", &[])), Passage::Refused);
-        assert_eq!(gate.pass(&request("GET", &entrance, &[])), Passage::Enter);
-        assert_eq!(gate.pass(&request("GET", &entrance, &[])), Passage::Refused);
-        assert_eq!(gate.pass(&request("GET", "/enter/", &[])), Passage::Refused);
+        let mut gate = AccessGate::new();
+        let entrance = format!("/{}", gate.login_path());
+        assert_eq!(gate.authorize_request(&request("GET", "/enter/0", &[])), AccessDecision::Refused);
+        assert_eq!(gate.authorize_request(&request("GET", "/enter/", &[])), AccessDecision::Refused);
+        assert_eq!(gate.authorize_request(&request("GET", &entrance, &[])), AccessDecision::Enter);
+        assert_eq!(gate.authorize_request(&request("GET", &entrance, &[])), AccessDecision::Refused);
+        assert_eq!(gate.authorize_request(&request("GET", "/enter/", &[])), AccessDecision::Refused);
     }
 
     #[test]
     fn only_the_console_itself_may_act() {
-        let mut gate = Gate::new();
-        let cookie = gate.cookie();
+        let mut gate = AccessGate::new();
+        let cookie = gate.session_cookie();
         let cookie = cookie.split(';').next().unwrap();
         let mut check = |method: &str, headers: &[(&str, &str)], expect: bool| {
-            let path = format!("{}do", gate.folder());
-            let passage = gate.pass(&request(method, &path, headers));
-            assert_eq!(passage == Passage::Inside("do".to_owned()), expect, "{method} {headers:?}");
+            let path = format!("{}do", gate.secret_path_prefix());
+            let passage = gate.authorize_request(&request(method, &path, headers));
+            assert_eq!(passage == AccessDecision::Inside("do".to_owned()), expect, "{method} {headers:?}");
         };
         let own = ("cookie", cookie);
         check(
@@ -155,7 +155,7 @@ mod tests {
         check("POST", &[own, ("sec-fetch-site", "cross-site")], false);
         check("POST", &[own, ("origin", "http://127.0.0.1:10")], false);
         check("POST", &[own, ("origin", "null")], false);
-        let elsewhere = gate.pass(&request("GET", "/pages", &[own]));
-        assert_eq!(elsewhere, Passage::Refused);
+        let elsewhere = gate.authorize_request(&request("GET", "/pages", &[own]));
+        assert_eq!(elsewhere, AccessDecision::Refused);
     }
 }

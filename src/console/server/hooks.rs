@@ -3,26 +3,26 @@
 use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
-use super::submission::Submission;
+use super::submission::FormSubmission;
 use crate::{
     client::{Client, Result},
-    console::{Fields, Machine, server::submission::Parsed},
+    console::{FormFields, MachineDnsSetup, server::submission::FormParseResult},
     page::name::Name,
 };
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait ServerHooks {
     /// The files that `djdns open` serves, by path.
-    const DOWNLOADS: &[(&str, Download)];
+    const DOWNLOADS: &[(&str, DownloadHandler)];
 
     /// The parsers of the features' forms.
-    const ACTIONS: &[fn(&mut Submission<'_>) -> Parsed];
+    const ACTIONS: &[fn(&mut FormSubmission<'_>) -> FormParseResult];
 
     /// Whether programs on this machine use djdns, if that is known.
-    fn this_machine(client: &mut Client) -> Option<Machine>;
+    fn machine_dns_setup(client: &mut Client) -> Option<MachineDnsSetup>;
 
     /// Stops sharing the app of a name that is to be removed. Returns whether this machine shared it.
     fn stop_sharing(client: &mut Client, name: &Name) -> bool;
 }
 
-pub(crate) type Download = fn(&mut Client, &Fields) -> Result<Response<Full<Bytes>>>;
+pub(crate) type DownloadHandler = fn(&mut Client, &FormFields) -> Result<Response<Full<Bytes>>>;

@@ -21,14 +21,14 @@ use crate::{
 
 /// The requests that are in progress. Clones share their state.
 #[derive(Clone)]
-pub(crate) struct Joins {
+pub(crate) struct JoinWorkers {
     options: Options,
     /// By petition.
-    states: Arc<Mutex<HashMap<Id, State>>>,
+    states: Arc<Mutex<HashMap<Id, JoinWorkerState>>>,
 }
 
 #[derive(Clone)]
-enum State {
+enum JoinWorkerState {
     /// A thread works on the request. It has yet to trust the page of `invitation`.
     Running {
         invitation: Option<String>,
@@ -36,17 +36,17 @@ enum State {
     Failed(String),
 }
 
-impl Joins {
-    pub(crate) fn new(options: &Options) -> Joins {
-        Joins { options: options.clone(), states: Arc::default() }
+impl JoinWorkers {
+    pub(crate) fn new(options: &Options) -> JoinWorkers {
+        JoinWorkers { options: options.clone(), states: Arc::default() }
     }
 
     /// Starts a thread for each remembered request that has none. The page of `invitation` is trusted and fetched first.
-    pub(crate) fn resume(&self, invitation: Option<(Id, String)>) {
+    pub(crate) fn resume_pending_joins(&self, invitation: Option<(Id, String)>) {
         let reminders = Client::new(self.options.clone()).read_join_reminders();
         let mut states = lock(&self.states);
         states.retain(|id, state| {
-            matches!(state, State::Running { .. })
+            matches!(state, JoinWorkerState::Running { .. })
                 || reminders.iter().any(|row| row.console_petition == Some(*id))
         });
         for row in reminders {
@@ -56,16 +56,16 @@ impl Joins {
             match states.get_mut(&petition) {
                 Some(_) if line.is_none() => {}
                 // A request that is cancelled and repeated within a second has the same id, but its page is no longer trusted.
-                Some(State::Running { invitation }) => *invitation = line,
+                Some(JoinWorkerState::Running { invitation }) => *invitation = line,
                 _ => {
                     let joins = self.clone();
                     let builder = thread::Builder::new();
                     let state = match builder
                         .name("join".into())
-                        .spawn(move || joins.run(&row, petition))
+                        .spawn(move || joins.run_join_thread(&row, petition))
                     {
-                        Ok(_) => State::Running { invitation: line },
-                        Err(error) => State::Failed(error.to_string()),
+                        Ok(_) => JoinWorkerState::Running { invitation: line },
+                        Err(error) => JoinWorkerState::Failed(error.to_string()),
                     };
                     states.insert(petition, state);
                 }
@@ -74,7 +74,7 @@ impl Joins {
     }
 
     /// The requests whose pages this machine does not host yet.
-    pub(crate) fn pending(&self, client: &mut Client) -> Vec<PendingJoin> {
+    pub(crate) fn pending_joins(&self, client: &mut Client) -> Vec<PendingJoin> {
         // This removes the completed requests. If it fails, the view reports why.
         let _ = client.pages_to_host();
         let states = lock(&self.states).clone();
@@ -86,9 +86,9 @@ impl Joins {
                 name: row.name?.to_string(),
                 key: row.key,
                 taken_name: client.find_unsent_join_request(row.page).map(|(_, name)| name),
-                is_automatic: matches!(state, Some(State::Running { .. })),
+                is_automatic: matches!(state, Some(JoinWorkerState::Running { .. })),
                 failure: match state {
-                    Some(State::Failed(error)) => Some(error.clone()),
+                    Some(JoinWorkerState::Failed(error)) => Some(error.clone()),
                     _ => None,
                 },
             })
@@ -97,14 +97,14 @@ impl Joins {
     }
 
     /// The thread of a request.
-    fn run(&self, row: &JoinReminder, petition: Id) {
+    fn run_join_thread(&self, row: &JoinReminder, petition: Id) {
         loop {
-            let outcome = self.complete(row, petition);
+            let outcome = self.complete_join(row, petition);
             let mut states = lock(&self.states);
-            if !matches!(states.get(&petition), Some(State::Running { invitation: Some(_) })) {
+            if !matches!(states.get(&petition), Some(JoinWorkerState::Running { invitation: Some(_) })) {
                 match outcome {
                     Ok(()) => states.remove(&petition),
-                    Err(error) => states.insert(petition, State::Failed(error.to_string())),
+                    Err(error) => states.insert(petition, JoinWorkerState::Failed(error.to_string())),
                 };
                 return;
             }
@@ -113,13 +113,13 @@ impl Joins {
 
     fn take_invitation(&self, petition: Id) -> Option<String> {
         match lock(&self.states).get_mut(&petition)? {
-            State::Running { invitation } => invitation.take(),
-            State::Failed(_) => None,
+            JoinWorkerState::Running { invitation } => invitation.take(),
+            JoinWorkerState::Failed(_) => None,
         }
     }
 
     /// Returns when the page is hosted, the user has cancelled the request, or hosting needs a passphrase.
-    fn complete(&self, row: &JoinReminder, petition: Id) -> Result<()> {
+    fn complete_join(&self, row: &JoinReminder, petition: Id) -> Result<()> {
         let mut client = Client::new(self.options.clone());
         let request = JoinRequest { key: row.key, petition };
         for poll in 0..u32::MAX {
@@ -130,7 +130,7 @@ impl Joins {
                 break;
             }
             let hosted = client.is_admitted(row.page, &request, poll).and_then(|is_admitted| {
-                is_admitted.then(|| host_once(&mut client, row.page, &request)).transpose()
+                is_admitted.then(|| host_unless_hosted(&mut client, row.page, &request)).transpose()
             });
             match hosted {
                 Ok(Some(())) | Err(ClientError::PassphraseRequired { .. }) => break,
@@ -161,7 +161,7 @@ fn trust_while_requested(client: &mut Client, page: Id, line: &str) -> Result<()
 }
 
 /// Hosts the page, unless the user has chosen a machine for it in the meantime, which may be another machine.
-fn host_once(client: &mut Client, page: Id, request: &JoinRequest) -> Result<()> {
+fn host_unless_hosted(client: &mut Client, page: Id, request: &JoinRequest) -> Result<()> {
     // Without a peer, a later view finishes the admission.
     let report = client.page_report(&page.to_string())?;
     if report.own_seats < report.quorum && client.wait_for_synced_report(page).is_err() {

@@ -19,4 +19,4 @@ pub(crate) const UPLOADS_MAX: usize = 4;
 /// Disk space that an upload leaves free (choice: other programs need the temporary folder too).
 pub(crate) const UPLOAD_FREE_BYTES_MIN: u64 = 64 * MIB as u64;
 /// How long an upload without requests is kept (choice: a browser sends its requests without pauses).
-pub(crate) const UPLOAD_IDLE: Duration = Duration::from_secs(120);
+pub(crate) const UPLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(120);

@@ -11,32 +11,32 @@ use crate::{
 };
 
 /// "You proposed to …", and what became of the proposal or batch.
-pub(crate) fn proposed(client: &mut Client, page: &str, id: Id) -> String {
-    describe(client, page, id, "You proposed the change.", &|review| {
+pub(crate) fn describe_new_proposal(client: &mut Client, page: &str, id: Id) -> String {
+    describe_outcome(client, page, id, "You proposed the change.", &|review| {
         words!["You proposed ", review.description.aim(), "."]
     })
 }
 
 /// A headline, and what became of the proposal or batch.
-pub(crate) fn with_votes(client: &mut Client, page: &str, id: Id, headline: &str) -> String {
-    describe(client, page, id, headline, &|_| headline.into())
+pub(crate) fn describe_with_vote_status(client: &mut Client, page: &str, id: Id, headline: &str) -> String {
+    describe_outcome(client, page, id, headline, &|_| headline.into())
 }
 
 /// "You approved ben's proposal to …", and what became of the proposal or batch.
-pub(crate) fn voted(client: &mut Client, page: &str, id: Id, choice: Choice) -> String {
+pub(crate) fn describe_cast_vote(client: &mut Client, page: &str, id: Id, choice: Choice) -> String {
     let verb = match choice {
         Choice::Approve => "You approved ",
         Choice::Reject => "You rejected ",
         Choice::Withdraw => "You withdrew your vote on ",
     };
-    describe(client, page, id, "Your vote is recorded.", &|review| {
+    describe_outcome(client, page, id, "Your vote is recorded.", &|review| {
         words![verb, review.noun_phrase(), review.description.aim(), "."]
     })
 }
 
 /// "You refused dan's request to …".
-pub(crate) fn refused(client: &mut Client, page: &str, id: Id) -> String {
-    let message = describe(client, page, id, "You refused the request.", &|review| {
+pub(crate) fn describe_refused_request(client: &mut Client, page: &str, id: Id) -> String {
+    let message = describe_outcome(client, page, id, "You refused the request.", &|review| {
         words![
             "You refused ",
             SentencePart::Possessive(review.author.clone()),
@@ -49,19 +49,19 @@ pub(crate) fn refused(client: &mut Client, page: &str, id: Id) -> String {
 }
 
 /// "You asked to …".
-pub(crate) fn requested(client: &mut Client, page: &str, request: &Petition) -> String {
+pub(crate) fn describe_new_request(client: &mut Client, page: &str, request: &Petition) -> String {
     if request.is_withdrawn() {
         return "You withdrew your earlier request. The records stay as they are.".to_owned();
     }
 
-    let message = describe(client, page, request.id, "You sent the request.", &|review| {
+    let message = describe_outcome(client, page, request.id, "You sent the request.", &|review| {
         words!["You asked ", review.description.aim(), "."]
     });
     message + "\nThe members decide. “Votes” shows what became of your request."
 }
 
 /// The headline, and a line about the votes. `plain` is the headline if the change has no review.
-fn describe(
+fn describe_outcome(
     client: &mut Client,
     page: &str,
     id: Id,

@@ -5,23 +5,23 @@ use hyper::{Response, body::Bytes};
 
 use crate::{
     client::{Client, signing::KeyNames},
-    console::{Console, Fields, response},
+    console::{Console, FormFields, response},
     control::server::Session,
     http::Asked,
     time::Timestamp,
 };
 
 /// The page or file at a path, made with a session of the daemon. `None` if the console has none.
-pub(crate) fn answer(
+pub(crate) fn serve_path(
     session: Box<dyn Session>,
     asked: &Asked<'_>,
     now: Timestamp,
 ) -> Option<Response<Full<Bytes>>> {
-    if let Some(file) = response::of_asset(asked.path) {
+    if let Some(file) = response::build_asset_response(asked.path) {
         return Some(file);
     }
     let mut client = Client::new_inside_daemon(session);
     let known = KeyNames::load(&mut client);
     let mut console = Console::read_only(&mut client, known.people(), asked.host, now);
-    console.show(asked.path, &Fields::read(asked.query.as_bytes())).map(response::of_page)
+    console.render_path(asked.path, &FormFields::from_urlencoded(asked.query.as_bytes())).map(response::build_page_response)
 }

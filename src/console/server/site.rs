@@ -16,18 +16,18 @@ use hyper::{
 use super::{
     actions, dismissed,
     form_ui::{self, FormUi},
-    gate::{Gate, Passage},
+    gate::{AccessGate, AccessDecision},
     hooks::ServerHooks,
-    joins::Joins,
+    joins::JoinWorkers,
     limits::UPLOAD_REQUEST_BYTES_MAX,
-    submission::{Refusal, Submission},
+    submission::{FormRefusal, FormSubmission},
     uploads::Uploads,
 };
 use crate::{
     client::{Client, Options, SystemOptions, petition::equal_grants, signing::KeyNames},
     clock,
     console::{
-        ActionReport, Console, Fields, OwnKey, Page, RefusedForm, recovery, response, uninstall,
+        ActionReport, Console, FormFields, OwnKey, HtmlPage, RefusedForm, recovery, response, uninstall,
     },
     hooks::Features,
     http::{SiteHandler, request_host, plain_text_response, refuse_bad_host_or_prefetch},
@@ -38,11 +38,11 @@ use crate::{
 
 /// The console of one user.
 pub(crate) struct ConsoleSite {
-    gate: Mutex<Gate>,
+    gate: Mutex<AccessGate>,
     options: Options,
     /// The client that reads for pages. Each action has its own client, so that a slow action blocks no page.
     reader: Mutex<Client>,
-    joins: Joins,
+    joins: JoinWorkers,
     /// The result of the last action, for the next page.
     report: Mutex<Option<ActionReport>>,
     /// The time of the browser's last request, in ticks.
@@ -54,11 +54,11 @@ pub(crate) struct ConsoleSite {
 
 impl ConsoleSite {
     pub(crate) fn new(options: &Options) -> ConsoleSite {
-        let joins = Joins::new(options);
-        joins.resume(None);
+        let joins = JoinWorkers::new(options);
+        joins.resume_pending_joins(None);
         ConsoleSite {
             joins,
-            gate: Mutex::new(Gate::new()),
+            gate: Mutex::new(AccessGate::new()),
             options: options.clone(),
             reader: Mutex::new(Client::new(options.clone())),
             report: Mutex::default(),
@@ -69,8 +69,8 @@ impl ConsoleSite {
     }
 
     /// The path that lets a browser in, without the first slash.
-    pub(crate) fn entrance(&self) -> String {
-        lock(&self.gate).entrance()
+    pub(crate) fn login_path(&self) -> String {
+        lock(&self.gate).login_path()
     }
 
     /// Deletes the uploads that no action has taken.
@@ -79,12 +79,12 @@ impl ConsoleSite {
     }
 
     /// The time since the browser's last request.
-    pub(crate) fn idle_for(&self) -> Duration {
+    pub(crate) fn idle_time(&self) -> Duration {
         clock::tick().since(*lock(&self.used))
     }
 
-    fn show(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
-        let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
+    fn serve_page(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
+        let query = FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = lock(&self.reader);
         // After a failure, the next view tries again.
         let _ = client.finish_key_replacements();
@@ -93,19 +93,19 @@ impl ConsoleSite {
         client.refresh_weak_link_seals(false);
         equal_grants::approve_duplicate_proposals(&mut client);
         let key_without_copy = path.is_empty().then(|| client.find_key_without_backup()).flatten();
-        let keys = keys(&client);
+        let keys = load_own_keys(&client);
         let known = KeyNames::load(&mut client);
-        let machine = if path.is_empty() { Features::this_machine(&mut client) } else { None };
-        let joins = self.joins.pending(&mut client);
+        let machine = if path.is_empty() { Features::machine_dns_setup(&mut client) } else { None };
+        let joins = self.joins.pending_joins(&mut client);
         let installation =
             (path == uninstall::PATH).then(|| client.inspect_installation(&SystemOptions::default()));
         let unmerged = client.merge_machines_silently();
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
         let report = if is_update { None } else { lock(&self.report).take() };
-        let dismissed = dismissed::all(&client);
+        let dismissed = dismissed::load_dismissed_ids(&client);
         let autostart =
-            (path.is_empty() && !keys.is_empty()).then(|| crate::console::NoticeState {
+            (path.is_empty() && !keys.is_empty()).then(|| crate::console::NoticeSettingsState {
                 is_on: client.watches_at_login(),
                 url: client.notice_settings().without_secrets().url.unwrap_or_default(),
                 problems: client.notice_problems(),
@@ -128,30 +128,30 @@ impl ConsoleSite {
             failure: None,
         };
         let page = match installation {
-            Some(found) => Some(uninstall::page(&mut console, found)),
-            None => console.show(path, &query),
+            Some(found) => Some(uninstall::render_page(&mut console, found)),
+            None => console.render_path(path, &query),
         };
         *lock(&self.dht_entered_at) = console.dht_entered_at.or(dht_entered_at);
         // Without a daemon this client locks the data directory, which actions and commands need.
         client.disconnect();
-        page.map(response::of_page)
+        page.map(response::build_page_response)
     }
 
     /// The download of a feature, or a page with the reason why it fails. `None` if no download has this path.
-    fn download(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
+    fn serve_download(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
         let (_, download) = Features::DOWNLOADS.iter().find(|(known, _)| *known == path)?;
-        let query = Fields::read(request.uri().query().unwrap_or_default().as_bytes());
+        let query = FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = Client::new(self.options.clone());
         Some(download(&mut client, &query).unwrap_or_else(|error| {
             let report = ActionReport { result: error.to_string(), ..ActionReport::default() };
-            response::of_page(Console::refused(&report))
+            response::build_page_response(Console::render_refused_action(&report))
         }))
     }
 
     /// Performs the action of a form, and redirects to a page.
-    fn act(&self, request: &HttpRequest<Bytes>) -> Response<Full<Bytes>> {
-        let (report, back) = self.submit(&Fields::read(request.body()));
-        let folder = lock(&self.gate).folder();
+    fn handle_form_post(&self, request: &HttpRequest<Bytes>) -> Response<Full<Bytes>> {
+        let (report, back) = self.run_form_action(&FormFields::from_urlencoded(request.body()));
+        let folder = lock(&self.gate).secret_path_prefix();
         // A refused form leads back to its view, which shows the input and the error. So does an action without a result.
         let is_silent = report.succeeded && report.result.is_empty();
         let view = referring_view(request, &folder).filter(|_| is_silent || !report.succeeded);
@@ -159,9 +159,9 @@ impl ConsoleSite {
         // A script that sends a form reads the response, and navigates by itself.
         let is_script = request.headers().contains_key("x-djdns");
         let Some(back) = back else {
-            let page = Console::refused(&report);
+            let page = Console::render_refused_action(&report);
             let status = if is_script { 200 } else { page.status };
-            return response::of_page(Page { status, ..page });
+            return response::build_page_response(HtmlPage { status, ..page });
         };
         let to = format!("{folder}{back}");
         *lock(&self.report) = (!is_silent).then_some(report);
@@ -169,10 +169,10 @@ impl ConsoleSite {
     }
 
     /// Performs the action of a form. Returns its report, and the relative address to show next.
-    fn submit(&self, fields: &Fields) -> (ActionReport, String) {
+    fn run_form_action(&self, fields: &FormFields) -> (ActionReport, String) {
         let client = Client::new(self.options.clone());
-        let keys = keys(&client);
-        let mut form = Submission::new(fields, clock::now());
+        let keys = load_own_keys(&client);
+        let mut form = FormSubmission::new(fields, clock::now());
         form.upload = self.uploads.get(fields.get("upload"));
         let notes = form.notes.clone();
         let mut client = client.with_ui(FormUi {
@@ -187,17 +187,17 @@ impl ConsoleSite {
             outcome
         });
         if let Some(invitation) = form.accepted_invitation.take() {
-            self.joins.resume(Some(invitation));
+            self.joins.resume_pending_joins(Some(invitation));
         }
         self.uploads.discard(fields.get("upload"));
         let (result, refused) = match outcome {
             Ok(result) => (result, None),
-            Err(Refusal { field, message }) => {
+            Err(FormRefusal { field, message }) => {
                 let refused = RefusedForm::new(fields, field, &message);
                 (message, Some(Arc::new(refused)))
             }
         };
-        let sort = if form.folds_notes { form_ui::folded } else { form_ui::sorted };
+        let sort = if form.folds_notes { form_ui::group_notes_for_beginners } else { form_ui::group_notes };
         let notes = sort(&lock(&notes));
         let succeeded = refused.is_none();
         let recovery_code = form.recovery_code;
@@ -218,9 +218,9 @@ fn referring_view(request: &HttpRequest<Bytes>, folder: &str) -> Option<String> 
 impl SiteHandler for ConsoleSite {
     fn body_bytes_max(&self, head: &HttpRequest<()>) -> usize {
         // Only a POST, which never uses up the gate's token.
-        let passage = (head.method() == Method::POST).then(|| lock(&self.gate).pass(head));
+        let passage = (head.method() == Method::POST).then(|| lock(&self.gate).authorize_request(head));
         match passage {
-            Some(Passage::Inside(path)) if Uploads::is_for(&path) => UPLOAD_REQUEST_BYTES_MAX,
+            Some(AccessDecision::Inside(path)) if Uploads::is_upload_path(&path) => UPLOAD_REQUEST_BYTES_MAX,
             _ => HTTP_BODY_BYTES_MAX,
         }
     }
@@ -229,35 +229,35 @@ impl SiteHandler for ConsoleSite {
         if let Some(refused) = refuse_bad_host_or_prefetch(request, here) {
             return refused;
         }
-        let passage = lock(&self.gate).pass(request);
-        if passage != Passage::Refused {
+        let passage = lock(&self.gate).authorize_request(request);
+        if passage != AccessDecision::Refused {
             *lock(&self.used) = clock::tick();
             self.uploads.discard_idle(clock::tick());
         }
         match passage {
-            Passage::Refused => {
+            AccessDecision::Refused => {
                 let words = "This console address has expired or was already used. Run `djdns open` again.\n";
                 plain_text_response(StatusCode::FORBIDDEN, words.to_owned())
             }
-            Passage::Enter => {
+            AccessDecision::Enter => {
                 let gate = lock(&self.gate);
-                let mut response = redirect(&gate.folder());
-                if let Ok(cookie) = HeaderValue::from_str(&gate.cookie()) {
+                let mut response = redirect(&gate.secret_path_prefix());
+                if let Ok(cookie) = HeaderValue::from_str(&gate.session_cookie()) {
                     response.headers_mut().insert(header::SET_COOKIE, cookie);
                 }
                 response
             }
-            Passage::Inside(path) if Uploads::is_for(&path) => {
-                self.uploads.answer(&path, request, clock::tick())
+            AccessDecision::Inside(path) if Uploads::is_upload_path(&path) => {
+                self.uploads.handle_request(&path, request, clock::tick())
             }
-            Passage::Inside(path) => match *request.method() {
-                Method::POST if path == "do" => self.act(request),
-                Method::POST if path == recovery::CODE_FILE => {
-                    actions::recovery::code_file(&Fields::read(request.body()))
+            AccessDecision::Inside(path) => match *request.method() {
+                Method::POST if path == "do" => self.handle_form_post(request),
+                Method::POST if path == recovery::RECOVERY_CODE_FILE => {
+                    actions::recovery::download_recovery_code(&FormFields::from_urlencoded(request.body()))
                 }
-                Method::GET if let Some(download) = self.download(&path, request) => download,
-                Method::GET | Method::HEAD => response::of_asset(&path)
-                    .or_else(|| self.show(&path, request))
+                Method::GET if let Some(download) = self.serve_download(&path, request) => download,
+                Method::GET | Method::HEAD => response::build_asset_response(&path)
+                    .or_else(|| self.serve_page(&path, request))
                     .unwrap_or_else(|| {
                         plain_text_response(StatusCode::NOT_FOUND, "The console has no such page.\n".to_owned())
                     }),
@@ -276,7 +276,7 @@ fn redirect(to: &str) -> Response<Full<Bytes>> {
 }
 
 /// The user's keys, without the keys that cannot be read.
-fn keys(client: &Client) -> Vec<OwnKey> {
+fn load_own_keys(client: &Client) -> Vec<OwnKey> {
     let keys = client.keys().unwrap_or_default().into_iter();
     keys.map(|own| OwnKey::new(own.name, own.key, own.is_encrypted)).collect()
 }

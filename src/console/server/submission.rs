@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{
-    command_line::{CommandLine, abbreviated},
+    command_line::{CommandLine, abbreviate_if_id},
     uploads::Upload,
 };
 use crate::{
@@ -14,74 +14,74 @@ use crate::{
         Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SecretText,
         SignOptions, parse,
     },
-    console::{Fields, link},
+    console::{FormFields, build_url},
     text::advice::Advice,
 };
 
 /// The action of a valid form. It returns the result in plain sentences, one on each line.
-pub(crate) type Action = Box<dyn FnOnce(&mut Client, &mut Submission<'_>) -> Result<String, Refusal>>;
+pub(crate) type FormAction = Box<dyn FnOnce(&mut Client, &mut FormSubmission<'_>) -> Result<String, FormRefusal>>;
 
 /// A form as one part of the console has parsed it. `None`: the form's `act` belongs to another part.
-pub(crate) type Parsed = Result<Option<Action>, Refusal>;
+pub(crate) type FormParseResult = Result<Option<FormAction>, FormRefusal>;
 
 /// Accepts a form.
 #[expect(clippy::unnecessary_wraps, reason = "it ends each arm of a parser")]
-pub(crate) fn action(
-    run: impl FnOnce(&mut Client, &mut Submission<'_>) -> Result<String, Refusal> + 'static,
-) -> Parsed {
+pub(crate) fn accept_with_action(
+    run: impl FnOnce(&mut Client, &mut FormSubmission<'_>) -> Result<String, FormRefusal> + 'static,
+) -> FormParseResult {
     Ok(Some(Box::new(run)))
 }
 
 /// Why a form was refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Refusal {
+pub(crate) struct FormRefusal {
     /// The field that the user must correct, if the error is about one field.
     pub field: Option<&'static str>,
     pub message: String,
 }
 
-impl Refusal {
+impl FormRefusal {
     /// An error of the whole form.
-    pub(crate) fn new(message: impl Display) -> Refusal {
-        Refusal { field: None, message: message.to_string() }
+    pub(crate) fn new(message: impl Display) -> FormRefusal {
+        FormRefusal { field: None, message: message.to_string() }
     }
 
     /// An error that is shown at a field.
-    pub(crate) fn at(field: &'static str, message: impl Display) -> Refusal {
-        Refusal { field: Some(field), message: message.to_string() }
+    pub(crate) fn for_field(field: &'static str, message: impl Display) -> FormRefusal {
+        FormRefusal { field: Some(field), message: message.to_string() }
     }
 
     /// Shows the error at this field, unless it has a field.
-    pub(crate) fn or_at(self, field: &'static str) -> Refusal {
-        Refusal { field: self.field.or(Some(field)), ..self }
+    pub(crate) fn with_default_field(self, field: &'static str) -> FormRefusal {
+        FormRefusal { field: self.field.or(Some(field)), ..self }
     }
 }
 
-impl From<ClientError> for Refusal {
-    fn from(error: ClientError) -> Refusal {
+impl From<ClientError> for FormRefusal {
+    fn from(error: ClientError) -> FormRefusal {
         match error {
             ClientError::WrongPassphrase { .. } => {
-                Refusal::at("passphrase", "the passphrase is wrong")
+                FormRefusal::for_field("passphrase", "the passphrase is wrong")
             }
-            error => Refusal::new(error.to_string()),
+            error => FormRefusal::new(error.to_string()),
         }
     }
 }
 
 /// Assigns an error to a field: `parse::share(text).at("percent")?`.
-pub(crate) trait AtField<T> {
-    fn at(self, field: &'static str) -> Result<T, Refusal>;
+pub(crate) trait FieldErrorExt<T> {
+    fn at_field(self, field: &'static str) -> Result<T, FormRefusal>;
 }
 
-impl<T, E: Display> AtField<T> for Result<T, E> {
-    fn at(self, field: &'static str) -> Result<T, Refusal> {
-        self.map_err(|error| Refusal::at(field, error))
+impl<T, E: Display> FieldErrorExt<T> for Result<T, E> {
+    fn at_field(self, field: &'static str) -> Result<T, FormRefusal> {
+        self.map_err(|error| FormRefusal::for_field(field, error))
     }
 }
 
 /// A submitted form. It has no `Debug`, because it may hold a passphrase.
-pub(crate) struct Submission<'f> {
-    pub fields: &'f Fields,
+pub(crate) struct FormSubmission<'f> {
+    pub fields: &'f FormFields,
     /// Seconds since 1970.
     pub now: u64,
     /// The equivalent command. The options for the fields `as` and `reason` are added to it.
@@ -104,10 +104,10 @@ pub(crate) struct Submission<'f> {
     pub folds_notes: bool,
 }
 
-impl<'f> Submission<'f> {
-    pub(crate) fn new(fields: &'f Fields, now: u64) -> Submission<'f> {
-        let back = link("page", &[("id", fields.get("page"))]);
-        Submission {
+impl<'f> FormSubmission<'f> {
+    pub(crate) fn new(fields: &'f FormFields, now: u64) -> FormSubmission<'f> {
+        let back = build_url("page", &[("id", fields.get("page"))]);
+        FormSubmission {
             fields,
             now,
             command: CommandLine::default(),
@@ -127,12 +127,12 @@ impl<'f> Submission<'f> {
         self.fields.get(name)
     }
 
-    pub(crate) fn optional(&self, name: &str) -> Option<String> {
+    pub(crate) fn optional_field(&self, name: &str) -> Option<String> {
         Some(self.get(name)).filter(|value| !value.is_empty()).map(str::to_owned)
     }
 
-    pub(crate) fn required(&self, name: &'static str) -> Result<String, Refusal> {
-        self.optional(name).ok_or_else(|| Refusal::at(name, format!("the field `{name}` is empty")))
+    pub(crate) fn required_field(&self, name: &'static str) -> Result<String, FormRefusal> {
+        self.optional_field(name).ok_or_else(|| FormRefusal::for_field(name, format!("the field `{name}` is empty")))
     }
 
     /// Whether a checkbox is checked.
@@ -141,41 +141,41 @@ impl<'f> Submission<'f> {
     }
 
     /// A field that may hold a full id, as short as commands accept it.
-    pub(crate) fn short(&self, name: &str) -> String {
-        abbreviated(self.get(name))
+    pub(crate) fn abbreviated_field(&self, name: &str) -> String {
+        abbreviate_if_id(self.get(name))
     }
 
     /// The field `page`: a page's name or id.
-    pub(crate) fn page(&self) -> Result<String, Refusal> {
-        parse::parse_page_selector(&self.required("page")?).at("page")
+    pub(crate) fn page_field(&self) -> Result<String, FormRefusal> {
+        parse::parse_page_selector(&self.required_field("page")?).at_field("page")
     }
 
     /// The field `name` as a domain name.
-    pub(crate) fn name(&self) -> Result<Name, Refusal> {
-        parse::parse_name(&self.required("name")?).at("name")
+    pub(crate) fn domain_name_field(&self) -> Result<Name, FormRefusal> {
+        parse::parse_name(&self.required_field("name")?).at_field("name")
     }
 
     /// The name of the signing key.
-    pub(crate) fn key(&self) -> Option<String> {
-        self.optional("as")
+    pub(crate) fn signing_key_name(&self) -> Option<String> {
+        self.optional_field("as")
     }
 
     /// The reason for a vote or refusal, or the message of a request.
     pub(crate) fn reason(&self) -> Option<String> {
-        self.optional("reason")
+        self.optional_field("reason")
     }
 
     pub(crate) fn passphrase(&self) -> Option<Passphrase> {
-        let text = Some(self.fields.exact("passphrase")).filter(|text| !text.is_empty());
+        let text = Some(self.fields.get_untrimmed("passphrase")).filter(|text| !text.is_empty());
         text.map(|text| Passphrase::new(text.to_owned()))
     }
 
     pub(crate) fn sign_options(&self) -> SignOptions {
-        SignOptions { key: self.key(), reason: self.reason() }
+        SignOptions { key: self.signing_key_name(), reason: self.reason() }
     }
 
     pub(crate) fn propose_options(&self) -> ProposeOptions {
-        ProposeOptions { key: self.key(), reason: self.reason(), ..ProposeOptions::default() }
+        ProposeOptions { key: self.signing_key_name(), reason: self.reason(), ..ProposeOptions::default() }
     }
 
     /// The equivalent command, as it is typed in a shell. Empty if the action has none.
@@ -184,6 +184,6 @@ impl<'f> Submission<'f> {
             return String::new();
         }
         let mut command = self.command.clone();
-        command.option("as", self.get("as")).option(self.reason_option, self.get("reason")).quoted()
+        command.add_option("as", self.get("as")).add_option(self.reason_option, self.get("reason")).to_shell_line()
     }
 }

@@ -20,12 +20,12 @@ use std::{
     },
 };
 
-use folder::Folder;
+use folder::UploadFolder;
 use http_body_util::Full;
 use hyper::{Method, Request, Response, StatusCode, body::Bytes};
 
-use super::limits::{UPLOAD_IDLE, UPLOADS_MAX};
-use crate::{console::Fields, http::plain_text_response, random, time::Tick, util::mutex::lock};
+use super::limits::{UPLOAD_IDLE_TIMEOUT, UPLOADS_MAX};
+use crate::{console::FormFields, http::plain_text_response, random, time::Tick, util::mutex::lock};
 
 /// The uploads of one console.
 pub(crate) struct Uploads {
@@ -36,7 +36,7 @@ pub(crate) struct Uploads {
 
 /// A folder from the browser. Its files are deleted when it is dropped.
 pub(crate) struct Upload {
-    folder: Mutex<Folder>,
+    folder: Mutex<UploadFolder>,
     progress: Mutex<String>,
     /// The time of its last request, in ticks.
     used: AtomicU64,
@@ -47,8 +47,8 @@ impl Upload {
     ///
     /// # Errors
     /// A message for the user if some files have not arrived.
-    pub(crate) fn files(&self) -> Result<PathBuf, String> {
-        lock(&self.folder).complete()
+    pub(crate) fn files_dir(&self) -> Result<PathBuf, String> {
+        lock(&self.folder).files_dir_if_complete()
     }
 
     /// Records how far the action is, for the browser.
@@ -65,7 +65,7 @@ impl Uploads {
     }
 
     /// Whether a path below the console's folder belongs to uploads.
-    pub(crate) fn is_for(path: &str) -> bool {
+    pub(crate) fn is_upload_path(path: &str) -> bool {
         path == "upload" || path.starts_with("upload/")
     }
 
@@ -83,17 +83,17 @@ impl Uploads {
     pub(crate) fn discard_idle(&self, now: Tick) {
         lock(&self.open).retain(|_, upload| {
             let is_in_use = Arc::strong_count(upload) > 1;
-            is_in_use || now.since(Tick(upload.used.load(Ordering::Relaxed))) < UPLOAD_IDLE
+            is_in_use || now.since(Tick(upload.used.load(Ordering::Relaxed))) < UPLOAD_IDLE_TIMEOUT
         });
     }
 
-    /// Answers a request for a path that [`Uploads::is_for`] accepts.
-    pub(crate) fn answer(&self, path: &str, request: &Request<Bytes>, now: Tick) -> Response<Full<Bytes>> {
+    /// Answers a request for a path that [`Uploads::is_upload_path`] accepts.
+    pub(crate) fn handle_request(&self, path: &str, request: &Request<Bytes>, now: Tick) -> Response<Full<Bytes>> {
         let result = match (request.method(), path.strip_prefix("upload/")) {
             (&Method::POST, None) => {
-                self.begin(&Fields::read(request.uri().query().unwrap_or_default().as_bytes()), now)
+                self.begin_upload(&FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes()), now)
             }
-            (&Method::POST, Some(id)) => self.write(id, request.body(), now),
+            (&Method::POST, Some(id)) => self.write_pieces(id, request.body(), now),
             (&Method::GET, Some(id)) => {
                 Ok(self.get(id).map(|upload| lock(&upload.progress).clone()).unwrap_or_default())
             }
@@ -109,7 +109,7 @@ impl Uploads {
         }
     }
 
-    fn begin(&self, query: &Fields, now: Tick) -> Result<String, String> {
+    fn begin_upload(&self, query: &FormFields, now: Tick) -> Result<String, String> {
         let (Ok(files), Ok(bytes)) = (query.get("files").parse(), query.get("bytes").parse())
         else {
             return Err("The upload does not state its size. Reload the page.".to_owned());
@@ -121,22 +121,22 @@ impl Uploads {
             ));
         }
         let id = data_encoding::HEXLOWER.encode(&random::bytes::<16>());
-        let folder = Mutex::new(Folder::create(&self.parent, &id, files, bytes)?);
+        let folder = Mutex::new(UploadFolder::create(&self.parent, &id, files, bytes)?);
         let upload = Upload { folder, progress: Mutex::default(), used: AtomicU64::new(now.0) };
         open.insert(id.clone(), Arc::new(upload));
         Ok(id)
     }
 
-    fn write(&self, id: &str, body: &[u8], now: Tick) -> Result<String, String> {
-        let upload = self.get(id).ok_or(EXPIRED)?;
+    fn write_pieces(&self, id: &str, body: &[u8], now: Tick) -> Result<String, String> {
+        let upload = self.get(id).ok_or(EXPIRED_MESSAGE)?;
         upload.used.store(now.0, Ordering::Relaxed);
-        let written = lock(&upload.folder).write(body);
+        let written = lock(&upload.folder).write_pieces(body);
         written.inspect_err(|_| self.discard(id)).map(|()| String::new())
     }
 }
 
 /// The message about an upload that is unknown.
-const EXPIRED: &str = "The upload was interrupted for too long. Send the folder again.";
+const EXPIRED_MESSAGE: &str = "The upload was interrupted for too long. Send the folder again.";
 
 #[cfg(test)]
 mod tests {
@@ -146,16 +146,16 @@ mod tests {
     fn uploads_are_few_and_expire() {
         let dir = tempfile::tempdir().unwrap();
         let uploads = Uploads::new(dir.path());
-        let begin = |now| uploads.begin(&Fields::read(b"files=1&bytes=1"), Tick(now));
+        let begin = |now| uploads.begin_upload(&FormFields::from_urlencoded(b"files=1&bytes=1"), Tick(now));
         let ids: Vec<String> = (0..UPLOADS_MAX).map(|_| begin(0).unwrap()).collect();
         assert!(begin(0).unwrap_err().contains("other folders"));
         let in_action = uploads.get(&ids[0]);
-        uploads.write(&ids[1], b"", Tick(1)).unwrap();
-        uploads.discard_idle(Tick::START + UPLOAD_IDLE);
+        uploads.write_pieces(&ids[1], b"", Tick(1)).unwrap();
+        uploads.discard_idle(Tick::START + UPLOAD_IDLE_TIMEOUT);
         assert_eq!(dir.path().read_dir().unwrap().count(), 2);
-        assert_eq!(uploads.write(&ids[2], b"", Tick(1)).unwrap_err(), EXPIRED);
+        assert_eq!(uploads.write_pieces(&ids[2], b"", Tick(1)).unwrap_err(), EXPIRED_MESSAGE);
         // A refused request ends its upload.
-        assert!(uploads.write(&ids[1], b"x", Tick(1)).is_err());
+        assert!(uploads.write_pieces(&ids[1], b"x", Tick(1)).is_err());
         assert_eq!(dir.path().read_dir().unwrap().count(), 1);
         drop((in_action, uploads));
         assert_eq!(dir.path().read_dir().unwrap().count(), 0);

@@ -12,8 +12,8 @@ use crate::{
     console::{
         Console, OwnKey,
         hooks::NameButtons,
-        markup::{Tone, badge, sanitize, link, plain},
-        ui::{self, Icon, command, icon},
+        markup::{StatusTone, badge, sanitize, build_url, render_untrusted_text},
+        ui::{self, Icon, equivalent_command, icon},
     },
     features::{sites::console::versions_link, web::host},
     page::{name::Name, record::RecordType},
@@ -44,7 +44,7 @@ impl NameButtons for OpenButtons {
         html! { @if opens { (open_link(name, self.gateway_port)) } }
     }
 
-    fn all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+    fn render_all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
         html! {
             (self.main(name, has))
             @if has(RecordType::SITE) { (versions_link(&name.to_host())) }
@@ -57,7 +57,7 @@ fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
     if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
         return None;
     }
-    Some(console.load(Client::gateway_address)?.port())
+    Some(console.load_or_default(Client::gateway_address)?.port())
 }
 
 /// The link that opens a site or an app in a new tab.
@@ -106,14 +106,14 @@ fn web_row(console: &mut Console<'_>, link: &WebLink) -> Markup {
         if link.is_service { (Icon::Service, "Service") } else { (Icon::Globe, "Site") };
     let title = html! {
         @match url {
-            Some(url) => a .opens href=(url) target="_blank" rel="noopener noreferrer" { (plain(&link.host)) (icon(Icon::Open)) },
-            None => (plain(&link.host)),
+            Some(url) => a .opens href=(url) target="_blank" rel="noopener noreferrer" { (render_untrusted_text(&link.host)) (icon(Icon::Open)) },
+            None => (render_untrusted_text(&link.host)),
         }
     };
     ui::row(
-        ui::tile(symbol, if trouble.is_some() { Tone::Notice } else { Tone::Good }),
+        ui::icon_tile(symbol, if trouble.is_some() { StatusTone::Notice } else { StatusTone::Good }),
         title,
-        html! { (kind) @if let Some(trouble) = &trouble { ": " (plain(trouble)) } },
+        html! { (kind) @if let Some(trouble) = &trouble { ": " (render_untrusted_text(trouble)) } },
         html! { @if !link.is_service { (versions_link(&link.host)) } },
     )
 }
@@ -124,7 +124,7 @@ pub(crate) fn home_section(
     clubs: &[(&PageSummary, Vec<OwnKey>)],
 ) -> (Markup, Option<String>) {
     let Some((club, _)) = clubs.first() else { return (html! {}, None) };
-    let links = console.load(Client::web_links);
+    let links = console.load_or_default(Client::web_links);
     let first = links.iter().find(|link| link.page == club.page_id && !link.is_service);
     (sites(console, clubs, &links), first.map(|link| link.host.clone()))
 }
@@ -152,11 +152,11 @@ fn sites(
             header { h2 #sites { "Sites and services" } (add) }
             @if all.is_empty() {
                 ul .card .rows {
-                    (ui::row(ui::tile(Icon::Globe, Tone::Dim), html! { "No site yet" }, html! { "A folder with an index.html is enough." }, html! {}))
+                    (ui::row(ui::icon_tile(Icon::Globe, StatusTone::Dim), html! { "No site yet" }, html! { "A folder with an index.html is enough." }, html! {}))
                 }
             } @else { (tiles(console, first)) }
             @if !more.is_empty() {
-                (ui::fold(&format!("{} more", more.len()), html! {
+                (ui::collapsible(&format!("{} more", more.len()), html! {
                     (tiles(console, more))
                     @if more.len() > LINKS_FOLDED { p { a href="pages" { "Find the rest among the names of a club" } } }
                 }))
@@ -168,7 +168,7 @@ fn sites(
 
 /// The button that adds a site to a club, for its members.
 pub(crate) fn add_site(club: &PageSummary, seats: &[OwnKey]) -> Markup {
-    let href = link("page", &[("id", &club.page_id), ("show", "site")]);
+    let href = build_url("page", &[("id", &club.page_id), ("show", "site")]);
     html! { @if !seats.is_empty() { a .button .secondary .small href=(href) { (icon(Icon::Plus)) "Add a site" } } }
 }
 
@@ -177,18 +177,18 @@ pub(crate) fn web_card(console: &mut Console<'_>, name: &Name, web: &WebTarget) 
     let host = name.to_host();
     let is_site = matches!(web.kind, WebTargetKind::Site { .. });
     let state = match web.trouble() {
-        Some(_) => badge(Tone::Notice, "does not open"),
-        None => badge(Tone::Good, if is_site { "site" } else { "service" }),
+        Some(_) => badge(StatusTone::Notice, "does not open"),
+        None => badge(StatusTone::Good, if is_site { "site" } else { "service" }),
     };
     let port = gateway_port(console);
     let body = html! {
-        p { (plain(&web.summary(&host))) ". " (web.state()) }
+        p { (render_untrusted_text(&web.summary(&host))) ". " (web.state()) }
         @if web.url.is_none() { p .dim { "It cannot be opened here, because this machine's daemon or its port for sites is off." } }
         div .buttons {
             (open_link(name, port))
             @if is_site { (versions_link(&host)) }
         }
-        (command(&["explain", &host]))
+        (equivalent_command(&["explain", &host]))
     };
     ui::card(&host, state, body)
 }

@@ -10,9 +10,9 @@ use super::{
 use crate::{
     client::{Result, pages::lookup},
     console::{
-        Console, FeatureView, Fields, Navigation, View,
-        markup::{Tone, bare, counted, domain, link, plain},
-        ui::{Icon, back_link, command, empty, fold, icon, notice, page_header},
+        Console, FeatureView, FormFields, NavigationPlacement, ConsoleView,
+        markup::{StatusTone, strip_root_dot, format_count, render_domain_name, build_url, render_untrusted_text},
+        ui::{Icon, back_link, equivalent_command, empty_state, collapsible, icon, notice, page_header},
     },
 };
 use player::{Song, clock, cover};
@@ -24,33 +24,33 @@ pub(crate) mod server;
 const ALBUMS_SHOWN: usize = 60;
 
 pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "music", navigation: Navigation::Entry("Music", Icon::Music), show: view };
+    FeatureView { path: "music", navigation: NavigationPlacement::Entry("Music", Icon::Music), show: view };
 pub(crate) const STYLE: &str = include_str!("console/music.css");
 pub(crate) const SCRIPT: &str = include_str!("console/music.js");
 
-fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let albums = library(console)?;
     let base = console.media();
     let base = base.as_deref();
     let chosen = query.get("album");
     if let Some((album, details)) = albums.iter().find(|(album, _)| album.id == chosen) {
-        return Ok(View::new(&*album.title, songs(album, details, base)));
+        return Ok(ConsoleView::new(&*album.title, songs(album, details, base)));
     }
     let add = add_button(console);
     let songs: usize = albums.iter().map(|(album, _)| album.tracks.len()).sum();
     let main = html! {
         @if albums.is_empty() {
             (page_header("Music", html! {}, html! {}))
-            (empty(Icon::Music, "No music yet", "Albums that you and your friends add to a club appear here.", add))
+            (empty_state(Icon::Music, "No music yet", "Albums that you and your friends add to a club appear here.", add))
         } @else {
-            (page_header("Music", html! { (counted(albums.len(), "album")) ", " (counted(songs, "song")) }, add))
-            @if !chosen.is_empty() { (notice(Tone::Dim, "That album is no longer listed", html! {})) }
+            (page_header("Music", html! { (format_count(albums.len(), "album")) ", " (format_count(songs, "song")) }, add))
+            @if !chosen.is_empty() { (notice(StatusTone::Dim, "That album is no longer listed", html! {})) }
             (unplayable(base))
             (shelf(&albums, query, base))
         }
-        (command(&["track", "list"]))
+        (equivalent_command(&["track", "list"]))
     };
-    Ok(View::new("Music", main))
+    Ok(ConsoleView::new("Music", main))
 }
 
 fn library(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>> {
@@ -64,14 +64,14 @@ fn add_button(console: &mut Console<'_>) -> Markup {
         return html! {};
     };
     let own = pages.iter().filter(|page| !page.demonstration).take(PAGES_ASKED);
-    let own: Vec<_> = own.filter(|page| !console.seats(&page.page_id).is_empty()).collect();
-    let form = |id: &str| link("page", &[("id", id), ("show", "music")]);
+    let own: Vec<_> = own.filter(|page| !console.own_participant_keys(&page.page_id).is_empty()).collect();
+    let form = |id: &str| build_url("page", &[("id", id), ("show", "music")]);
     html! {
         @match &own[..] {
             [] => a .button href="./" { "Found or join a club" },
             [page] => a .button href=(form(&page.page_id)) { (icon(Icon::Plus)) "Add music" },
             several => @for page in several {
-                a .button .secondary href=(form(&page.page_id)) { (icon(Icon::Plus)) span { "Add to " (domain(&page.name)) } }
+                a .button .secondary href=(form(&page.page_id)) { (icon(Icon::Plus)) span { "Add to " (render_domain_name(&page.name)) } }
             },
         }
     }
@@ -84,7 +84,7 @@ fn unplayable(base: Option<&str>) -> Markup {
     let why = html! {
         p { "The daemon's content server is off, or does not listen on this address. Start the daemon with " code { "--content" } "." }
     };
-    html! { @if base.is_none() { (notice(Tone::Notice, "Music cannot be played here", why)) } }
+    html! { @if base.is_none() { (notice(StatusTone::Notice, "Music cannot be played here", why)) } }
 }
 
 /// Whether the words of a search occur in the album, or in the album and one of its songs.
@@ -96,7 +96,7 @@ fn matches(album: &AlbumRow, details: &AlbumDetails, search: &Query) -> bool {
         })
 }
 
-fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &Fields, base: Option<&str>) -> Markup {
+fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &FormFields, base: Option<&str>) -> Markup {
     let find = query.get("find");
     let search = Query::new(find);
     let found: Vec<&AlbumRow> = albums
@@ -106,7 +106,7 @@ fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &Fields, base: Option<&str>
         .collect();
     let from = query.get("from").parse().ok().filter(|from| *from < found.len()).unwrap_or(0);
     let next = from + ALBUMS_SHOWN;
-    let starting = |from: usize| link("music", &[("find", find), ("from", &from.to_string())]);
+    let starting = |from: usize| build_url("music", &[("find", find), ("from", &from.to_string())]);
     html! {
         // Each update reads the whole library.
         form .find role="search" data-live=[(albums.len() > ALBUMS_SHOWN).then_some(30_000)] {
@@ -114,15 +114,15 @@ fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &Fields, base: Option<&str>
             button .secondary { (icon(Icon::Search)) "Find" }
         }
         @if found.is_empty() {
-            (empty(Icon::Search, "No music matches", "Try fewer words.", html! { a .button .secondary href="music" { "Show all albums" } }))
+            (empty_state(Icon::Search, "No music matches", "Try fewer words.", html! { a .button .secondary href="music" { "Show all albums" } }))
         } @else {
             ul .albums {
                 @for album in found.iter().skip(from).take(ALBUMS_SHOWN) {
                     li id={ "album-" (album.id) } {
-                        a href=(link("music", &[("album", &album.id)])) {
+                        a href=(build_url("music", &[("album", &album.id)])) {
                             (cover(base, album.cover.as_deref(), &album.title))
-                            strong { (plain(&album.title)) }
-                            span .dim .small { (plain(&album.artist)) }
+                            strong { (render_untrusted_text(&album.title)) }
+                            span .dim .small { (render_untrusted_text(&album.artist)) }
                         }
                     }
                 }
@@ -132,7 +132,7 @@ fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &Fields, base: Option<&str>
             nav .buttons aria-label="More albums" {
                 @if from > 0 { a .button .secondary href=(starting(from.saturating_sub(ALBUMS_SHOWN))) { (icon(Icon::Back)) "Previous" } }
                 @if next < found.len() { a .button .secondary href=(starting(next)) { "Next" (icon(Icon::Forward)) } }
-                span .dim { (from + 1) " to " (next.min(found.len())) " of " (counted(found.len(), "album")) }
+                span .dim { (from + 1) " to " (next.min(found.len())) " of " (format_count(found.len(), "album")) }
             }
         }
     }
@@ -153,7 +153,7 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
     let seconds = all.iter().fold(0u32, |sum, song| sum.saturating_add(song.seconds));
     let is_away = |track: &&TrackRow| !["here", "pinned", "copy"].contains(&&*track.state);
     let away = album.tracks.iter().filter(is_away).count();
-    let page = bare(&album.page);
+    let page = strip_root_dot(&album.page);
     let places: Vec<_> = details.songs.iter().zip(&all).collect();
     let discs: Vec<_> = places.chunk_by(|(song, _), (next, _)| song.disc == next.disc).collect();
     html! {
@@ -161,12 +161,12 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
         header .album-header {
             (cover(base, album.cover.as_deref(), &album.title))
             div {
-                h1 { (plain(&album.title)) }
-                @if !album.artist.is_empty() { p { a href=(link("music", &[("find", &album.artist)])) { (plain(&album.artist)) } } }
+                h1 { (render_untrusted_text(&album.title)) }
+                @if !album.artist.is_empty() { p { a href=(build_url("music", &[("find", &album.artist)])) { (render_untrusted_text(&album.artist)) } } }
                 p .dim .small {
-                    @if !album.date.is_empty() { (plain(&album.date)) " · " }
-                    @if !details.genres.is_empty() { (plain(&details.genres.join(", "))) " · " }
-                    (counted(all.len(), "song")) " · " (clock(seconds)) " · on " (plain(page))
+                    @if !album.date.is_empty() { (render_untrusted_text(&album.date)) " · " }
+                    @if !details.genres.is_empty() { (render_untrusted_text(&details.genres.join(", "))) " · " }
+                    (format_count(all.len(), "song")) " · " (clock(seconds)) " · on " (render_untrusted_text(page))
                 }
                 @if let Some(base) = base {
                     div .buttons .needs-script {
@@ -181,7 +181,7 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
                 @let number = disc[0].0.disc;
                 @let title = details.disc_titles.iter().find(|(titled, _)| *titled == number);
                 @if discs.len() > 1 || number > 1 || title.is_some() {
-                    h2 { "Disc " (number) @if let Some((_, title)) = title { ": " (plain(title)) } }
+                    h2 { "Disc " (number) @if let Some((_, title)) = title { ": " (render_untrusted_text(title)) } }
                 }
                 ol {
                     @for (place, song) in *disc {
@@ -191,9 +191,9 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
             }
         }
         @if away > 0 {
-            p .dim .small { "This machine fetches " (counted(away, "song")) " of this album from other machines when you play." }
+            p .dim .small { "This machine fetches " (format_count(away, "song")) " of this album from other machines when you play." }
         }
-        (command(&["track", "list", page]))
+        (equivalent_command(&["track", "list", page]))
     }
 }
 
@@ -205,12 +205,12 @@ fn row(place: &str, song: &Song<'_>, album_artist: &str, base: Option<&str>) -> 
                 button .quiet .icon-only .needs-script type="button" data-play=(player::playlist(base, &[*song])) {
                     span .place aria-hidden="true" { (place) }
                     (player::play_label(""))
-                    span .visually-hidden { "Play " (plain(song.title)) }
+                    span .visually-hidden { "Play " (render_untrusted_text(song.title)) }
                 }
             }
             div .row-text {
-                div .row-title { (plain(song.title)) }
-                @if song.artist != album_artist { div .row-details { (plain(song.artist)) } }
+                div .row-title { (render_untrusted_text(song.title)) }
+                @if song.artist != album_artist { div .row-details { (render_untrusted_text(song.artist)) } }
             }
             @if song.seconds > 0 { span .number .dim .small { (clock(song.seconds)) } }
             @if let Some(base) = base {
@@ -242,22 +242,22 @@ fn proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
             @for song in &songs {
                 li {
                     @match media {
-                        Some(base) => { a href=(player::address(base, song.content)) data-play=(player::playlist(base, std::slice::from_ref(song))) { (plain(song.title)) } }
-                        None => { (plain(song.title)) }
+                        Some(base) => { a href=(player::address(base, song.content)) data-play=(player::playlist(base, std::slice::from_ref(song))) { (render_untrusted_text(song.title)) } }
+                        None => { (render_untrusted_text(song.title)) }
                     }
                     " " span .dim { (clock(song.seconds)) }
                 }
             }
         }
-        @if album.more > 0 { p .dim .small { "and " (counted(album.more, "more song")) } }
+        @if album.more > 0 { p .dim .small { "and " (format_count(album.more, "more song")) } }
     };
     html! {
         div .proposed-album {
             (player::cover(media, cover.as_deref(), &album.title))
             div .stack {
-                p { strong { (plain(&album.title)) } br; span .dim { (plain(&album.artist)) } }
+                p { strong { (render_untrusted_text(&album.title)) } br; span .dim { (render_untrusted_text(&album.artist)) } }
                 (player::play_button(media, &songs, "Listen"))
-                (fold(&counted(songs.len() + album.more, "song"), list))
+                (collapsible(&format_count(songs.len() + album.more, "song"), list))
             }
         }
     }

@@ -6,10 +6,10 @@ use crate::{
     console::server::{
         actions::{
             record_fields,
-            records::{Target, action_on_name},
+            records::{TargetName, action_on_name},
         },
         outcome,
-        submission::{AtField, Parsed, Refusal, Submission},
+        submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission},
     },
     features::sites::console::server::check_web_name,
     page::{name::Name, record::RecordType},
@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Parses the form that adds a name for an app.
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "add-record" || form.get("kind") != RecordFormKind::Service.as_str() {
         return Ok(None);
     }
@@ -26,20 +26,20 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 
 fn share(
     client: &mut Client,
-    form: &mut Submission<'_>,
-    target: &Target,
-) -> Result<String, Refusal> {
-    let port = record_fields::number(form, "port", 1)?;
-    let name = target.owner.at(&target.origin).at("owner")?;
-    form.command.arguments(&["share", &port.to_string()]).option("at", &target.name);
+    form: &mut FormSubmission<'_>,
+    target: &TargetName,
+) -> Result<String, FormRefusal> {
+    let port = record_fields::parse_u16_field(form, "port", 1)?;
+    let name = target.owner.at(&target.origin).at_field("owner")?;
+    form.command.add_arguments(&["share", &port.to_string()]).add_option("at", &target.name);
     check_web_name(client, &target.page, &name, RecordType::SERVICE)?;
 
     let options = ShareOptions { propose: form.propose_options(), ..ShareOptions::default() };
     let shared =
-        client.share(port, &name, &options).map_err(|error| Refusal::from(error).or_at("port"))?;
+        client.share(port, &name, &options).map_err(|error| FormRefusal::from(error).with_default_field("port"))?;
 
     let result = match &shared.proposal {
-        Some(proposal) => outcome::proposed(client, &target.page, proposal.id),
+        Some(proposal) => outcome::describe_new_proposal(client, &target.page, proposal.id),
         None => format!("{} now leads to port {port} of this machine.", target.name),
     };
     if !shared.service.is_listening {

@@ -11,17 +11,17 @@ use crate::{
     },
     client::{ClientError, Result},
     console::{
-        Console, FeatureView, Fields, Navigation, Route, View,
-        markup::{Tone, sanitize, link, plain, sentence},
-        proposals::contents::{CHECK, lines_list},
-        ui::{self, Icon, command, fold, icon, notice},
+        Console, FeatureView, FormFields, NavigationPlacement, ConsoleRoute, ConsoleView,
+        markup::{StatusTone, sanitize, build_url, render_untrusted_text, render_sentence},
+        proposals::contents::{WARNING_HEADING, render_diff_lines},
+        ui::{self, Icon, equivalent_command, collapsible, icon, notice},
     },
     page::name::Name,
     text::change::diff,
 };
 
 pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "site", navigation: Navigation::Below(Route::Pages), show: view };
+    FeatureView { path: "site", navigation: NavigationPlacement::Below(ConsoleRoute::Pages), show: view };
 
 /// The path of a download. Its dot keeps the console's script from taking it for a view.
 pub(crate) const DOWNLOAD: &str = "site.zip";
@@ -29,13 +29,13 @@ pub(crate) const DOWNLOAD: &str = "site.zip";
 /// The link to the versions of a site.
 pub(crate) fn versions_link(host: &str) -> Markup {
     html! {
-        a .button .quiet .small href=(link(VIEW.path, &[("name", host)])) {
+        a .button .quiet .small href=(build_url(VIEW.path, &[("name", host)])) {
             (icon(Icon::Folder)) "Get the files" span .visually-hidden { " of " (sanitize(host)) }
         }
     }
 }
 
-fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
+fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let name = Name::parse(query.get("name")).map_err(ClientError::refused)?;
     let host = name.to_host();
     let versions = console.client.kept_site_versions(&name)?;
@@ -44,15 +44,15 @@ fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
     let main = html! {
         (ui::page_header(&title, lead, html! {}))
         @if versions.is_empty() {
-            (ui::empty(Icon::Folder, "No version is kept", "This name has no site, or its site was removed long ago.", html! {}))
+            (ui::empty_state(Icon::Folder, "No version is kept", "This name has no site, or its site was removed long ago.", html! {}))
         } @else {
             ul .card .rows {
                 @for version in &versions {
                     @let id = version.record.root;
                     @let facts = version.facts(&|key| console.people.name(key), console.now);
-                    (ui::row(ui::tile(Icon::Folder, Tone::Dim), html! { (version.title()) }, plain(&facts), html! {
+                    (ui::row(ui::icon_tile(Icon::Folder, StatusTone::Dim), html! { (version.title()) }, render_untrusted_text(&facts), html! {
                         @if console.keys.is_some() {
-                            a .button .secondary .small href=(link(DOWNLOAD, &[("name", &host), ("version", &id.to_string())])) {
+                            a .button .secondary .small href=(build_url(DOWNLOAD, &[("name", &host), ("version", &id.to_string())])) {
                                 "Download" span .visually-hidden { " version " (id.short()) }
                             }
                         }
@@ -61,16 +61,16 @@ fn view(console: &mut Console<'_>, query: &Fields) -> Result<View> {
             }
             @if console.keys.is_none() { p .dim { "This address is read-only. To download, open the console with " code { "djdns open" } "." } }
         }
-        (command(&["site", "get", &host, "FOLDER"]))
+        (equivalent_command(&["site", "get", &host, "FOLDER"]))
     };
-    Ok(View::new(title, main))
+    Ok(ConsoleView::new(title, main))
 }
 
 /// The notice for a name without a site, if versions of an earlier site are kept.
 pub(crate) fn kept_versions(console: &mut Console<'_>, name: &Name) -> Markup {
     html! {
         @if console.client.site_versions(name).is_ok() {
-            (notice(Tone::Dim, "This name has no site now, but versions of a site are kept", versions_link(&name.to_host())))
+            (notice(StatusTone::Dim, "This name has no site now, but versions of a site are kept", versions_link(&name.to_host())))
         }
     }
 }
@@ -90,16 +90,16 @@ pub(crate) fn proposed(review: &ChangeReview) -> Markup {
                 div .cluster {
                     @for (name, url) in &review.previews {
                         a .button .secondary href=(url) target="_blank" rel="noopener noreferrer" {
-                            (icon(Icon::Open)) span { "Preview " (plain(name)) }
+                            (icon(Icon::Open)) span { "Preview " (render_untrusted_text(name)) }
                         }
                     }
                 }
                 @for (changes, hosts) in sites {
-                    @if let Some(warning) = diff::explain_missing_file_list(changes) { (notice(Tone::Notice, CHECK, html! { p { (sentence(&warning)) } })) }
+                    @if let Some(warning) = diff::explain_missing_file_list(changes) { (notice(StatusTone::Notice, WARNING_HEADING, html! { p { (render_sentence(&warning)) } })) }
                     (other_hosts(hosts))
                     @if let Some(totals) = diff::format_file_totals(changes) { p .dim .small { "Files: " (totals) } }
                 }
-                @if !files.is_empty() { (fold("Changed files", lines_list(&files))) }
+                @if !files.is_empty() { (collapsible("Changed files", render_diff_lines(&files))) }
             }
         }
     }
@@ -111,9 +111,9 @@ fn other_hosts(hosts: &SiteExternalHosts) -> Markup {
     let only_mentions = matches!(hosts, SiteExternalHosts::Found(found) if found.loaded.count() == 0);
     html! {
         @if only_mentions {
-            @for line in &lines { p .dim .small { (sentence(line)) } }
+            @for line in &lines { p .dim .small { (render_sentence(line)) } }
         } @else if !lines.is_empty() {
-            (notice(Tone::Notice, CHECK, html! { @for line in &lines { p { (sentence(line)) } } }))
+            (notice(StatusTone::Notice, WARNING_HEADING, html! { @for line in &lines { p { (render_sentence(line)) } } }))
         }
     }
 }

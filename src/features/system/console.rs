@@ -4,7 +4,7 @@ use std::{env, path::Path};
 
 use crate::{
     client::{Client, SystemOptions, session::DEFAULT_DIR_SOURCE},
-    console::{Machine, typed_line},
+    console::{MachineDnsSetup, shell_quote_line},
     os::{platform::Platform, systemd},
     page::name::Name,
 };
@@ -28,7 +28,7 @@ struct Setup {
 }
 
 /// `None` without a daemon, or if the machine's resolver is unknown.
-pub(crate) fn machine(client: &mut Client) -> Option<Machine> {
+pub(crate) fn machine(client: &mut Client) -> Option<MachineDnsSetup> {
     let status = client.status_of_any_version().ok()?;
     let options = SystemOptions::default();
     let system = client.system_status(&options).ok()?;
@@ -49,7 +49,7 @@ pub(crate) fn machine(client: &mut Client) -> Option<Machine> {
     };
     let mut https_labels = client.https_report().ok()?.map_or(Vec::new(), |report| report.labels);
     https_labels.retain(|label| asks_djdns && system.sends_label(label));
-    Some(Machine { asks_djdns, https_labels, root_line: setup.line() })
+    Some(MachineDnsSetup { asks_djdns, https_labels, root_line: setup.line() })
 }
 
 impl Setup {
@@ -67,10 +67,10 @@ impl Setup {
             return enable;
         }
 
-        let allow = typed_line(&["sudo", "setcap", "cap_net_bind_service=+ep", &self.program]);
+        let allow = shell_quote_line(&["sudo", "setcap", "cap_net_bind_service=+ep", &self.program]);
         let mut restart = vec![self.program.as_str(), "serve", "--restart"];
         restart.extend(self.data_dir.iter().flat_map(|dir| ["--data-dir", dir.as_str()]));
-        [allow, typed_line(&restart), enable].join(" && ")
+        [allow, shell_quote_line(&restart), enable].join(" && ")
     }
 
     /// A subcommand of `djdns system`.
@@ -81,7 +81,7 @@ impl Setup {
         line.extend(words);
         line.extend(self.data_dir.iter().flat_map(|dir| ["--data-dir", dir.as_str()]));
         if self.platform != Platform::Windows {
-            return typed_line(&line);
+            return shell_quote_line(&line);
         }
         // PowerShell takes typographic quotes for quotes too, and each kind is escaped by doubling.
         let escaped =

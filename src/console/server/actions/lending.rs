@@ -7,9 +7,9 @@ use crate::{
         signing::{self, KeyNames},
     },
     console::{
-        lending::ROWS,
-        link,
-        server::submission::{AtField, Parsed, Refusal, Submission, action},
+        lending::DELEGATE_FIELD_NAMES,
+        build_url,
+        server::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
     },
     key::PublicKey,
     limits::BASIS_POINTS,
@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// One delegate of the form.
-struct Row {
+struct DelegateRow {
     /// The field that names the delegate.
     field: &'static str,
     member: String,
@@ -27,39 +27,39 @@ struct Row {
     share: u16,
 }
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "lend" {
         return Ok(None);
     }
-    form.back = link("page", &[("id", form.get("page")), ("show", "people")]);
+    form.back = build_url("page", &[("id", form.get("page")), ("show", "people")]);
 
-    let page = form.page()?;
-    let rows = rows(form)?;
-    let until = form.optional("until").map(|text| time::when(&text, form.now));
-    let until = until.transpose().at("until")?;
+    let page = form.page_field()?;
+    let rows = parse_delegate_rows(form)?;
+    let until = form.optional_field("until").map(|text| time::when(&text, form.now));
+    let until = until.transpose().at_field("until")?;
     let seat = form.is_checked("seat");
     let allow_concentration = seat && form.is_checked("allow-concentration");
 
-    let short_page = form.short("page");
-    form.command.arguments(&["delegate", &short_page]);
-    for Row { member, share, .. } in &rows {
+    let short_page = form.abbreviated_field("page");
+    form.command.add_arguments(&["delegate", &short_page]);
+    for DelegateRow { member, share, .. } in &rows {
         match *share {
-            BASIS_POINTS => form.command.option("to", member),
-            share => form.command.option("to", &format!("{member}={}", f64::from(share) / 100.0)),
+            BASIS_POINTS => form.command.add_option("to", member),
+            share => form.command.add_option("to", &format!("{member}={}", f64::from(share) / 100.0)),
         };
     }
-    form.command.option("until", form.fields.get("until"));
-    form.command.flag("seat", seat).flag("allow-concentration", allow_concentration);
+    form.command.add_option("until", form.fields.get("until"));
+    form.command.add_flag("seat", seat).add_flag("allow-concentration", allow_concentration);
 
-    action(move |client, form| {
-        let delegates = delegates(client, &page, &rows)?;
-        super::seats::check_loan_in_turn(client, form, &page, &delegates)?;
+    accept_with_action(move |client, form| {
+        let delegates = resolve_delegates(client, &page, &rows)?;
+        super::seats::check_onward_loan(client, form, &page, &delegates)?;
         if seat {
-            check_seat(client, &page, form.key().as_deref(), &delegates, allow_concentration)?;
+            check_seat_loan(client, &page, form.signing_key_name().as_deref(), &delegates, allow_concentration)?;
         }
 
-        let key = participant::unlock_participant_key(client, &page, form.key().as_deref())?;
-        let options = DelegateOptions { key: form.key(), until, seat, allow_concentration };
+        let key = participant::unlock_participant_key(client, &page, form.signing_key_name().as_deref())?;
+        let options = DelegateOptions { key: form.signing_key_name(), until, seat, allow_concentration };
         let update =
             client.delegate_with_key(&page, &delegates, &options, &key, SeatControl::Checkbox)?;
 
@@ -74,39 +74,39 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// The delegates of the form. Delegates without a percentage get equal parts of what is left.
-fn rows(form: &Submission<'_>) -> Result<Vec<Row>, Refusal> {
+fn parse_delegate_rows(form: &FormSubmission<'_>) -> Result<Vec<DelegateRow>, FormRefusal> {
     let mut rows = Vec::new();
     let mut left = BASIS_POINTS;
     let mut without_share = Vec::new();
 
-    for (field, share_field) in ROWS {
+    for (field, share_field) in DELEGATE_FIELD_NAMES {
         let text = form.get(share_field).trim_end_matches('%').trim();
-        let Some(member) = form.optional(field) else {
+        let Some(member) = form.optional_field(field) else {
             if text.is_empty() {
                 continue;
             }
-            return Err(Refusal::at(field, "choose the member who gets this percentage"));
+            return Err(FormRefusal::for_field(field, "choose the member who gets this percentage"));
         };
 
         let mut share = 0;
         if text.is_empty() {
             without_share.push((rows.len(), share_field));
         } else {
-            share = parse::parse_percentage(text).at(share_field)?;
+            share = parse::parse_percentage(text).at_field(share_field)?;
             left = left.checked_sub(share).ok_or_else(|| {
-                Refusal::at(share_field, format!("only {} of your vote is left", percent(left)))
+                FormRefusal::for_field(share_field, format!("only {} of your vote is left", percent(left)))
             })?;
         }
-        rows.push(Row { field, member, share });
+        rows.push(DelegateRow { field, member, share });
     }
     if rows.is_empty() {
-        return Err(Refusal::at(ROWS[0].0, "choose a member"));
+        return Err(FormRefusal::for_field(DELEGATE_FIELD_NAMES[0].0, "choose a member"));
     }
 
     for (done, (row, share_field)) in without_share.iter().enumerate() {
         let share = left / (without_share.len() - done) as u16;
         if share == 0 {
-            return Err(Refusal::at(share_field, "nothing of your vote is left for this member"));
+            return Err(FormRefusal::for_field(share_field, "nothing of your vote is left for this member"));
         }
         rows[*row].share = share;
         left -= share;
@@ -114,18 +114,18 @@ fn rows(form: &Submission<'_>) -> Result<Vec<Row>, Refusal> {
     Ok(rows)
 }
 
-fn delegates(
+fn resolve_delegates(
     client: &mut Client,
     page: &str,
-    rows: &[Row],
-) -> Result<Vec<(PublicKey, u16)>, Refusal> {
+    rows: &[DelegateRow],
+) -> Result<Vec<(PublicKey, u16)>, FormRefusal> {
     let mut delegates: Vec<(PublicKey, u16)> = Vec::new();
 
-    for Row { field, member, share } in rows {
-        let delegate = client.find_delegate_by_name(page, member).at(field)?;
-        let key = delegate.resolve(client).at(field)?;
+    for DelegateRow { field, member, share } in rows {
+        let delegate = client.find_delegate_by_name(page, member).at_field(field)?;
+        let key = delegate.resolve(client).at_field(field)?;
         if delegates.iter().any(|(other, _)| *other == key) {
-            return Err(Refusal::at(field, "this member has a share already"));
+            return Err(FormRefusal::for_field(field, "this member has a share already"));
         }
         delegates.push((key, *share));
     }
@@ -133,13 +133,13 @@ fn delegates(
 }
 
 /// Refuses the loan of a seat at its checkbox, because the client's refusal names an option of the command line.
-fn check_seat(
+fn check_seat_loan(
     client: &mut Client,
     page: &str,
     key: Option<&str>,
     delegates: &[(PublicKey, u16)],
     has_consent: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), FormRefusal> {
     let Some(delegate) = pick_seat_delegate(delegates) else { return Ok(()) };
     let lender = signing::signer_public_key(client, key)?;
     let preview = client.preview_seat_loan(page, lender, delegate)?;
@@ -150,7 +150,7 @@ fn check_seat(
         Ok(_) => return Ok(()),
     };
     let advice = seats::describe_loan_preview(&preview, KeyNames::load(client).people());
-    Err(Refusal::at(field, format!("nothing was changed: {advice}")))
+    Err(FormRefusal::for_field(field, format!("nothing was changed: {advice}")))
 }
 
 #[cfg(test)]

@@ -3,26 +3,26 @@
 use crate::{
     client::{Id, propose::retry::RetryOutcome, seats::LeavingMember},
     console::{
-        link,
+        build_url,
         server::{
             outcome,
-            submission::{Parsed, Refusal, Submission, action},
+            submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
         },
     },
 };
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
-    let page_word = form.short("page");
-    let id_word = form.short("id");
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let page_word = form.abbreviated_field("page");
+    let id_word = form.abbreviated_field("id");
     match form.get("act") {
         "remove-member" => {
-            form.back = link("page", &[("id", form.get("page")), ("show", "people")]);
-            let page = form.page()?;
-            let member = form.required("member")?;
-            form.command.arguments(&["people", &page_word, "remove", &member]);
+            form.back = build_url("page", &[("id", form.get("page")), ("show", "people")]);
+            let page = form.page_field()?;
+            let member = form.required_field("member")?;
+            form.command.add_arguments(&["people", &page_word, "remove", &member]);
             let ends_grants = form.is_checked("end-grants");
-            form.command.flag("end-grants", ends_grants);
-            action(move |client, form| {
+            form.command.add_flag("end-grants", ends_grants);
+            accept_with_action(move |client, form| {
                 super::seats::check_departure(client, form, &page, LeavingMember::Member(&member))?;
                 let options = form.propose_options();
                 let proposal = client.remove_member(&page, &member, &options)?;
@@ -30,28 +30,28 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                     let holdings = client.list_member_grants(&page, &member)?;
                     client.schedule_revocation(&holdings, proposal.id, &options)?;
                 }
-                Ok(outcome::proposed(client, &page, proposal.id))
+                Ok(outcome::describe_new_proposal(client, &page, proposal.id))
             })
         }
         "remove-members" => remove_members(form),
         "end-grant" => {
-            form.back = link("page", &[("id", form.get("page")), ("show", "people")]);
-            let page = form.page()?;
-            let member = form.required("member")?;
-            let subject = form.required("grant")?;
-            form.command.arguments(&["people", &page_word, "end", &member, &subject]);
-            action(move |client, form| {
+            form.back = build_url("page", &[("id", form.get("page")), ("show", "people")]);
+            let page = form.page_field()?;
+            let member = form.required_field("member")?;
+            let subject = form.required_field("grant")?;
+            form.command.add_arguments(&["people", &page_word, "end", &member, &subject]);
+            accept_with_action(move |client, form| {
                 let holdings = client.list_member_grants(&page, &member)?;
                 let mut grants = holdings.revocable_grants();
                 grants.retain(|grant| grant.selector() == subject && !holdings.takes_part);
                 if grants.is_empty() {
-                    return Err(Refusal::new("no former member holds this any more"));
+                    return Err(FormRefusal::new("no former member holds this any more"));
                 }
 
                 let mut lines = Vec::new();
                 for ended in client.revoke_grants(&grants, &form.propose_options()) {
                     lines.push(match ended.outcome?.zip(ended.grant.page) {
-                        Some((id, page)) => outcome::proposed(client, &page.id.to_string(), id),
+                        Some((id, page)) => outcome::describe_new_proposal(client, &page.id.to_string(), id),
                         None => format!("The access to {subject} has ended."),
                     });
                 }
@@ -59,15 +59,15 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "retry" => {
-            let id = Id::from_hex(&form.required("id")?);
-            form.command.arguments(&["retry", &id_word]);
-            action(move |client, _| {
+            let id = Id::from_hex(&form.required_field("id")?);
+            form.command.add_arguments(&["retry", &id_word]);
+            accept_with_action(move |client, _| {
                 let failed = client
                     .list_setbacks(None)?
                     .into_iter()
                     .find(|own| Some(own.change.id) == id && own.can_retry());
                 let failed = failed.ok_or_else(|| {
-                    Refusal::new("this proposal does not have to be made again any more")
+                    FormRefusal::new("this proposal does not have to be made again any more")
                 })?;
                 let new = match client.retry_proposal(&failed, None)? {
                     RetryOutcome::Operation(operation) => operation.id,
@@ -76,7 +76,7 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                     }
                     RetryOutcome::Batch(batch) => batch.vote_on.first().copied().unwrap_or_default(),
                 };
-                Ok(outcome::proposed(client, &failed.page.to_string(), new))
+                Ok(outcome::describe_new_proposal(client, &failed.page.to_string(), new))
             })
         }
         _ => Ok(None),
@@ -84,26 +84,26 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Proposes to remove the checked members, and the members whose names are typed.
-fn remove_members(form: &mut Submission<'_>) -> Parsed {
-    let page = form.page()?;
-    form.back = link("page", &[("id", &page), ("show", "people")]);
+fn remove_members(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let page = form.page_field()?;
+    form.back = build_url("page", &[("id", &page), ("show", "people")]);
 
     let fields = form.fields;
-    let names = fields.all("member").chain(fields.get("names").lines()).map(str::trim);
+    let names = fields.get_all("member").chain(fields.get("names").lines()).map(str::trim);
     let names: Vec<String> = names.filter(|name| !name.is_empty()).map(str::to_owned).collect();
     if names.is_empty() {
-        return Err(Refusal::new("no member is chosen"));
+        return Err(FormRefusal::new("no member is chosen"));
     }
 
-    let page_word = form.short("page");
+    let page_word = form.abbreviated_field("page");
     let ends_grants = form.is_checked("end-grants");
-    form.command.arguments(&["people", &page_word, "remove"]);
+    form.command.add_arguments(&["people", &page_word, "remove"]);
     for name in &names {
-        form.command.arguments(&[name]);
+        form.command.add_arguments(&[name]);
     }
-    form.command.flag("end-grants", ends_grants);
+    form.command.add_flag("end-grants", ends_grants);
 
-    action(move |client, form| {
+    accept_with_action(move |client, form| {
         let options = form.propose_options();
         let members = client.find_members_by_name(&page, &names)?;
         super::seats::check_departure(client, form, &page, LeavingMember::Several(&members))?;
@@ -112,7 +112,7 @@ fn remove_members(form: &mut Submission<'_>) -> Parsed {
             client.schedule_revocations(&page, &members, &proposed.proposals, &options)?;
         }
 
-        let lines = proposed.vote_on.iter().map(|id| outcome::proposed(client, &page, *id));
+        let lines = proposed.vote_on.iter().map(|id| outcome::describe_new_proposal(client, &page, *id));
         Ok(lines.collect::<Vec<_>>().join("\n"))
     })
 }

@@ -2,20 +2,20 @@
 
 use crate::{
     api::public_names::PortalRequest,
-    console::server::submission::{Parsed, Submission, action},
+    console::server::submission::{FormParseResult, FormSubmission, accept_with_action},
     limits::PORTAL_DEFAULT,
 };
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let request = match form.get("act") {
         "portal-on" => PortalRequest::Start(PORTAL_DEFAULT),
         "portal-off" => PortalRequest::End,
         _ => return Ok(None),
     };
 
-    form.command.arguments(&["portal"]).flag("off", request == PortalRequest::End);
+    form.command.add_arguments(&["portal"]).add_flag("off", request == PortalRequest::End);
     form.back = String::new();
-    action(move |client, _| {
+    accept_with_action(move |client, _| {
         let result = match client.set_portal_mode(request)? {
             Some(_) => "The login page can open now.",
             None => "Public names are resolved as your settings say again.",

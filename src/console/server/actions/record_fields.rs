@@ -10,7 +10,7 @@ use crate::{
             qualify_targets,
         },
     },
-    console::server::submission::{AtField, Refusal, Submission},
+    console::server::submission::{FieldErrorExt, FormRefusal, FormSubmission},
     page::{
         entry::{Rdata, RecordSet},
         name::Owner,
@@ -20,50 +20,50 @@ use crate::{
 };
 
 /// The name in the field `owner`, with the service of an SRV record. An empty field means the page itself.
-pub(crate) fn owner(form: &Submission<'_>, page: &Name) -> Result<Owner, Refusal> {
+pub(crate) fn parse_owner_name(form: &FormSubmission<'_>, page: &Name) -> Result<Owner, FormRefusal> {
     let text = form.get("owner");
     let owner = match text {
         "" => Owner::apex(),
         // The view wrote it, and it may have any characters.
-        _ if form.is_checked("exists") => Owner::parse(text, page).at("owner")?,
+        _ if form.is_checked("exists") => Owner::parse(text, page).at_field("owner")?,
         "@" => Owner::apex(),
         _ => {
             let ascii =
-                to_ascii_host_name(text.strip_prefix("*.").unwrap_or(text), text == "*").at("owner")?;
+                to_ascii_host_name(text.strip_prefix("*.").unwrap_or(text), text == "*").at_field("owner")?;
             let ascii = if text.starts_with("*.") { format!("*.{ascii}") } else { ascii };
             let whole = Name::parse(&ascii).ok().and_then(|name| name.relative_to(page).ok());
-            whole.map_or_else(|| Owner::parse(&ascii, page), Ok).map_err(explain_name_error).at("owner")?
+            whole.map_or_else(|| Owner::parse(&ascii, page), Ok).map_err(explain_name_error).at_field("owner")?
         }
     };
     // Only the form of a new SRV record has this field.
-    let Some(protocol) = form.optional("protocol") else { return Ok(owner) };
+    let Some(protocol) = form.optional_field("protocol") else { return Ok(owner) };
     let service = form.get("service").trim_start_matches('_');
     let is_word = |word: &str| {
         !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
     };
     if !is_word(service) || !is_word(&protocol) {
-        return Err(Refusal::at("service", "enter one word for the service, such as minecraft"));
+        return Err(FormRefusal::for_field("service", "enter one word for the service, such as minecraft"));
     }
     let below = if owner.is_apex() { String::new() } else { format!(".{owner}") };
-    Owner::parse(&format!("_{service}._{protocol}{below}"), page).map_err(explain_name_error).at("service")
+    Owner::parse(&format!("_{service}._{protocol}{below}"), page).map_err(explain_name_error).at_field("service")
 }
 
 /// The type and data of the record that a form describes, and the field that holds its main value.
-pub(crate) fn record(
+pub(crate) fn parse_record(
     client: &Client,
-    form: &Submission<'_>,
+    form: &FormSubmission<'_>,
     kind: RecordFormKind,
     page: &Name,
-) -> Result<(RecordType, Rdata, &'static str), Refusal> {
+) -> Result<(RecordType, Rdata, &'static str), FormRefusal> {
     let filled = |field: &'static str, missing: &str| {
-        form.optional(field).ok_or_else(|| Refusal::at(field, missing))
+        form.optional_field(field).ok_or_else(|| FormRefusal::for_field(field, missing))
     };
-    let target = || parse_target_name(&filled("target", "enter the name to point to")?, page).at("target");
-    let octets = |field| number(form, field, 0).map(u16::to_be_bytes);
+    let target = || parse_target_name(&filled("target", "enter the name to point to")?, page).at_field("target");
+    let octets = |field| parse_u16_field(form, field, 0).map(u16::to_be_bytes);
     let (rtype, data, field) = match kind {
         RecordFormKind::Address => {
-            match address(&filled("address", "enter an IP address, such as 192.168.1.20")?)
-                .at("address")?
+            match parse_ip_address(&filled("address", "enter an IP address, such as 192.168.1.20")?)
+                .at_field("address")?
             {
                 IpAddr::V4(address) => (RecordType::A, address.octets().to_vec(), "address"),
                 IpAddr::V6(address) => (RecordType::AAAA, address.octets().to_vec(), "address"),
@@ -72,7 +72,7 @@ pub(crate) fn record(
         RecordFormKind::Alias => (RecordType::CNAME, target()?.wire().to_vec(), "target"),
         RecordFormKind::Text => {
             filled("text", "enter the text")?;
-            (RecordType::TXT, record_kinds::encode_txt_rdata(form.fields.exact("text")), "text")
+            (RecordType::TXT, record_kinds::encode_txt_rdata(form.fields.get_untrimmed("text")), "text")
         }
         RecordFormKind::Mail => {
             let target = target()?;
@@ -89,19 +89,19 @@ pub(crate) fn record(
         }
         RecordFormKind::Service | RecordFormKind::Other => {
             let rtype: RecordType =
-                filled("type", "enter the record's type, such as CAA")?.parse().at("type")?;
+                filled("type", "enter the record's type, such as CAA")?.parse().at_field("type")?;
             if !rtype.is_data() {
-                return Err(Refusal::at("type", format!("a page cannot have {rtype} records")));
+                return Err(FormRefusal::for_field("type", format!("a page cannot have {rtype} records")));
             }
             let data = filled("data", "enter the record's data")?;
             let data =
-                qualify_targets(rtype, &[data], page, RecordInputSource::Person).at("data")?.concat();
+                qualify_targets(rtype, &[data], page, RecordInputSource::Person).at_field("data")?.concat();
             let words = [data];
             let data = if is_text(rtype, &words) && !words[0].starts_with("\\# ") {
-                noted_text(client, rtype, &words).at("data")?.0.to_vec()
+                noted_text(client, rtype, &words).at_field("data")?.0.to_vec()
             } else {
                 warn_of_lost_backslash(client, rtype, &words);
-                rdata::parse_text(rtype, &words[0], page).at("data")?
+                rdata::parse_text(rtype, &words[0], page).at_field("data")?
             };
             (rtype, data, "data")
         }
@@ -110,12 +110,12 @@ pub(crate) fn record(
 }
 
 /// A field with a number of 16 bits.
-pub(crate) fn number(form: &Submission<'_>, field: &'static str, least: u16) -> Result<u16, Refusal> {
+pub(crate) fn parse_u16_field(form: &FormSubmission<'_>, field: &'static str, least: u16) -> Result<u16, FormRefusal> {
     let number = form.get(field).parse::<u16>().ok().filter(|number| *number >= least);
-    number.ok_or_else(|| Refusal::at(field, format!("enter a number from {least} to 65535")))
+    number.ok_or_else(|| FormRefusal::for_field(field, format!("enter a number from {least} to 65535")))
 }
 
-fn address(text: &str) -> Result<IpAddr, &'static str> {
+fn parse_ip_address(text: &str) -> Result<IpAddr, &'static str> {
     text.parse().map_err(|_| match text.parse::<SocketAddr>() {
         Ok(_) => "enter the address without a port. The port goes after the name when you use it",
         Err(_) if text.contains('/') => "enter only the IP address, such as 192.168.1.20",
@@ -129,7 +129,7 @@ fn address(text: &str) -> Result<IpAddr, &'static str> {
 }
 
 /// Checks that the records of a name allow a record of this type.
-pub(crate) fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) -> Result<(), String> {
+pub(crate) fn check_type_conflicts(rtype: RecordType, sets: &[RecordSet], name: &str) -> Result<(), String> {
     let has = |wanted| sets.iter().any(|set| set.rtype == wanted);
     let problem = match rtype {
         _ if has(RecordType::PAGE) => "is a subpage",
@@ -145,17 +145,17 @@ pub(crate) fn check_free_for(rtype: RecordType, sets: &[RecordSet], name: &str) 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{client::Options, console::Fields, text::change::diff::format_rdata};
+    use crate::{client::Options, console::FormFields, text::change::diff::format_rdata};
 
     /// The owner and the record of a form for the page `club`, or the field with the error.
     fn read(fields: &str) -> Result<String, &'static str> {
-        let fields = Fields::read(fields.as_bytes());
+        let fields = FormFields::from_urlencoded(fields.as_bytes());
         let page = Name::parse("club").unwrap();
-        let form = Submission::new(&fields, 0);
-        let read = owner(&form, &page).and_then(|owner| {
+        let form = FormSubmission::new(&fields, 0);
+        let read = parse_owner_name(&form, &page).and_then(|owner| {
             let client = Client::new(Options::default());
             let (rtype, data, _) =
-                record(&client, &form, RecordFormKind::parse(form.get("kind")).unwrap(), &page)?;
+                parse_record(&client, &form, RecordFormKind::parse(form.get("kind")).unwrap(), &page)?;
             Ok(format!("{owner} {rtype} {}", format_rdata(rtype, &data.0)))
         });
         read.map_err(|refusal| refusal.field.unwrap())

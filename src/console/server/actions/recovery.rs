@@ -7,7 +7,7 @@ use hyper::{
     header::{CONTENT_DISPOSITION, HeaderValue},
 };
 
-use super::start::{consent_refusal, invitation, start_daemon};
+use super::start::{consent_refusal, parse_invitation, start_daemon};
 use crate::{
     beacon::Invitation,
     client::{
@@ -15,51 +15,51 @@ use crate::{
         keys::{code, copies, retired::review::TheftAnswers},
     },
     console::{
-        Fields, link,
-        seats::DEPARTURE,
-        server::submission::{AtField, Parsed, Refusal, Submission, action},
+        FormFields, build_url,
+        seats::DEPARTURE_FIELD,
+        server::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
     },
     http::plain_text_response,
     text::{advice::Advice, display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine},
 };
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     match form.get("act") {
         "show-code" => {
             "key".clone_into(&mut form.back);
-            action(|client, form| {
-                form.recovery_code = Some(client.recovery_code(form.key().as_deref())?.code);
+            accept_with_action(|client, form| {
+                form.recovery_code = Some(client.recovery_code(form.signing_key_name().as_deref())?.code);
                 Ok("Your recovery code is shown below.".to_owned())
             })
         }
         "skip-code" => {
-            let key = PublicKey::parse(form.get("key")).at("key")?;
+            let key = PublicKey::parse(form.get("key")).at_field("key")?;
             form.back = String::new();
-            action(move |client, _| {
+            accept_with_action(move |client, _| {
                 copies::stop_reminding(client, key);
                 Ok("You can get your recovery code at any time, under “Your key”.".to_owned())
             })
         }
         "replace-key" => replace_key(form),
         "resume-replacement" => resume_replacement(form),
-        "recover" => recover(form),
+        "recover" => recover_key_from_code(form),
         "restore" => restore(form),
         "lost-key" => request_new_key(form),
         _ => Ok(None),
     }
 }
 
-fn replace_key(form: &mut Submission<'_>) -> Parsed {
+fn replace_key(form: &mut FormSubmission<'_>) -> FormParseResult {
     "key".clone_into(&mut form.back);
-    let answers = theft_answers(form);
-    action(move |client, form| {
-        if !form.is_checked(DEPARTURE)
-            && let Some(preview) = client.preview_new_key(form.key().as_deref())
+    let answers = parse_theft_answers(form);
+    accept_with_action(move |client, form| {
+        if !form.is_checked(DEPARTURE_FIELD)
+            && let Some(preview) = client.preview_new_key(form.signing_key_name().as_deref())
         {
-            return Err(Refusal::at(DEPARTURE, preview));
+            return Err(FormRefusal::for_field(DEPARTURE_FIELD, preview));
         }
 
-        let replaced = client.replace_key_with_answers(form.key().as_deref(), &answers)?;
+        let replaced = client.replace_key_with_answers(form.signing_key_name().as_deref(), &answers)?;
         for proposal in replaced.proposals.iter().filter(|proposal| proposal.needs_other_machine) {
             client.warn(format!(
                 "{} cannot make this final without your other machine. If that machine is gone for good, remove it as lost",
@@ -81,22 +81,22 @@ fn replace_key(form: &mut Submission<'_>) -> Parsed {
     })
 }
 
-fn resume_replacement(form: &mut Submission<'_>) -> Parsed {
+fn resume_replacement(form: &mut FormSubmission<'_>) -> FormParseResult {
     "key".clone_into(&mut form.back);
-    let answers = theft_answers(form);
+    let answers = parse_theft_answers(form);
 
-    action(move |client, _| {
+    accept_with_action(move |client, _| {
         client.resume_key_replacement(&answers)?;
         Ok("djdns has repeated what was left of the replacement.".to_owned())
     })
 }
 
 /// The form has the fields `holder-N` and `stolen-N` for each machine or name that it asks about.
-fn theft_answers(form: &Submission<'_>) -> TheftAnswers {
+fn parse_theft_answers(form: &FormSubmission<'_>) -> TheftAnswers {
     let mut answers = TheftAnswers::default();
 
     for n in 0.. {
-        let Some(holder) = form.optional(&format!("holder-{n}")) else { break };
+        let Some(holder) = form.optional_field(&format!("holder-{n}")) else { break };
         match form.get(&format!("stolen-{n}")) {
             "yes" => answers.stolen.push(holder),
             "no" => answers.kept.push(holder),
@@ -107,14 +107,14 @@ fn theft_answers(form: &Submission<'_>) -> TheftAnswers {
 }
 
 /// Stores the key of a recovery code. If the club arrives in time, this machine becomes a further machine of the member.
-fn recover(form: &mut Submission<'_>) -> Parsed {
-    let (line, Invitation { name, page, .. }) = invitation(form)?;
+fn recover_key_from_code(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let (line, Invitation { name, page, .. }) = parse_invitation(form)?;
     let text = SecretText::new(form.get("code").to_owned());
-    code::parse_recovery_code(&text).at("code")?;
+    code::parse_recovery_code(&text).at_field("code")?;
     let replace = form.is_checked("replace");
-    form.command.arguments(&["join", &line]).flag("recover", true).flag("replace", replace);
-    form.back = link("returning", &[("id", &page.to_string())]);
-    action(move |client, form| {
+    form.command.add_arguments(&["join", &line]).add_flag("recover", true).add_flag("replace", replace);
+    form.back = build_url("returning", &[("id", &page.to_string())]);
+    accept_with_action(move |client, form| {
         form.folds_notes = true;
         if form.is_checked("start") {
             start_daemon(client)?;
@@ -132,14 +132,14 @@ fn recover(form: &mut Submission<'_>) -> Parsed {
     })
 }
 
-fn restore(form: &mut Submission<'_>) -> Parsed {
+fn restore(form: &mut FormSubmission<'_>) -> FormParseResult {
     let page = Id::from_hex(form.get("page"))
         .ok_or("the field `page` is not a full page id")
-        .at("page")?;
-    let member = PublicKey::parse(form.get("member")).at("member")?;
-    let lost = form.optional("lost").map(|node| PublicKey::parse(&node)).transpose().at("lost")?;
+        .at_field("page")?;
+    let member = PublicKey::parse(form.get("member")).at_field("member")?;
+    let lost = form.optional_field("lost").map(|node| PublicKey::parse(&node)).transpose().at_field("lost")?;
     form.back = String::new();
-    action(move |client, form| {
+    accept_with_action(move |client, form| {
         form.folds_notes = true;
         let mut result = describe_restored_machine(&client.restore_member(page, member, lost.as_slice())?)
             .replace('\n', ".\n")
@@ -151,15 +151,15 @@ fn restore(form: &mut Submission<'_>) -> Parsed {
     })
 }
 
-fn request_new_key(form: &mut Submission<'_>) -> Parsed {
-    let (line, Invitation { name, page, .. }) = invitation(form)?;
-    let lost = PublicKey::parse(form.get("member")).at("member")?;
+fn request_new_key(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let (line, Invitation { name, page, .. }) = parse_invitation(form)?;
+    let lost = PublicKey::parse(form.get("member")).at_field("member")?;
     let person = form.get("name");
-    form.command.arguments(&["join", &line]).option("name", person).flag("lost-key", true);
-    form.back = link("joining", &[("id", &page.to_string())]);
-    action(move |client, form| {
+    form.command.add_arguments(&["join", &line]).add_option("name", person).add_flag("lost-key", true);
+    form.back = build_url("joining", &[("id", &page.to_string())]);
+    accept_with_action(move |client, form| {
         form.folds_notes = true;
-        let request = client.request_new_key(page, lost, form.key().as_deref())?;
+        let request = client.request_new_key(page, lost, form.signing_key_name().as_deref())?;
         client.save_join_reminder(&name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
         Ok(format!(
@@ -171,7 +171,7 @@ fn request_new_key(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// The download of a recovery code. The code comes in the body of the request, so that it is in no address.
-pub(crate) fn code_file(fields: &Fields) -> Response<Full<Bytes>> {
+pub(crate) fn download_recovery_code(fields: &FormFields) -> Response<Full<Bytes>> {
     let Ok(key) = code::parse_recovery_code(fields.get("code")) else {
         return plain_text_response(StatusCode::BAD_REQUEST, "The form has no recovery code.\n".to_owned());
     };

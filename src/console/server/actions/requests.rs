@@ -3,10 +3,10 @@
 use crate::{
     client::Id,
     console::{
-        link,
+        build_url,
         server::{
             outcome,
-            submission::{Parsed, Refusal, Submission, action},
+            submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
         },
     },
     util::plural::counted,
@@ -15,32 +15,32 @@ use crate::{
 /// The requests that are left out and listed with their cause (choice: a few lines).
 const FAILURES_SHOWN: usize = 5;
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let is_approval = match form.get("act") {
         "approve-requests" => true,
         "refuse-requests" => false,
         _ => return Ok(None),
     };
-    let page = form.page()?;
-    let ids: Option<Vec<Id>> = form.fields.all("request").map(Id::from_hex).collect();
-    let ids = ids.ok_or_else(|| Refusal::new("the form has an invalid id. Reload the page"))?;
+    let page = form.page_field()?;
+    let ids: Option<Vec<Id>> = form.fields.get_all("request").map(Id::from_hex).collect();
+    let ids = ids.ok_or_else(|| FormRefusal::new("the form has an invalid id. Reload the page"))?;
     if ids.is_empty() {
-        return Err(Refusal::new("no request is selected"));
+        return Err(FormRefusal::new("no request is selected"));
     }
     if !is_approval && form.reason().is_none() {
-        return Err(Refusal::at(
+        return Err(FormRefusal::for_field(
             "reason",
             "enter a reason. The senders of the requests can read it",
         ));
     }
     let words: Vec<String> =
-        [form.short("page")].into_iter().chain(ids.iter().map(Id::short)).collect();
+        [form.abbreviated_field("page")].into_iter().chain(ids.iter().map(Id::short)).collect();
     form.command
-        .arguments(&["requests"])
-        .arguments(&Vec::from_iter(words.iter().map(String::as_str)));
-    form.command.flag("approve", is_approval).flag("refuse", !is_approval);
-    form.back = link("inbox", &[("requests", &page)]);
-    action(move |client, form| {
+        .add_arguments(&["requests"])
+        .add_arguments(&Vec::from_iter(words.iter().map(String::as_str)));
+    form.command.add_flag("approve", is_approval).add_flag("refuse", !is_approval);
+    form.back = build_url("inbox", &[("requests", &page)]);
+    accept_with_action(move |client, form| {
         let (result, verb) = if is_approval {
             (client.approve_requests(&page, &ids, &form.sign_options())?, "approved")
         } else {
@@ -55,13 +55,13 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
                 .push(format!("In all, {} are left out.", counted(result.failed.len(), "request")));
         }
         if result.decided.is_empty() {
-            return Err(Refusal::new(failed.join("\n")));
+            return Err(FormRefusal::new(failed.join("\n")));
         }
         let headline = format!("You {verb} {}.", counted(result.decided.len(), "request"));
         failed.insert(
             0,
             match result.batch.or(result.proposals.first().copied()) {
-                Some(id) => outcome::with_votes(client, &page, id, &headline),
+                Some(id) => outcome::describe_with_vote_status(client, &page, id, &headline),
                 None => headline,
             },
         );

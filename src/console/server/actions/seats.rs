@@ -9,25 +9,25 @@ use crate::{
         signing::{self, KeyNames},
     },
     console::{
-        link,
-        seats::{DEPARTURE, VANISHED},
-        server::submission::{AtField, Parsed, Refusal, Submission, action},
+        build_url,
+        seats::{DEPARTURE_FIELD, VANISHED_FIELD},
+        server::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
     },
     key::PublicKey,
     text::{capitalize, member_batch, seats as text},
     util::plural::joined,
 };
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "remove-vanished" {
         return Ok(None);
     }
 
-    let page = form.page()?;
-    let page_word = form.short("page");
-    form.back = link("page", &[("id", &page), ("show", "people")]);
-    form.command.arguments(&["people", &page_word, "prune"]);
-    action(move |client, form| {
+    let page = form.page_field()?;
+    let page_word = form.abbreviated_field("page");
+    form.back = build_url("page", &[("id", &page), ("show", "people")]);
+    form.command.add_arguments(&["people", &page_word, "prune"]);
+    accept_with_action(move |client, form| {
         let options = form.propose_options();
         let Some(Pruning { members, size }) =
             client.plan_pruning(&page, options.key.as_deref(), &[])?
@@ -52,11 +52,11 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 /// Refuses the removal of a delegate until the user has seen what would remain.
 pub(super) fn check_departure(
     client: &mut Client,
-    form: &Submission<'_>,
+    form: &FormSubmission<'_>,
     page: &str,
     leaver: LeavingMember<'_>,
-) -> Result<(), Refusal> {
-    if form.is_checked(DEPARTURE) {
+) -> Result<(), FormRefusal> {
+    if form.is_checked(DEPARTURE_FIELD) {
         return Ok(());
     }
     let Some(departure) = client.forecast_removal(page, leaver) else { return Ok(()) };
@@ -64,31 +64,31 @@ pub(super) fn check_departure(
 }
 
 /// [`check_departure`] for a delegate who lends in turn.
-pub(super) fn check_loan_in_turn(
+pub(super) fn check_onward_loan(
     client: &mut Client,
-    form: &Submission<'_>,
+    form: &FormSubmission<'_>,
     page: &str,
     to: &[(PublicKey, u16)],
-) -> Result<(), Refusal> {
-    if form.is_checked(DEPARTURE) {
+) -> Result<(), FormRefusal> {
+    if form.is_checked(DEPARTURE_FIELD) {
         return Ok(());
     }
 
-    let lender = signing::signer_public_key(client, form.key().as_deref())?;
+    let lender = signing::signer_public_key(client, form.signing_key_name().as_deref())?;
     let Some(departure) = client.forecast_departure(page, lender, Some(to))? else { return Ok(()) };
     Err(departure_refusal(client, &departure))
 }
 
-fn departure_refusal(client: &mut Client, departure: &DepartureForecast) -> Refusal {
-    let field = if departure.vanished.is_empty() { DEPARTURE } else { VANISHED };
-    Refusal::at(field, text::describe_departure(departure, KeyNames::load(client).people()))
+fn departure_refusal(client: &mut Client, departure: &DepartureForecast) -> FormRefusal {
+    let field = if departure.vanished.is_empty() { DEPARTURE_FIELD } else { VANISHED_FIELD };
+    FormRefusal::for_field(field, text::describe_departure(departure, KeyNames::load(client).people()))
 }
 
 /// A newcomer's choice in the form for joining.
-pub(super) fn loan_choice(form: &mut Submission<'_>) -> Result<Option<LoanChoice>, Refusal> {
-    let Some(delegate) = form.optional("lend-to") else { return Ok(None) };
+pub(super) fn parse_loan_choice(form: &mut FormSubmission<'_>) -> Result<Option<LoanChoice>, FormRefusal> {
+    let Some(delegate) = form.optional_field("lend-to") else { return Ok(None) };
     let has_consent = form.is_checked("allow-concentration");
 
-    form.command.option("lend-to", &delegate).flag("allow-concentration", has_consent);
-    LoanChoice::new(&delegate, has_consent).map(Some).at("lend-to")
+    form.command.add_option("lend-to", &delegate).add_flag("allow-concentration", has_consent);
+    LoanChoice::new(&delegate, has_consent).map(Some).at_field("lend-to")
 }

@@ -16,11 +16,11 @@ use crate::{
     },
     console::{
         applicants::key_word,
-        link,
+        build_url,
         server::{
-            command_line::abbreviated,
+            command_line::abbreviate_if_id,
             joins, outcome,
-            submission::{AtField, Parsed, Refusal, Submission, action},
+            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
         },
     },
     governance::founding::FRIENDS_MAX,
@@ -30,49 +30,49 @@ use crate::{
 };
 
 /// The actions of people who may never have seen a terminal.
-const FIRST_STEPS: [&str; 7] =
+const BEGINNER_ACTIONS: [&str; 7] =
     ["found-for-friends", "join", "admit", "admit-all", "host", "end-founding", "start-daemon"];
 
 /// The reason that a refused person reads.
-const DECLINED: &str = "no reason was given";
+const DECLINE_REASON: &str = "no reason was given";
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let Some(perform) = parse_fields(form)? else { return Ok(None) };
-    let is_first_step = FIRST_STEPS.contains(&form.get("act"));
-    action(move |client, form| {
+    let is_first_step = BEGINNER_ACTIONS.contains(&form.get("act"));
+    accept_with_action(move |client, form| {
         let result = perform(client, form)?;
         form.folds_notes = is_first_step;
         Ok(result)
     })
 }
 
-fn parse_fields(form: &mut Submission<'_>) -> Parsed {
+fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
     let fields = form.fields;
-    let short_page = form.short("page");
+    let short_page = form.abbreviated_field("page");
     let replace = form.is_checked("replace");
     match form.get("act") {
         "trust" => {
-            form.command.arguments(&["page", "join", fields.get("name"), fields.get("page")]);
-            form.command.flag("replace", replace);
-            let page = Id::from_hex(&form.required("page")?)
+            form.command.add_arguments(&["page", "join", fields.get("name"), fields.get("page")]);
+            form.command.add_flag("replace", replace);
+            let page = Id::from_hex(&form.required_field("page")?)
                 .ok_or("the field `page` is not a full page id")
-                .at("page")?;
-            let name = form.name()?;
-            action(move |client, _| {
+                .at_field("page")?;
+            let name = form.domain_name_field()?;
+            accept_with_action(move |client, _| {
                 client.confirm_name_takeover(&name, replace).map_err(consent_refusal)?;
-                Ok(trusted(&client.trust_page(&name, page, replace)?))
+                Ok(describe_trusted_page(&client.trust_page(&name, page, replace)?))
             })
         }
         "host" => {
-            let page = form.page()?;
+            let page = form.page_field()?;
             let old_node_lost = form.is_checked("old-node-lost");
-            form.command.arguments(&["host", &short_page]).flag("old-node-lost", old_node_lost);
+            form.command.add_arguments(&["host", &short_page]).add_flag("old-node-lost", old_node_lost);
             if form.get("back") == "joining" {
-                form.back = link("joining", &[("id", &page)]);
+                form.back = build_url("joining", &[("id", &page)]);
             }
-            action(move |client, form| {
+            accept_with_action(move |client, form| {
                 let options =
-                    HostOptions { key: form.key(), old_node_lost, ..HostOptions::default() };
+                    HostOptions { key: form.signing_key_name(), old_node_lost, ..HostOptions::default() };
                 let update = client.host(&page, &options)?;
                 if update.seat_lent_to.is_some() {
                     let club = display_page_name(&update.page);
@@ -85,66 +85,66 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "found" => {
-            form.command.arguments(&["page", "create", fields.get("name")]);
-            let name = form.name()?;
-            let founder = form.required("me")?;
+            form.command.add_arguments(&["page", "create", fields.get("name")]);
+            let name = form.domain_name_field()?;
+            let founder = form.required_field("me")?;
             let friends = form.get("friends").split([',', ' ']).filter(|friend| !friend.is_empty());
             let mut participants = Vec::new();
             for text in [founder.as_str()].into_iter().chain(friends) {
-                form.command.option("participant", text);
-                participants.push(parse::parse_key_and_power(text).at("friends")?);
+                form.command.add_option("participant", text);
+                participants.push(parse::parse_key_and_power(text).at_field("friends")?);
             }
-            action(move |client, form| {
-                let (id, result) = create(client, name, &participants)?;
+            accept_with_action(move |client, form| {
+                let (id, result) = create_page(client, name, &participants)?;
                 // By id, because another page may have the same name.
-                form.back = link("page", &[("id", &id.to_string())]);
+                form.back = build_url("page", &[("id", &id.to_string())]);
                 Ok(result)
             })
         }
-        "found-for-friends" => found(form),
+        "found-for-friends" => found_page(form),
         "admit" => admit(form),
         "admit-all" => admit_all(form),
         "decline" => {
-            let id = form.required("id")?;
-            let page = form.page()?;
+            let id = form.required_field("id")?;
+            let page = form.page_field()?;
             form.command
-                .arguments(&["request", "refuse", &abbreviated(&id)])
-                .option("reason", DECLINED);
-            form.back = invitation_view(&page);
-            action(move |client, form| {
-                let petition = client.refuse_petition(&id, DECLINED, form.key().as_deref())?;
+                .add_arguments(&["request", "refuse", &abbreviate_if_id(&id)])
+                .add_option("reason", DECLINE_REASON);
+            form.back = invitation_view_url(&page);
+            accept_with_action(move |client, form| {
+                let petition = client.refuse_petition(&id, DECLINE_REASON, form.signing_key_name().as_deref())?;
                 Ok(format!("You refused the request of {}.", petition.joins_as.unwrap_or_default()))
             })
         }
         "start-daemon" => {
             form.back = String::new();
-            action(|client, _| start_daemon(client).map(|()| "djdns is running.".to_owned()))
+            accept_with_action(|client, _| start_daemon(client).map(|()| "djdns is running.".to_owned()))
         }
         "cancel-join" => {
             let page = Id::from_hex(form.get("page"))
                 .ok_or("the field `page` is not a full page id")
-                .at("page")?;
+                .at_field("page")?;
             form.back = String::new();
-            action(move |client, _| cancel_join(client, page))
+            accept_with_action(move |client, _| cancel_join(client, page))
         }
         "end-founding" => {
-            let page = form.page()?;
-            form.command.arguments(&["admit", &short_page]).flag("done", true);
-            form.back = invitation_view(&page);
-            action(move |client, form| {
+            let page = form.page_field()?;
+            form.command.add_arguments(&["admit", &short_page]).add_flag("done", true);
+            form.back = invitation_view_url(&page);
+            accept_with_action(move |client, form| {
                 let admitted =
-                    client.admit(&page, &[], &AdmitOptions { key: form.key(), done: true })?;
-                Ok(next_step(&admitted.page, admitted.founding))
+                    client.admit(&page, &[], &AdmitOptions { key: form.signing_key_name(), done: true })?;
+                Ok(describe_step_after_admission(&admitted.page, admitted.founding))
             })
         }
-        "join" => join(form),
+        "join" => request_to_join(form),
         "new-key" => {
-            let name = form.required("name")?;
-            form.command.arguments(&["key", "new", &name]);
-            form.command.flag("passphrase", !fields.exact("passphrase").is_empty());
+            let name = form.required_field("name")?;
+            form.command.add_arguments(&["key", "new", &name]);
+            form.command.add_flag("passphrase", !fields.get_untrimmed("passphrase").is_empty());
             form.back = if form.get("back") == "found" { "found" } else { "pages" }.to_owned();
-            action(move |client, form| {
-                let identity = client.new_key(&name, form.passphrase()).at("name")?;
+            accept_with_action(move |client, form| {
+                let identity = client.new_key(&name, form.passphrase()).at_field("name")?;
                 Ok(format!(
                     "You created the key {}.\nKeep its file secret, and keep a copy in a safe place: {}",
                     identity.name,
@@ -157,7 +157,7 @@ fn parse_fields(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Creates a page with these participants. Returns its id and the result.
-fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Result<(Id, String)> {
+fn create_page(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Result<(Id, String)> {
     client.allow_creating_data_dir();
     let mut new = NewPage::new(name);
     for (text, power) in participants {
@@ -180,7 +180,7 @@ fn create(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Re
     Ok((created.page.id, result))
 }
 
-fn trusted(page: &TrustedPage) -> String {
+fn describe_trusted_page(page: &TrustedPage) -> String {
     let mut result = format!("This machine now uses the names of {}.", display_page_name(&page.name));
     if let Some(replaced) = page.replaced {
         result += &format!("\nPage {} replaces page {}.", page.page.short(), replaced.short());
@@ -191,83 +191,83 @@ fn trusted(page: &TrustedPage) -> String {
     result
 }
 
-fn invitation_view(page: &str) -> String {
-    link("page", &[("id", page), ("show", "invite")])
+fn invitation_view_url(page: &str) -> String {
+    build_url("page", &[("id", page), ("show", "invite")])
 }
 
 /// Starts the daemon and its notices now and at each login, unless the daemon runs.
-pub(crate) fn start_daemon(client: &mut Client) -> Result<(), Refusal> {
+pub(crate) fn start_daemon(client: &mut Client) -> Result<(), FormRefusal> {
     if client.daemon_runs()? {
         return Ok(());
     }
-    client.start_daemon(&autostart::program()?)?;
+    client.start_daemon(&autostart::executable_path()?)?;
     // The club works without notices.
-    if let Err(refusal) = autostart::start_at_login(client) {
+    if let Err(refusal) = autostart::enable_start_at_login(client) {
         client.warn_with_remedy(Advice::quoting(refusal.message));
     }
     Ok(())
 }
 
 /// The optional field with the user's own name.
-fn own_name(form: &mut Submission<'_>, field: &'static str) -> Result<Option<String>, Refusal> {
+fn parse_own_name(form: &mut FormSubmission<'_>, field: &'static str) -> Result<Option<String>, FormRefusal> {
     let fields = form.fields;
     form.command
-        .option("name", fields.get(field))
-        .flag("start-daemon", fields.get("start") == "on");
-    form.optional(field).map(|name| parse_person_name(&name)).transpose().at(field)
+        .add_option("name", fields.get(field))
+        .add_flag("start-daemon", fields.get("start") == "on");
+    form.optional_field(field).map(|name| parse_person_name(&name)).transpose().at_field(field)
 }
 
 /// The name of a new club. Browsers must be able to open its names, and it must not hide a public domain.
-fn club_name(form: &Submission<'_>) -> Result<Name, Refusal> {
-    let name = parse::parse_name(&form.required("name")?.to_lowercase()).ok();
+fn parse_club_name(form: &FormSubmission<'_>) -> Result<Name, FormRefusal> {
+    let name = parse::parse_name(&form.required_field("name")?.to_lowercase()).ok();
     let name = name.filter(|name| name.is_root() || Name::from_host(&name.to_host()).is_some());
-    let name = name.ok_or("use only letters, digits and hyphens, without spaces").at("name")?;
+    let name = name.ok_or("use only letters, digits and hyphens, without spaces").at_field("name")?;
     let text = name.to_host();
     if text == "djdns" || name.labels().last().is_some_and(|label| label == b"localhost") {
-        return Err(Refusal::at("name", format!("“{text}” is reserved. Choose another name")));
+        return Err(FormRefusal::for_field("name", format!("“{text}” is reserved. Choose another name")));
     }
     if name.labels().count() == 1 && name.labels().any(icann::is_delegated) {
         let why = format!(
             "public web sites also end in .{text}, and would no longer open. Choose another name, such as “our{text}”"
         );
-        return Err(Refusal::at("name", why));
+        return Err(FormRefusal::for_field("name", why));
     }
     Ok(name)
 }
 
 /// The number of friends. `None` if the founder stays alone.
-fn friends(form: &mut Submission<'_>) -> Result<Option<u32>, Refusal> {
+fn parse_friend_count(form: &mut FormSubmission<'_>) -> Result<Option<u32>, FormRefusal> {
     if form.is_checked("alone") {
-        form.command.flag("alone", true);
+        form.command.add_flag("alone", true);
         return Ok(None);
     }
 
-    let count = form.required("count")?;
-    form.command.option("friends", &count);
+    let count = form.required_field("count")?;
+    form.command.add_option("friends", &count);
     let friends = count.parse::<u32>().ok().filter(|friends| (1..=FRIENDS_MAX).contains(friends));
     friends
         .map(Some)
         .ok_or_else(|| format!("`{count}` is not a number of friends from 1 to {FRIENDS_MAX}"))
-        .at("count")
+        .at_field("count")
 }
 
-fn first_records(form: &mut Submission<'_>) -> Option<ZoneFile> {
-    let trimmed = form.optional("zone")?;
+fn parse_initial_records(form: &mut FormSubmission<'_>) -> Option<ZoneFile> {
+    let trimmed = form.optional_field("zone")?;
     // An SOA without an owner begins with a blank. Any other blank at the start comes from pasting.
     let mut words = trimmed.split_whitespace().take(3);
     let is_soa = words.any(|word| word.eq_ignore_ascii_case("SOA"));
-    let text = if is_soa { form.fields.exact("zone") } else { &trimmed };
+    let text = if is_soa { form.fields.get_untrimmed("zone") } else { &trimmed };
 
-    form.command.option("zone", "FILE");
+    form.command.add_option("zone", "FILE");
     Some(ZoneFile::new("the first records", format!("{text}\n")))
 }
 
 /// Asks whether the page's name replaces a public domain in which the first records end.
-fn ending(
-    form: &mut Submission<'_>,
+fn confirm_public_domain_clash(
+    form: &mut FormSubmission<'_>,
     zone: Option<&ZoneFile>,
     page: &Name,
-) -> Result<SuffixPolicy, Refusal> {
+) -> Result<SuffixPolicy, FormRefusal> {
     let Some((ending, question)) = zone.and_then(|zone| hosts::find_suffix_prompt(&zone.text, page))
     else {
         return Ok(SuffixPolicy::LeaveOut);
@@ -275,46 +275,46 @@ fn ending(
 
     match form.get("ending") {
         "replace" => {
-            form.command.option("ending", &display_domain(&ending));
+            form.command.add_option("ending", &display_domain(&ending));
             Ok(SuffixPolicy::Replace(ending))
         }
         "leave-out" => Ok(SuffixPolicy::LeaveOut),
-        _ => Err(Refusal::at("ending", question)),
+        _ => Err(FormRefusal::for_field("ending", question)),
     }
 }
 
 /// Founds a page, and creates the user's key if there is none.
-fn found(form: &mut Submission<'_>) -> Parsed {
-    let name = club_name(form)?;
-    form.command.arguments(&["found", &display_domain(&name)]);
+fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let name = parse_club_name(form)?;
+    form.command.add_arguments(&["found", &display_domain(&name)]);
 
     if let Some(warning) = warn_if_https_impossible(&name).filter(|_| !form.is_checked("no-https")) {
-        return Err(Refusal::at("no-https", warning.to_string()));
+        return Err(FormRefusal::for_field("no-https", warning.to_string()));
     }
 
     let wants_link = form.is_checked("request-link");
-    let friends = friends(form)?;
-    let zone = first_records(form);
+    let friends = parse_friend_count(form)?;
+    let zone = parse_initial_records(form);
     let founding = FoundingSpec {
         name: name.clone(),
         friends,
-        ending: ending(form, zone.as_ref(), &name)?,
+        ending: confirm_public_domain_clash(form, zone.as_ref(), &name)?,
         zone,
         replace: form.is_checked("replace"),
         needs_parent: wants_link,
     };
-    form.command.flag("request-link", wants_link).flag("replace", founding.replace);
-    let person = own_name(form, "person")?;
+    form.command.add_flag("request-link", wants_link).add_flag("replace", founding.replace);
+    let person = parse_own_name(form, "person")?;
 
-    action(move |client, form| {
+    accept_with_action(move |client, form| {
         if form.is_checked("start") {
             start_daemon(client)?;
         }
 
-        let options = FoundOptions { name: person, key: form.key() };
+        let options = FoundOptions { name: person, key: form.signing_key_name() };
         let (founded, key) =
             client.found_page(founding, &options).map_err(|error| match error {
-                ClientError::NameInUse { .. } => Refusal::at(
+                ClientError::NameInUse { .. } => FormRefusal::for_field(
                     "name",
                     "this machine already has a club of this name. Choose another name",
                 ),
@@ -325,9 +325,9 @@ fn found(form: &mut Submission<'_>) -> Parsed {
         let verb = if founded.is_new { "You founded" } else { "You have already founded" };
         let mut result = format!("{verb} {}.", display_page_name(&name));
         if founded.friends == 0 {
-            form.back = link("page", &[("id", &page.to_string())]);
+            form.back = build_url("page", &[("id", &page.to_string())]);
         } else {
-            form.back = invitation_view(&page.to_string());
+            form.back = invitation_view_url(&page.to_string());
             result += &format!(" Now invite your {}.", counted(founded.friends, "friend"));
         }
 
@@ -343,39 +343,39 @@ fn found(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Admits a person, or after the founding proposes that.
-fn admit(form: &mut Submission<'_>) -> Parsed {
-    let page = form.page()?;
-    let person = form.required("person")?;
-    form.command.arguments(&["admit", &abbreviated(&page), &person]);
-    form.back = invitation_view(&page);
-    action(move |client, form| {
+fn admit(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let page = form.page_field()?;
+    let person = form.required_field("person")?;
+    form.command.add_arguments(&["admit", &abbreviate_if_id(&page), &person]);
+    form.back = invitation_view_url(&page);
+    accept_with_action(move |client, form| {
         let applicant = client
             .applicants_and_returning(&page)?
             .into_iter()
             .find(|applicant| applicant.key.to_string() == person);
-        let applicant = applicant.ok_or_else(|| Refusal::new("this request is already decided"))?;
-        Ok(admit_applicant(client, &page, applicant, form.key())?)
+        let applicant = applicant.ok_or_else(|| FormRefusal::new("this request is already decided"))?;
+        Ok(admit_applicant(client, &page, applicant, form.signing_key_name())?)
     })
 }
 
 /// Admits the people that the user has seen. A request that has arrived since then waits.
-fn admit_all(form: &mut Submission<'_>) -> Parsed {
-    let page = form.page()?;
-    let people: Vec<String> = form.fields.all("person").map(str::to_owned).collect();
+fn admit_all(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let page = form.page_field()?;
+    let people: Vec<String> = form.fields.get_all("person").map(str::to_owned).collect();
 
     let further: BTreeSet<String> =
         form.fields.get("further-people").split_whitespace().map(str::to_owned).collect();
 
-    form.command.arguments(&["admit", &abbreviated(&page)]);
+    form.command.add_arguments(&["admit", &abbreviate_if_id(&page)]);
     if further.is_empty() {
         for person in &people {
-            form.command.arguments(&[person]);
+            form.command.add_arguments(&[person]);
         }
     }
-    form.command.flag("all", !further.is_empty());
-    form.back = invitation_view(&page);
+    form.command.add_flag("all", !further.is_empty());
+    form.back = invitation_view_url(&page);
 
-    action(move |client, form| {
+    accept_with_action(move |client, form| {
         let mut applicants = client.applicants(&page)?;
         // Only a request's own row warns of a taken name.
         applicants.retain(|applicant| {
@@ -383,17 +383,17 @@ fn admit_all(form: &mut Submission<'_>) -> Parsed {
                 || further.contains(&key_word(&applicant.key)) && !applicant.has_taken_name
         });
         if applicants.is_empty() {
-            return Err(Refusal::new("these requests are already decided"));
+            return Err(FormRefusal::new("these requests are already decided"));
         }
 
-        let options = AdmitOptions { key: form.key(), done: false };
+        let options = AdmitOptions { key: form.signing_key_name(), done: false };
         let waiting = client.fit_applicants(&page, &mut applicants, &options)?;
         let waiting = waiting.map(|waiting| format!("\n{}.", capitalize(&waiting.to_string())));
         let waiting = waiting.unwrap_or_default();
 
         let admitted = client.admit(&page, &applicants, &options)?;
         if let Some(batch) = admitted.batch {
-            return Ok(outcome::proposed(client, &page, batch) + &waiting);
+            return Ok(outcome::describe_new_proposal(client, &page, batch) + &waiting);
         }
 
         let verb =
@@ -401,7 +401,7 @@ fn admit_all(form: &mut Submission<'_>) -> Parsed {
         let friends = counted(applicants.len(), "friend");
         Ok(format!(
             "You {verb} {friends}.\n{}{waiting}",
-            next_step(&admitted.page, admitted.founding)
+            describe_step_after_admission(&admitted.page, admitted.founding)
         ))
     })
 }
@@ -417,14 +417,14 @@ pub(crate) fn admit_applicant(
     let admitted = client.admit(page, &[applicant], &AdmitOptions { key, done: false })?;
     let verb =
         if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
-    Ok(format!("You {verb} {name}.\n{}", next_step(&admitted.page, admitted.founding)))
+    Ok(format!("You {verb} {name}.\n{}", describe_step_after_admission(&admitted.page, admitted.founding)))
 }
 
 /// The field `line`, as one line and as an invitation.
-pub(crate) fn invitation(form: &Submission<'_>) -> Result<(String, Invitation), Refusal> {
+pub(crate) fn parse_invitation(form: &FormSubmission<'_>) -> Result<(String, Invitation), FormRefusal> {
     let line = form.get("line").split_whitespace().collect::<Vec<_>>().join(" ");
     if line.is_empty() {
-        return Err(Refusal::at("line", "the invitation is missing. It begins with DJDNS:"));
+        return Err(FormRefusal::for_field("line", "the invitation is missing. It begins with DJDNS:"));
     }
     let invitation: Invitation = line
         .parse()
@@ -434,27 +434,27 @@ pub(crate) fn invitation(form: &Submission<'_>) -> Result<(String, Invitation), 
             }
             other => other.to_string(),
         })
-        .at("line")?;
+        .at_field("line")?;
     Ok((line, invitation))
 }
 
-/// Signs the request to join, and leaves the other steps to [`Joins`](crate::console::server::joins::Joins).
-fn join(form: &mut Submission<'_>) -> Parsed {
-    let (line, invitation) = invitation(form)?;
+/// Signs the request to join, and leaves the other steps to [`JoinWorkers`](crate::console::server::joins::JoinWorkers).
+fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let (line, invitation) = parse_invitation(form)?;
     let replace = form.is_checked("replace");
-    form.command.arguments(&["join", &line]).flag("replace", replace);
-    let name = own_name(form, "name")?;
-    let loan = super::seats::loan_choice(form)?;
+    form.command.add_arguments(&["join", &line]).add_flag("replace", replace);
+    let name = parse_own_name(form, "name")?;
+    let loan = super::seats::parse_loan_choice(form)?;
     let Invitation { name: page_name, page, .. } = invitation;
-    form.back = link("joining", &[("id", &page.to_string())]);
-    action(move |client, form| {
+    form.back = build_url("joining", &[("id", &page.to_string())]);
+    accept_with_action(move |client, form| {
         if form.is_checked("start") {
             start_daemon(client)?;
         }
         client.confirm_name_takeover(&page_name, replace).map_err(consent_refusal)?;
         let options = JoinOptions {
             name,
-            key: form.key(),
+            key: form.signing_key_name(),
             replace,
             hosts_member: true,
             ..JoinOptions::default()
@@ -464,15 +464,15 @@ fn join(form: &mut Submission<'_>) -> Parsed {
             None => {
                 let joined = client.trust_and_start_fetch(&line, replace).map_err(consent_refusal)?;
                 let id = page.to_string();
-                let person = options.name.clone().or(form.key()).unwrap_or_default();
+                let person = options.name.clone().or(form.signing_key_name()).unwrap_or_default();
                 let own = client.machines(Some(&id), options.key.as_deref()).unwrap_or_default();
                 if own.is_empty() && !client.namesakes(page, &person).is_empty() {
-                    form.back = link("namesake", &[("id", &id), ("name", &person)]);
+                    form.back = build_url("namesake", &[("id", &id), ("name", &person)]);
                     return Ok("One question is left before your request is sent.".to_owned());
                 }
                 if own.iter().any(|list| !list.machines.is_empty() && list.this_machine().is_none())
                 {
-                    form.back = link("returning", &[("id", &id)]);
+                    form.back = build_url("returning", &[("id", &id)]);
                 }
                 client.request_to_join(&joined.trusted, &options)?
             }
@@ -488,17 +488,17 @@ fn join(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Points an error about a missing consent to the form's checkbox.
-pub(crate) fn consent_refusal(error: ClientError) -> Refusal {
+pub(crate) fn consent_refusal(error: ClientError) -> FormRefusal {
     match error {
         ClientError::WouldReplacePage { .. } | ClientError::WouldReplacePublicNames { .. } => {
-            Refusal::at("replace", error.to_string())
+            FormRefusal::for_field("replace", error.to_string())
         }
         other => other.into(),
     }
 }
 
 /// Stops working on a request to join. A page that has not arrived is no longer trusted.
-fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
+fn cancel_join(client: &mut Client, page: Id) -> Result<String, FormRefusal> {
     client.forget_reminders(page);
     Ok(match joins::untrust_if_missing(client, page)? {
         true => "You cancelled the request.",
@@ -508,7 +508,7 @@ fn cancel_join(client: &mut Client, page: Id) -> Result<String, Refusal> {
 }
 
 /// Says what follows an admission.
-fn next_step(page: &Name, founding: FoundingState) -> String {
+fn describe_step_after_admission(page: &Name, founding: FoundingState) -> String {
     let page = display_page_name(page);
     match founding {
         FoundingState::Open { places } => {

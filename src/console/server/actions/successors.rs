@@ -4,94 +4,94 @@ use crate::{
     api::successors::SuccessorDetailLevel,
     client::{Id, RenewOptions, pages::successors::SwitchOptions},
     console::{
-        link,
+        build_url,
         server::{
             outcome,
-            submission::{AtField, Parsed, Refusal, Submission, action},
+            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
         },
     },
     text::display_domain,
 };
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     match form.get("act") {
-        "renew" => renew(form),
+        "renew" => renew_club(form),
         "carry-over" => {
-            let old = id(form, "page")?;
-            let new = id(form, "successor")?;
-            form.command.arguments(&["page", "carry-over", &old.short(), &new.short()]);
+            let old = parse_page_id(form, "page")?;
+            let new = parse_page_id(form, "successor")?;
+            form.command.add_arguments(&["page", "carry-over", &old.short(), &new.short()]);
 
-            action(move |client, _| {
+            accept_with_action(move |client, _| {
                 let carried = client.carry_over(old, new)?;
                 client.show_carried_over(&carried);
                 Ok("This machine's services and agents now belong to the page in use.".to_owned())
             })
         }
-        "switch-page" | "rejoin-page" => switch(form),
+        "switch-page" | "rejoin-page" => switch_to_successor(form),
         "ask-parent" => {
-            let page = form.page()?;
-            form.command.arguments(&["page", "ask-parent", &page]);
+            let page = form.page_field()?;
+            form.command.add_arguments(&["page", "ask-parent", &page]);
             "inbox".clone_into(&mut form.back);
 
-            action(move |client, form| {
-                client.request_parent_link_update(&page, form.key().as_deref())?;
+            accept_with_action(move |client, form| {
+                client.request_parent_link_update(&page, form.signing_key_name().as_deref())?;
                 Ok("You asked for the new link.".to_owned())
             })
         }
         "fetch-successor" => {
-            let old = id(form, "page")?;
-            let new = id(form, "successor")?;
-            form.back = view_of(form, settings(old));
+            let old = parse_page_id(form, "page")?;
+            let new = parse_page_id(form, "successor")?;
+            form.back = choose_return_view(form, settings_url(old));
 
-            action(move |client, _| {
+            accept_with_action(move |client, _| {
                 client.fetch_successor(old, new)?;
                 Ok("The new page has arrived. Nothing else has changed.".to_owned())
             })
         }
         "decline-successor" => {
-            let old = id(form, "page")?;
-            let new = id(form, "successor")?;
+            let old = parse_page_id(form, "page")?;
+            let new = parse_page_id(form, "successor")?;
             form.command
-                .arguments(&["page", "switch", &old.short(), &new.short()])
-                .flag("decline", true);
+                .add_arguments(&["page", "switch", &old.short(), &new.short()])
+                .add_flag("decline", true);
             "inbox".clone_into(&mut form.back);
 
-            action(move |client, _| {
+            accept_with_action(move |client, _| {
                 client.decline_successor(old, new)?;
                 Ok("You declined the new page.\nThe club's Settings still show it.".to_owned())
             })
         }
         "switch-back" => {
-            let old = id(form, "page")?;
-            form.command.arguments(&["page", "switch", &old.short()]).flag("back", true);
+            let old = parse_page_id(form, "page")?;
+            form.command.add_arguments(&["page", "switch", &old.short()]).add_flag("back", true);
 
-            action(move |client, form| {
+            accept_with_action(move |client, form| {
                 let succession = client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
-                client.switch_back_to_old_page(&succession, form.key().as_deref())?;
+                client.switch_back_to_old_page(&succession, form.signing_key_name().as_deref())?;
                 Ok(format!("This machine uses the old page of {} again.", display_domain(&succession.name)))
             })
         }
         "propose-missed" => {
-            let old = id(form, "page")?;
-            form.command.arguments(&["page", "switch", &old.short()]).flag("propose-changes", true);
+            let old = parse_page_id(form, "page")?;
+            form.command.add_arguments(&["page", "switch", &old.short()]).add_flag("propose-changes", true);
             "inbox".clone_into(&mut form.back);
 
-            action(move |client, form| {
+            accept_with_action(move |client, form| {
                 let succession = client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
-                let batch = client.propose_missed_changes(&succession, form.key().as_deref())?;
+                let batch = client.propose_missed_changes(&succession, form.signing_key_name().as_deref())?;
 
                 Ok(match succession.switched_to.zip(batch.vote_on.first()) {
-                    Some((new, proposal)) => outcome::proposed(client, &new.to_string(), *proposal),
+                    Some((new, proposal)) => outcome::describe_new_proposal(client, &new.to_string(), *proposal),
                     None => "Nothing was proposed.".to_owned(),
                 })
             })
         }
         "dismiss-missed" => {
-            let old = id(form, "page")?;
-            form.command.arguments(&["page", "switch", &old.short()]).flag("dismiss-changes", true);
+            let old = parse_page_id(form, "page")?;
+            form.command.add_arguments(&["page", "switch", &old.short()]).add_flag("dismiss-changes", true);
             "inbox".clone_into(&mut form.back);
 
-            action(move |client, _| {
+            accept_with_action(move |client, _| {
                 client.dismiss_missed_changes(old)?;
                 Ok("These changes are no longer offered.".to_owned())
             })
@@ -100,31 +100,31 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
     }
 }
 
-fn renew(form: &mut Submission<'_>) -> Parsed {
-    let old = id(form, "page")?;
-    let fields = form.fields.all("without").flat_map(|field| field.split(','));
+fn renew_club(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let old = parse_page_id(form, "page")?;
+    let fields = form.fields.get_all("without").flat_map(|field| field.split(','));
     let names: Vec<String> =
         fields.map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect();
     let replace = form.is_checked("replace");
     let only_active = form.is_checked("only-active");
-    let new_name = form.optional("rename");
-    let rename = new_name.as_deref().map(crate::client::parse::parse_name).transpose().at("rename")?;
+    let new_name = form.optional_field("rename");
+    let rename = new_name.as_deref().map(crate::client::parse::parse_name).transpose().at_field("rename")?;
     let accept_leftovers = rename.is_some() && form.is_checked("leftovers");
     let refuse_few_signers = !form.is_checked("few-signers");
 
-    form.back = settings(old);
+    form.back = settings_url(old);
     form.folds_notes = true;
-    form.command.arguments(&["page", "renew", &old.short()]).flag("replace", replace);
-    form.command.option("rename", &new_name.unwrap_or_default()).flag("yes", accept_leftovers);
-    form.command.flag("only-active", only_active);
+    form.command.add_arguments(&["page", "renew", &old.short()]).add_flag("replace", replace);
+    form.command.add_option("rename", &new_name.unwrap_or_default()).add_flag("yes", accept_leftovers);
+    form.command.add_flag("only-active", only_active);
     for name in &names {
-        form.command.option("without", name);
+        form.command.add_option("without", name);
     }
 
-    action(move |client, form| {
+    accept_with_action(move |client, form| {
         let page = old.to_string();
         let without = client.resolve_members(&page, &names)?;
-        let key = form.key();
+        let key = form.signing_key_name();
         let mut options =
             RenewOptions { without, replace, key, rename, accept_leftovers, refuse_few_signers };
         if only_active {
@@ -132,7 +132,7 @@ fn renew(form: &mut Submission<'_>) -> Parsed {
         }
         let renewed = client.renew_page(&page, &options)?.page;
 
-        form.back = link("page", &[("id", &renewed.id.to_string())]);
+        form.back = build_url("page", &[("id", &renewed.id.to_string())]);
         Ok(format!(
             "You renewed {}.\nEach remaining member now finds the new page under Votes, and approves it there.",
             display_domain(&renewed.name)
@@ -140,22 +140,22 @@ fn renew(form: &mut Submission<'_>) -> Parsed {
     })
 }
 
-fn switch(form: &mut Submission<'_>) -> Parsed {
-    let old = id(form, "page")?;
-    let new = id(form, "successor")?;
+fn switch_to_successor(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let old = parse_page_id(form, "page")?;
+    let new = parse_page_id(form, "successor")?;
     let replace = form.is_checked("replace");
     let rejoins = form.get("act") == "rejoin-page";
     let accept_split = form.is_checked("split");
 
-    form.back = view_of(form, settings(old));
+    form.back = choose_return_view(form, settings_url(old));
     form.folds_notes = true;
     form.command
-        .arguments(&["page", "switch", &old.short(), &new.short()])
-        .flag("replace", replace || accept_split)
-        .flag("rejoin", rejoins);
+        .add_arguments(&["page", "switch", &old.short(), &new.short()])
+        .add_flag("replace", replace || accept_split)
+        .add_flag("rejoin", rejoins);
 
-    action(move |client, form| {
-        let options = SwitchOptions { key: form.key(), replace, accept_split };
+    accept_with_action(move |client, form| {
+        let options = SwitchOptions { key: form.signing_key_name(), replace, accept_split };
         if rejoins {
             let name = client.rejoin_successor(old, new, &options)?;
             return Ok(format!("You asked the members of {} to admit you again.", display_domain(&name)));
@@ -163,21 +163,21 @@ fn switch(form: &mut Submission<'_>) -> Parsed {
 
         let switched = client.switch_to_successor(old, new, &options)?;
 
-        form.back = view_of(form, link("page", &[("id", &new.to_string())]));
+        form.back = choose_return_view(form, build_url("page", &[("id", &new.to_string())]));
         Ok(format!("You switched to the new page of {}.", display_domain(&switched.name)))
     })
 }
 
-fn id(form: &Submission<'_>, field: &'static str) -> Result<Id, Refusal> {
-    Id::from_hex(&form.required(field)?)
-        .ok_or_else(|| Refusal::at(field, "this is not a full page id"))
+fn parse_page_id(form: &FormSubmission<'_>, field: &'static str) -> Result<Id, FormRefusal> {
+    Id::from_hex(&form.required_field(field)?)
+        .ok_or_else(|| FormRefusal::for_field(field, "this is not a full page id"))
 }
 
 /// A light copy has no view of its own, and its cards are on the home view.
-fn view_of(form: &Submission<'_>, view: String) -> String {
+fn choose_return_view(form: &FormSubmission<'_>, view: String) -> String {
     if form.is_checked("light") { "./".to_owned() } else { view }
 }
 
-fn settings(page: Id) -> String {
-    link("page", &[("id", &page.to_string()), ("show", "settings")])
+fn settings_url(page: Id) -> String {
+    build_url("page", &[("id", &page.to_string()), ("show", "settings")])
 }

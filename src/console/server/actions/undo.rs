@@ -4,20 +4,20 @@ use crate::{
     api::uninstall::DeletionScope,
     client::{Id, SystemOptions, undo::UndoRequest},
     console::{
-        server::submission::{Parsed, Refusal, Submission, action},
+        server::submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
         uninstall::PATH,
     },
 };
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     match form.get("act") {
         "undo" => {
-            let page = form.page()?;
-            let step = form.required("step")?;
-            let id = Id::from_hex(form.get("id")).ok_or_else(|| Refusal::new("reload the page"))?;
-            form.command.arguments(&["undo"]);
-            action(move |client, form| {
-                let key = form.key();
+            let page = form.page_field()?;
+            let step = form.required_field("step")?;
+            let id = Id::from_hex(form.get("id")).ok_or_else(|| FormRefusal::new("reload the page"))?;
+            form.command.add_arguments(&["undo"]);
+            accept_with_action(move |client, form| {
+                let key = form.signing_key_name();
                 let request = UndoRequest {
                     page: Some(&page),
                     key: key.as_deref(),
@@ -30,12 +30,12 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             let deleting =
                 DeletionScope { data: form.is_checked("data"), keys: form.is_checked("keys") };
             if !form.is_checked("sure") {
-                return Err(Refusal::at("sure", "check “Yes, remove djdns” first"));
+                return Err(FormRefusal::for_field("sure", "check “Yes, remove djdns” first"));
             }
-            let command = form.command.arguments(&["uninstall"]);
-            command.flag("delete-data", deleting.data).flag("delete-keys", deleting.keys);
+            let command = form.command.add_arguments(&["uninstall"]);
+            command.add_flag("delete-data", deleting.data).add_flag("delete-keys", deleting.keys);
             PATH.clone_into(&mut form.back);
-            action(move |client, _| {
+            accept_with_action(move |client, _| {
                 Ok(client.uninstall(deleting, &SystemOptions::default())?.to_lines().join("\n"))
             })
         }

@@ -10,29 +10,29 @@ use crate::{
         vote::{VoteOutcome, VoteMode},
     },
     console::server::{
-        command_line::{CommandLine, abbreviated},
+        command_line::{CommandLine, abbreviate_if_id},
         outcome,
-        submission::{AtField, Parsed, Refusal, Submission, action},
+        submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
     },
     util::plural::counted,
 };
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
-    let page_word = form.short("page");
-    let id_word = form.short("id");
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let page_word = form.abbreviated_field("page");
+    let id_word = form.abbreviated_field("id");
     match form.get("act") {
         act @ ("approve" | "reject" | "withdraw") => {
-            let page = form.page()?;
-            let id = form.required("id")?;
-            form.command.arguments(&["vote", &page_word, &id_word]).flag(act, act != "approve");
+            let page = form.page_field()?;
+            let id = form.required_field("id")?;
+            form.command.add_arguments(&["vote", &page_word, &id_word]).add_flag(act, act != "approve");
             let choice = match act {
                 "approve" => Choice::Approve,
                 "reject" => Choice::Reject,
                 _ => Choice::Withdraw,
             };
-            action(move |client, form| {
+            accept_with_action(move |client, form| {
                 if choice == Choice::Approve && !form.is_checked("anyway") {
-                    refuse_taken_back(client, &page, &id)?;
+                    refuse_if_withdrawn(client, &page, &id)?;
                 }
 
                 let options = form.sign_options();
@@ -44,31 +44,31 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 
                 let batch = tally.batches.first().map(|batch| batch.id);
                 let voted = batch.or(tally.proposals.first().map(|proposal| proposal.id));
-                Ok(outcome::voted(client, &page, voted.unwrap_or(Id::ZERO), choice))
+                Ok(outcome::describe_cast_vote(client, &page, voted.unwrap_or(Id::ZERO), choice))
             })
         }
         "take-up" => {
-            let page = form.page()?;
-            let id = form.required("id")?;
-            form.command.arguments(&["propose", &page_word]).option("from-request", &id_word);
-            action(move |client, form| Ok(take_up(client, &page, &id, form)?))
+            let page = form.page_field()?;
+            let id = form.required_field("id")?;
+            form.command.add_arguments(&["propose", &page_word]).add_option("from-request", &id_word);
+            accept_with_action(move |client, form| Ok(accept_petition(client, &page, &id, form)?))
         }
         "refuse" => {
             let missing = "enter a reason. The person who sent the request can read it";
-            let reason = form.reason().ok_or_else(|| Refusal::at("reason", missing))?;
-            let id = form.required("id")?;
-            form.command.arguments(&["request", "refuse", &id_word]);
-            action(move |client, form| {
-                let petition = client.refuse_petition(&id, &reason, form.key().as_deref())?;
-                Ok(outcome::refused(client, &petition.page_id.to_string(), petition.id))
+            let reason = form.reason().ok_or_else(|| FormRefusal::for_field("reason", missing))?;
+            let id = form.required_field("id")?;
+            form.command.add_arguments(&["request", "refuse", &id_word]);
+            accept_with_action(move |client, form| {
+                let petition = client.refuse_petition(&id, &reason, form.signing_key_name().as_deref())?;
+                Ok(outcome::describe_refused_request(client, &petition.page_id.to_string(), petition.id))
             })
         }
         "withdraw-request" => {
-            let id = form.required("id")?;
-            form.command.arguments(&["request", "withdraw", &id_word]);
+            let id = form.required_field("id")?;
+            form.command.add_arguments(&["request", "withdraw", &id_word]);
             form.back = "inbox".to_owned();
-            action(move |client, form| {
-                let request = client.withdraw_request(&id, form.key().as_deref())?;
+            accept_with_action(move |client, form| {
+                let request = client.withdraw_request(&id, form.signing_key_name().as_deref())?;
                 Ok(match request.proposal {
                     Some(_) => {
                         "You withdrew your request. The vote goes on, and the voters see that."
@@ -79,14 +79,14 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
             })
         }
         "revert" => {
-            let page = form.page()?;
-            let id = form.required("id")?;
-            form.command.arguments(&["propose", &page_word, "revert", &id_word]);
-            action(move |client, form| revert(client, &page, &id, form))
+            let page = form.page_field()?;
+            let id = form.required_field("id")?;
+            form.command.add_arguments(&["propose", &page_word, "revert", &id_word]);
+            accept_with_action(move |client, form| propose_revert(client, &page, &id, form))
         }
         "mark-seen" => {
-            let mark = seen::parse_line(form.get("mark")).ok_or("the form names no club").at("mark")?;
-            action(move |client, _| {
+            let mark = seen::parse_line(form.get("mark")).ok_or("the form names no club").at_field("mark")?;
+            accept_with_action(move |client, _| {
                 seen::save_seen_heights(client, &[mark])?;
                 Ok(String::new())
             })
@@ -96,10 +96,10 @@ pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
 }
 
 /// Refuses an approval from a card that did not show yet that the author has taken the proposal back.
-fn refuse_taken_back(client: &mut Client, page: &str, id: &str) -> Result<(), Refusal> {
+fn refuse_if_withdrawn(client: &mut Client, page: &str, id: &str) -> Result<(), FormRefusal> {
     let Some(id) = Id::from_hex(id) else { return Ok(()) };
     if client.fetch_reviews(page, [id])?.get(id).is_some_and(|review| review.is_taken_back) {
-        return Err(Refusal::new(
+        return Err(FormRefusal::new(
             "your vote was not cast, because the author has taken this proposal back",
         ));
     }
@@ -107,23 +107,23 @@ fn refuse_taken_back(client: &mut Client, page: &str, id: &str) -> Result<(), Re
 }
 
 /// Proposes to undo a final change. The messages name people and names, because the console shows no ids.
-fn revert(
+fn propose_revert(
     client: &mut Client,
     page: &str,
     id: &str,
-    form: &Submission<'_>,
-) -> Result<String, Refusal> {
+    form: &FormSubmission<'_>,
+) -> Result<String, FormRefusal> {
     let revert = RevertPlan::prepare(client, page, id, &form.propose_options())?;
     let known = KeyNames::load(client);
     let later = revert.describe_later_changes().map(|work| work.line(known.reader()));
     if let Some(hindrance) = revert.find_blocker() {
-        return Err(Refusal::new(hindrance.explain_for_final_change(later.as_deref())));
+        return Err(FormRefusal::new(hindrance.explain_for_final_change(later.as_deref())));
     }
 
     let result = match revert.propose(client)? {
-        Reverted::Proposal(proposal) => outcome::proposed(client, page, proposal.id),
+        Reverted::Proposal(proposal) => outcome::describe_new_proposal(client, page, proposal.id),
         Reverted::Batch(batch) => match batch.vote_on[..] {
-            [id] => outcome::proposed(client, page, id),
+            [id] => outcome::describe_new_proposal(client, page, id),
             _ => format!(
                 "You proposed to undo the changes of {}.",
                 counted(batch.changes.len(), "name")
@@ -137,7 +137,7 @@ fn revert(
 }
 
 /// Admits the author of a request to join, or proposes any other request.
-fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>) -> Result<String> {
+fn accept_petition(client: &mut Client, page: &str, id: &str, form: &mut FormSubmission<'_>) -> Result<String> {
     let options = &form.propose_options();
     let petition = client.petition(id)?;
     // An admission carries no reason. After the founding, a proposal does the same and keeps the reason.
@@ -148,11 +148,11 @@ fn take_up(client: &mut Client, page: &str, id: &str, form: &mut Submission<'_>)
     let Some(applicant) = applicants.into_iter().find(|person| person.key == petition.author)
     else {
         let proposal = client.propose_petition(page, id, options)?;
-        return Ok(outcome::proposed(client, page, proposal.id));
+        return Ok(outcome::describe_new_proposal(client, page, proposal.id));
     };
     let person = applicant.key.to_string();
     form.command = CommandLine::default();
     form.reason_option = "";
-    form.command.arguments(&["admit", &abbreviated(page), &person]);
-    admit_applicant(client, page, applicant, form.key())
+    form.command.add_arguments(&["admit", &abbreviate_if_id(page), &person]);
+    admit_applicant(client, page, applicant, form.signing_key_name())
 }

@@ -5,15 +5,15 @@ use maud::{Markup, html};
 use crate::{
     client::Result,
     console::{
-        Console, FeatureView, Fields, Navigation, Route, View,
-        form::Input,
-        invite::drawn,
-        ui::{self, card, command},
+        Console, FeatureView, FormFields, NavigationPlacement, ConsoleRoute, ConsoleView,
+        form::TextInput,
+        invite::render_qr_code,
+        ui::{self, card, equivalent_command},
     },
 };
 
 pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "phone", navigation: Navigation::Below(Route::Home), show: view };
+    FeatureView { path: "phone", navigation: NavigationPlacement::Below(ConsoleRoute::Home), show: view };
 
 /// The link to the view, in a console that can sign.
 pub(super) fn link(console: &Console<'_>) -> Markup {
@@ -21,28 +21,28 @@ pub(super) fn link(console: &Console<'_>) -> Markup {
     html! { @if has_keys { p .small { a href=(VIEW.path) { "Use your phone" } } } }
 }
 
-fn view(console: &mut Console<'_>, _: &Fields) -> Result<View> {
+fn view(console: &mut Console<'_>, _: &FormFields) -> Result<ConsoleView> {
     let own_domain = console.client.gateway_scope()?.map(|scope| scope.domain.to_host());
-    let form = console.form("make-pass");
+    let form = console.form_state("make-pass");
     let keys = console.keys.unwrap_or_default();
-    let domain = Input::new("domain", "Domain of the gateway")
-        .value(own_domain.as_deref().unwrap_or_default())
-        .hint("Such as club.example. Ask the member who runs the gateway.");
+    let domain = TextInput::new("domain", "Domain of the gateway")
+        .with_value(own_domain.as_deref().unwrap_or_default())
+        .with_hint("Such as club.example. Ask the member who runs the gateway.");
     let body = html! {
         @if let Some(link) = console.report.as_ref().and_then(|report| report.pass_link.as_ref()) {
             // An update would take the code away, because the console does not keep it.
             div .stack data-still {
-                @if let Some(code) = drawn(link.as_str(), "QR code of the pass") { (code) }
+                @if let Some(code) = render_qr_code(link.as_str(), "QR code of the pass") { (code) }
                 (ui::copy_box("the link with the pass", link.as_str()))
             }
         } @else if keys.is_empty() {
             p { "A pass is signed with your key, and this console has no key." }
         } @else {
             form .stack method="post" action="do" {
-                (form.marker()) (form.input(domain)) (form.signature(keys))
+                (form.render_form_name_field()) (form.render_text_input(domain)) (form.render_signing_fields(keys))
                 p .dim { "If you have lost a phone, make a new pass and open it in any browser. That ends your older passes." }
                 div .buttons { button name="act" value="make-pass" { "Show the code" } }
-                (command(&["gateway", "pass", own_domain.as_deref().unwrap_or("DOMAIN")]))
+                (equivalent_command(&["gateway", "pass", own_domain.as_deref().unwrap_or("DOMAIN")]))
             }
         }
     };
@@ -52,5 +52,5 @@ fn view(console: &mut Console<'_>, _: &Fields) -> Result<View> {
         (ui::page_header("Use your phone", lead, html! {}))
         (card("Pass", html! {}, body))
     };
-    Ok(View::new("Use your phone", main))
+    Ok(ConsoleView::new("Use your phone", main))
 }

@@ -2,19 +2,19 @@
 
 use super::passes::VIEW;
 use crate::{
-    console::server::submission::{AtField, Parsed, Submission, action},
+    console::server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
     features::gateway::{client::passes::parse_domain, text::passes::advice},
 };
 
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "make-pass" {
         return Ok(None);
     }
     VIEW.path.clone_into(&mut form.back);
-    let domain = parse_domain(&form.required("domain")?).at("domain")?;
-    form.command.arguments(&["gateway", "pass", &domain.to_host()]);
-    action(move |client, form| {
-        let pass = client.issue_pass(&domain, form.key().as_deref())?;
+    let domain = parse_domain(&form.required_field("domain")?).at_field("domain")?;
+    form.command.add_arguments(&["gateway", "pass", &domain.to_host()]);
+    accept_with_action(move |client, form| {
+        let pass = client.issue_pass(&domain, form.signing_key_name().as_deref())?;
         form.pass_link = Some(pass.link);
         Ok(advice(pass.expires))
     })

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use crate::console::{
     Console,
     markup::sanitize,
-    ui::{Icon, hue, icon},
+    ui::{Icon, hue_class, icon},
 };
 
 /// A song for the player. `content` and `cover` are hashes.
@@ -53,7 +53,7 @@ pub(crate) fn clock(seconds: u32) -> String {
 /// A square cover, as wide as its container. Until the picture arrives, or without it, the title selects a colour.
 pub(crate) fn cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Markup {
     html! {
-        span class={ "cover " (hue(title)) } {
+        span class={ "cover " (hue_class(title)) } {
             (icon(Icon::Music))
             @if let (Some(base), Some(cover)) = (base, cover) { img src=(address(base, cover)) alt="" loading="lazy"; }
         }

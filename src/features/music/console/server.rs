@@ -4,32 +4,32 @@ use crate::{
     console::server::{
         actions::uploads,
         outcome,
-        submission::{Parsed, Submission, action},
+        submission::{FormParseResult, FormSubmission, accept_with_action},
     },
     features::music::client::AddOptions,
     util::plural::counted,
 };
 
 /// Parses the form that adds an uploaded folder.
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "add-music" {
         return Ok(None);
     }
 
-    let page = form.page()?;
-    let folder = uploads::folder(form)?;
-    let page_word = form.short("page");
-    form.command.arguments(&["track", "add", "FOLDER"]).option("page", &page_word);
+    let page = form.page_field()?;
+    let folder = uploads::uploaded_folder_path(form)?;
+    let page_word = form.abbreviated_field("page");
+    form.command.add_arguments(&["track", "add", "FOLDER"]).add_option("page", &page_word);
 
-    action(move |client, form| {
+    accept_with_action(move |client, form| {
         let options = AddOptions { propose: form.propose_options(), ..AddOptions::default() };
         let added = client.add_music(&page, std::slice::from_ref(&folder), &options);
-        uploads::tidy_notes(form, &folder);
-        let Some(batch) = added.map_err(|error| uploads::about_folder(error, &folder))? else {
+        uploads::filter_upload_notes(form, &folder);
+        let Some(batch) = added.map_err(|error| uploads::to_upload_refusal(error, &folder))? else {
             return Ok("All of this music is in the club already, or is proposed.".to_owned());
         };
         let mut result = match batch.vote_on[..] {
-            [id] => outcome::proposed(client, &page, id),
+            [id] => outcome::describe_new_proposal(client, &page, id),
             _ => {
                 format!("You proposed {}.", counted(batch.groups - batch.groups_left_out, "album"))
             }

@@ -10,11 +10,11 @@ use hyper::{
 use crate::{
     client::{Client, ClientError, Result, parse},
     console::{
-        Fields, bare,
+        FormFields, strip_root_dot,
         server::{
             actions::{record_fields, uploads},
             outcome,
-            submission::{AtField, Parsed, Refusal, Submission, action},
+            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
         },
     },
     features::sites::client::PublishOptions,
@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The archive of the version that the query names.
-pub(crate) fn download(client: &mut Client, query: &Fields) -> Result<Response<Full<Bytes>>> {
+pub(crate) fn download(client: &mut Client, query: &FormFields) -> Result<Response<Full<Bytes>>> {
     let name = parse::parse_name(query.get("name")).map_err(ClientError::invalid)?;
     let version = client.site_version(&name, Some(query.get("version")))?;
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-.".contains(letter);
@@ -43,26 +43,26 @@ pub(crate) fn download(client: &mut Client, query: &Fields) -> Result<Response<F
 }
 
 /// Parses the form that publishes an uploaded folder.
-pub(crate) fn parse(form: &mut Submission<'_>) -> Parsed {
+pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "publish-site" {
         return Ok(None);
     }
 
-    let page = form.page()?;
-    let folder = uploads::folder(form)?;
+    let page = form.page_field()?;
+    let folder = uploads::uploaded_folder_path(form)?;
 
-    action(move |client, form| {
+    accept_with_action(move |client, form| {
         let origin = client.page_name(&page)?;
-        let name = record_fields::owner(form, &origin)?.at(&origin).at("owner")?;
-        let shown = bare(&name.to_string()).to_owned();
-        form.command.arguments(&["site", "publish", "FOLDER", &shown]);
+        let name = record_fields::parse_owner_name(form, &origin)?.at(&origin).at_field("owner")?;
+        let shown = strip_root_dot(&name.to_string()).to_owned();
+        form.command.add_arguments(&["site", "publish", "FOLDER", &shown]);
         check_web_name(client, &page, &name, RecordType::SITE)?;
         let options =
             PublishOptions { propose: form.propose_options(), ..PublishOptions::default() };
         let published = client.publish_site(&folder, &name, &options);
-        uploads::tidy_notes(form, &folder);
-        Ok(match published.map_err(|error| uploads::about_folder(error, &folder))?.proposal {
-            Some(proposal) => outcome::proposed(client, &page, proposal.id),
+        uploads::filter_upload_notes(form, &folder);
+        Ok(match published.map_err(|error| uploads::to_upload_refusal(error, &folder))?.proposal {
+            Some(proposal) => outcome::describe_new_proposal(client, &page, proposal.id),
             None => format!("The files for {shown} are stored. Nothing was proposed."),
         })
     })
@@ -74,16 +74,16 @@ pub(crate) fn check_web_name(
     page: &str,
     name: &Name,
     rtype: RecordType,
-) -> Result<(), Refusal> {
-    let place = client.site_place(name).at("owner")?;
+) -> Result<(), FormRefusal> {
+    let place = client.site_place(name).at_field("owner")?;
     let name = name.to_string();
 
     if Id::from_hex(page).is_some_and(|page| page != place.page) {
         let elsewhere = format!(
             "on this machine, {} belongs to another page. Choose another name, or trust this page first",
-            bare(&name)
+            strip_root_dot(&name)
         );
-        return Err(Refusal::at("owner", elsewhere));
+        return Err(FormRefusal::for_field("owner", elsewhere));
     }
-    record_fields::check_free_for(rtype, &place.sets, bare(&name)).at("owner")
+    record_fields::check_type_conflicts(rtype, &place.sets, strip_root_dot(&name)).at_field("owner")
 }
