@@ -11,7 +11,7 @@ use super::{links::CheckedLink, review::VoteSummary, totals::ChangeCounts};
 use crate::{
     features::{
         music::api::review::MusicChange,
-        sites::{api::SiteError, hosts::Hosts},
+        sites::{api::SiteError, hosts::ExternalHosts},
     },
     governance::{
         ballot::Choice,
@@ -415,7 +415,7 @@ pub enum SiteExternalHosts {
     NotSearched,
     /// Some files have not arrived yet.
     Pending,
-    Found(Box<Hosts>),
+    Found(Box<ExternalHosts>),
 }
 
 /// The files that differ between two versions of a site, or why they are unknown.

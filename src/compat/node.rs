@@ -24,7 +24,7 @@ impl Node {
 
     #[deprecated(note = "internal to the node; use `djdns::client`")]
     pub fn keep(&self, page: &Id, keep: Option<Keep>) -> Result<(), Failure> {
-        self.set_keep(page, keep)
+        self.set_keep_policy(page, keep)
     }
 
     #[deprecated(note = "internal to the node; use `djdns::client`")]

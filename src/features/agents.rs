@@ -56,7 +56,7 @@ pub use own::OwnAgent;
 pub use rows::{AgentRefusal, Asked, Attempt, Change, Job, Outgoing, Received, Recipient, Row};
 pub use task::TaskState;
 
-use rows::{Handover, HeldMessage, KnownCard, Relay, decode, encode, id_of};
+use rows::{HostHandoverState, HeldMessage, RemoteAgentCard, RelayState, decode_row, encode_row, agent_row_id};
 
 /// All state of agents on a node.
 #[derive(Clone, Default)]
@@ -65,7 +65,7 @@ pub struct Agents {
     /// The policies of its agents with programs.
     policies: BTreeMap<RawKey, Arc<policy::Policy>>,
     /// Cards of agents of other nodes.
-    cards: OrdMap<PublicKey, Arc<KnownCard>>,
+    cards: OrdMap<PublicKey, Arc<RemoteAgentCard>>,
     /// Messages of its agents that wait for their delivery.
     outgoing: OrdMap<Id, Arc<Outgoing>>,
     outgoing_places: usize,
@@ -89,8 +89,8 @@ pub struct Agents {
     // Not stored.
     /// Nodes that have not answered.
     retries: Retries,
-    handover: Handover,
-    relays: BTreeMap<PublicKey, Relay>,
+    handover: HostHandoverState,
+    relays: BTreeMap<PublicKey, RelayState>,
     /// When a node that had no space for an agent's messages may get some again.
     pauses: BTreeMap<(PublicKey, PublicKey), Timestamp>,
     /// When a node may be asked again for the card of an agent.
@@ -102,7 +102,7 @@ pub struct Agents {
 }
 
 /// Seconds of a day, after which removed rows leave the disk.
-const DAY: u64 = 86_400;
+const SECONDS_PER_DAY: u64 = 86_400;
 /// The pause between two searches for expired rows (choice: a minute is nothing in two weeks).
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -111,19 +111,19 @@ impl Agents {
     pub fn take_changes(&mut self) -> Vec<Change> {
         let mut changes = std::mem::take(&mut self.changes);
         // Both ends of a task between two agents of this node refer to the same files.
-        changes.retain(|change| !matches!(change, Change::Forget(file) if self.needs(file)));
+        changes.retain(|change| !matches!(change, Change::Forget(file) if self.is_content_needed(file)));
         changes
     }
 
     /// Whether a task is unfinished, or its result has not arrived.
-    pub(crate) fn has_work(&self) -> bool {
+    pub(crate) fn has_unfinished_tasks(&self) -> bool {
         self.has_open_tasks()
             || self.jobs.values().any(|job| !job.state.is_final())
             || !self.wanted_results().is_empty()
     }
 
     /// Whether a task still needs a content as its input or result.
-    fn needs(&self, content: &Id) -> bool {
+    fn is_content_needed(&self, content: &Id) -> bool {
         let of_asked = self.asked.values().flat_map(|task| task.input.iter().chain(&task.result));
         let of_jobs = self.jobs.values().flat_map(|job| {
             let input = Some(&job.order.input).filter(|_| !job.state.is_final());
@@ -202,7 +202,7 @@ impl Agents {
             self.drop_job(&id);
         }
         let inbox = self.inbox.iter().filter_map(|(id, row)| of(row.to == raw, id));
-        inbox.collect::<Vec<_>>().iter().for_each(|id| self.drop_received(id));
+        inbox.collect::<Vec<_>>().iter().for_each(|id| self.drop_received_message(id));
         (own.removed, own.program) = (Some(now), None);
         self.own.insert(agent, Arc::new(own));
         self.changes.extend([Change::Own, Change::Erase]);
@@ -210,7 +210,7 @@ impl Agents {
     }
 
     /// Deletes the keys of removed agents that have nothing left to say.
-    fn expire_own(&mut self, now: Timestamp) {
+    fn expire_removed_agents(&mut self, now: Timestamp) {
         let is_over = |(key, own): &(&PublicKey, &Arc<OwnAgent>)| {
             let is_silent = !self.outgoing.values().any(|row| row.from == key.raw());
             own.removed.is_some_and(|at| is_silent || now >= Timestamp(at) + MAIL_KEY_LIFE)
@@ -227,13 +227,13 @@ impl Agents {
     }
 
     /// Stores the new settings of an agent, and signs a card with them.
-    pub(crate) fn replace(
+    pub(crate) fn replace_settings(
         &mut self,
         mut agent: OwnAgent,
         now: Timestamp,
     ) -> Result<(), AgentRefusal> {
         agent.capabilities.iter().try_for_each(Capability::check)?;
-        agent.issue(now)?;
+        agent.issue_card(now)?;
         self.own.insert(agent.public(), Arc::new(agent));
         self.changes.push(Change::Own);
         Ok(())
@@ -263,9 +263,9 @@ impl Agents {
 
     /// The own agents in stored form. It has their keys. Their policies follow as a second value, which older versions ignore.
     pub fn encode_own(&self) -> Vec<u8> {
-        let mut bytes = encode(&self.own.values().collect::<Vec<_>>());
+        let mut bytes = encode_row(&self.own.values().collect::<Vec<_>>());
         if !self.policies.is_empty() {
-            bytes.extend(encode(&self.policies));
+            bytes.extend(encode_row(&self.policies));
         }
         bytes
     }
@@ -275,10 +275,10 @@ impl Agents {
     /// # Errors
     /// Why the bytes are not agents.
     pub fn restore_own(&mut self, bytes: &[u8]) -> Result<(), String> {
-        let agents: Vec<OwnAgent> = decode(bytes)?;
+        let agents: Vec<OwnAgent> = decode_row(bytes)?;
         let mut rest = bytes;
         rmp_serde::from_read::<_, IgnoredAny>(&mut rest).map_err(|error| error.to_string())?;
-        self.policies = if rest.is_empty() { BTreeMap::new() } else { decode(rest)? };
+        self.policies = if rest.is_empty() { BTreeMap::new() } else { decode_row(rest)? };
         self.own = agents.into_iter().map(|agent| (agent.public(), Arc::new(agent))).collect();
         Ok(())
     }
@@ -290,16 +290,16 @@ impl Agents {
     pub fn restore(&mut self, row: Row, id: Id, bytes: &[u8]) -> Result<(), String> {
         match row {
             Row::Card => {
-                let known: KnownCard = decode(bytes)?;
+                let known: RemoteAgentCard = decode_row(bytes)?;
                 self.cards.insert(known.card.agent(), Arc::new(known));
             }
-            Row::Outgoing => self.put_outgoing(id, decode(bytes)?),
-            Row::Held => self.put_held(id, decode(bytes)?),
-            Row::Received => self.put_received(id, decode(bytes)?),
-            Row::Seen => drop(self.seen.insert(id, decode(bytes)?)),
-            Row::Job => drop(self.jobs.insert(id, Arc::new(decode(bytes)?))),
-            Row::Home => drop(self.homes.insert(id, decode(bytes)?)),
-            Row::Asked => drop(self.asked.insert(id, Arc::new(decode(bytes)?))),
+            Row::Outgoing => self.store_outgoing(id, decode_row(bytes)?),
+            Row::Held => self.store_held_message(id, decode_row(bytes)?),
+            Row::Received => self.store_received_message(id, decode_row(bytes)?),
+            Row::Seen => drop(self.seen.insert(id, decode_row(bytes)?)),
+            Row::Job => drop(self.jobs.insert(id, Arc::new(decode_row(bytes)?))),
+            Row::Home => drop(self.homes.insert(id, decode_row(bytes)?)),
+            Row::Asked => drop(self.asked.insert(id, Arc::new(decode_row(bytes)?))),
         }
         self.changes.clear();
         Ok(())
@@ -307,29 +307,29 @@ impl Agents {
 
     /// All rows in stored form.
     pub fn rows(&self) -> impl Iterator<Item = (Row, Id, Vec<u8>)> {
-        fn of<T: Serialize>(
+        fn encode_rows<T: Serialize>(
             row: Row,
             rows: &OrdMap<Id, T>,
         ) -> impl Iterator<Item = (Row, Id, Vec<u8>)> {
-            rows.iter().map(move |(id, value)| (row, *id, encode(value)))
+            rows.iter().map(move |(id, value)| (row, *id, encode_row(value)))
         }
-        let cards = self.cards.iter().map(|(key, card)| (Row::Card, id_of(key), encode(card)));
+        let cards = self.cards.iter().map(|(key, card)| (Row::Card, agent_row_id(key), encode_row(card)));
         cards
-            .chain(of(Row::Outgoing, &self.outgoing))
-            .chain(of(Row::Held, &self.held))
-            .chain(of(Row::Received, &self.inbox))
-            .chain(of(Row::Seen, &self.seen))
-            .chain(of(Row::Job, &self.jobs))
-            .chain(of(Row::Asked, &self.asked))
-            .chain(of(Row::Home, &self.homes))
+            .chain(encode_rows(Row::Outgoing, &self.outgoing))
+            .chain(encode_rows(Row::Held, &self.held))
+            .chain(encode_rows(Row::Received, &self.inbox))
+            .chain(encode_rows(Row::Seen, &self.seen))
+            .chain(encode_rows(Row::Job, &self.jobs))
+            .chain(encode_rows(Row::Asked, &self.asked))
+            .chain(encode_rows(Row::Home, &self.homes))
     }
 
-    fn store<T: Serialize>(&mut self, row: Row, id: Id, value: &T) {
-        self.changes.push(Change::Put(row, id, encode(value)));
+    fn store_row<T: Serialize>(&mut self, row: Row, id: Id, value: &T) {
+        self.changes.push(Change::Put(row, id, encode_row(value)));
     }
 
     /// Drops rows whose time is over.
-    fn expire(&mut self, now: Timestamp) {
+    fn expire_rows(&mut self, now: Timestamp) {
         if now < self.expired_at + EXPIRY_INTERVAL && now >= self.expired_at {
             return;
         }
@@ -339,13 +339,13 @@ impl Agents {
             self.card_pauses.clear();
             self.relays.clear();
         }
-        if now.0 / DAY != self.expired_at.0 / DAY {
+        if now.0 / SECONDS_PER_DAY != self.expired_at.0 / SECONDS_PER_DAY {
             self.changes.push(Change::Erase);
         }
         self.expired_at = now;
-        self.expire_own(now);
+        self.expire_removed_agents(now);
         let held = self.held.iter().filter(|(_, held)| now.0 >= held.message.until);
-        held.map(|(id, _)| *id).collect::<Vec<_>>().iter().for_each(|id| self.drop_held(id));
+        held.map(|(id, _)| *id).collect::<Vec<_>>().iter().for_each(|id| self.drop_held_message(id));
         let seen = self.seen.iter().filter(|(_, until)| now >= **until).map(|(id, _)| *id);
         for id in seen.collect::<Vec<_>>() {
             self.seen.remove(&id);
@@ -356,7 +356,7 @@ impl Agents {
         self.expire_cards(now);
         self.expire_outgoing(now);
         self.expire_jobs(now);
-        self.expire_asked(now);
-        self.expire_homes();
+        self.expire_sent_tasks(now);
+        self.expire_home_nodes();
     }
 }

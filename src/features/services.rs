@@ -38,7 +38,7 @@ pub(crate) mod fuzz;
 
 /// A service, as its SERVICE record describes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Target {
+pub(crate) struct ServiceTarget {
     pub node: RawKey,
     /// The page that has the record.
     pub page: Id,
@@ -47,7 +47,7 @@ pub(crate) struct Target {
 
 /// On whose behalf the visiting node opens a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Caller {
+pub(crate) enum CallerKind {
     /// A user who may control the daemon. The stream has the rights of the node.
     Participant,
     /// Another user of the machine, who reaches only public services.
@@ -69,71 +69,71 @@ pub(crate) struct StreamRequest {
     pub is_gateway: bool,
 }
 
-const GUEST: u8 = 1;
+const GUEST_FLAG: u8 = 1;
 /// The flag 2 is in [`origins`].
-const GATEWAY: u8 = 4;
+const GATEWAY_FLAG: u8 = 4;
 
 impl StreamRequest {
     /// Bytes before the name. The last of them is the name's length.
     pub(crate) const HEAD_BYTES: usize = 34;
 
-    pub(crate) fn new(target: &Target, caller: Caller) -> StreamRequest {
-        let is_guest = !matches!(caller, Caller::Participant | Caller::Gateway { has_pass: true });
-        let is_gateway = matches!(caller, Caller::Gateway { .. });
+    pub(crate) fn new(target: &ServiceTarget, caller: CallerKind) -> StreamRequest {
+        let is_guest = !matches!(caller, CallerKind::Participant | CallerKind::Gateway { has_pass: true });
+        let is_gateway = matches!(caller, CallerKind::Gateway { .. });
         StreamRequest { page: target.page, name: target.name.clone(), is_guest, is_gateway }
     }
 
-    pub(crate) fn write(&self) -> Vec<u8> {
-        let flags = u8::from(self.is_guest) * GUEST + u8::from(self.is_gateway) * GATEWAY;
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let flags = u8::from(self.is_guest) * GUEST_FLAG + u8::from(self.is_gateway) * GATEWAY_FLAG;
         let name = self.name.wire();
         [&[flags][..], self.page.as_bytes(), &[name.len() as u8], name].concat()
     }
 
     /// `None` for a malformed name, and for unknown flags, which may restrict the stream.
-    pub(crate) fn read(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
+    pub(crate) fn decode(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
         let [flags, page @ .., _] = *head;
-        let name = Name::from_wire(name).ok().filter(|_| flags & !(GUEST | GATEWAY) == 0)?;
-        let is_guest = flags & GUEST != 0;
-        let is_gateway = flags & GATEWAY != 0;
+        let name = Name::from_wire(name).ok().filter(|_| flags & !(GUEST_FLAG | GATEWAY_FLAG) == 0)?;
+        let is_guest = flags & GUEST_FLAG != 0;
+        let is_gateway = flags & GATEWAY_FLAG != 0;
         Some(StreamRequest { page: Id::from_bytes(page), name, is_guest, is_gateway })
     }
 }
 
 /// The status of a stream that is open.
-pub(crate) const OPEN: u8 = 0;
+pub(crate) const STATUS_OPEN: u8 = 0;
 
 /// Why a sharing node does not open a stream. The numbers are the status of the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Refusal {
+pub(crate) enum StreamRefusal {
     NotShared = 1,
     NotAdmitted = 2,
     NotListening = 3,
     Busy = 4,
 }
 
-impl Refusal {
-    /// The refusal with this status. An unknown status counts as [`Refusal::NotShared`].
-    pub(crate) fn read(status: u8) -> Option<Refusal> {
+impl StreamRefusal {
+    /// The refusal with this status. An unknown status counts as [`StreamRefusal::NotShared`].
+    pub(crate) fn from_status(status: u8) -> Option<StreamRefusal> {
         match status {
-            OPEN => None,
-            2 => Some(Refusal::NotAdmitted),
-            3 => Some(Refusal::NotListening),
-            4 => Some(Refusal::Busy),
-            _ => Some(Refusal::NotShared),
+            STATUS_OPEN => None,
+            2 => Some(StreamRefusal::NotAdmitted),
+            3 => Some(StreamRefusal::NotListening),
+            4 => Some(StreamRefusal::Busy),
+            _ => Some(StreamRefusal::NotShared),
         }
     }
 
     /// The refusal as an error for this caller.
-    pub(crate) fn error(self, caller: Caller) -> ServiceError {
+    pub(crate) fn to_service_error(self, caller: CallerKind) -> ServiceError {
         match (self, caller) {
-            (Refusal::NotShared, Caller::Gateway { .. }) => ServiceError::NoGateway,
-            (Refusal::NotAdmitted, Caller::Gateway { .. }) => ServiceError::NoPass,
-            (Refusal::NotShared, _) => ServiceError::NotShared,
-            (Refusal::NotAdmitted, Caller::Participant) => ServiceError::NotAdmitted,
-            (Refusal::NotAdmitted, Caller::Guest) => ServiceError::OtherUser,
-            (Refusal::NotAdmitted, Caller::Proxied) => ServiceError::Proxied,
-            (Refusal::NotListening, _) => ServiceError::NotListening,
-            (Refusal::Busy, _) => ServiceError::Busy,
+            (StreamRefusal::NotShared, CallerKind::Gateway { .. }) => ServiceError::NoGateway,
+            (StreamRefusal::NotAdmitted, CallerKind::Gateway { .. }) => ServiceError::NoPass,
+            (StreamRefusal::NotShared, _) => ServiceError::NotShared,
+            (StreamRefusal::NotAdmitted, CallerKind::Participant) => ServiceError::NotAdmitted,
+            (StreamRefusal::NotAdmitted, CallerKind::Guest) => ServiceError::OtherUser,
+            (StreamRefusal::NotAdmitted, CallerKind::Proxied) => ServiceError::Proxied,
+            (StreamRefusal::NotListening, _) => ServiceError::NotListening,
+            (StreamRefusal::Busy, _) => ServiceError::Busy,
         }
     }
 }
@@ -186,7 +186,7 @@ mod tests {
 
     fn read(bytes: &[u8]) -> Option<StreamRequest> {
         let (head, name) = bytes.split_first_chunk()?;
-        StreamRequest::read(head, name)
+        StreamRequest::decode(head, name)
     }
 
     fn request() -> StreamRequest {
@@ -198,17 +198,17 @@ mod tests {
     #[test]
     fn a_request_has_the_documented_bytes() {
         let bytes = [&[1][..], &[7; 32], b"\x0c\x05films\x04club\0"].concat();
-        assert_eq!(request().write(), bytes);
+        assert_eq!(request().encode(), bytes);
         assert_eq!(read(&bytes), Some(request()));
         let of_gateway = StreamRequest { is_gateway: true, ..request() };
-        assert_eq!(of_gateway.write()[0], 5);
-        assert_eq!(read(&of_gateway.write()), Some(of_gateway));
+        assert_eq!(of_gateway.encode()[0], 5);
+        assert_eq!(read(&of_gateway.encode()), Some(of_gateway));
     }
 
     /// W4 refuses: unknown flags, and a name that is cut off.
     #[test]
     fn malformed_requests_are_refused() {
-        let mut bytes = request().write();
+        let mut bytes = request().encode();
         assert_eq!(read(&bytes[..bytes.len() - 2]), None);
         bytes[0] = 8;
         assert_eq!(read(&bytes), None);

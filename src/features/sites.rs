@@ -55,7 +55,7 @@ use crate::{
 };
 
 /// The version of the format.
-const FORMAT: u8 = 1;
+const FORMAT_VERSION: u8 = 1;
 /// The only hidden folder that a site may have, at its top (RFC 8615).
 const WELL_KNOWN: &str = ".well-known";
 
@@ -99,31 +99,31 @@ pub enum PathRefusal {
 
 /// A content of one piece (C1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct Part {
+pub(crate) struct SitePart {
     pub root: Id,
     pub size: u32,
 }
 
-impl Part {
+impl SitePart {
     /// The part with these bytes. `None` if there are no bytes, or more than a piece has.
-    pub(crate) fn of(bytes: &[u8]) -> Option<Part> {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<SitePart> {
         let fits = (1..=SITE_MANIFEST_BYTES_MAX).contains(&bytes.len());
-        fits.then(|| Part { root: single_piece_root(bytes), size: bytes.len() as u32 })
+        fits.then(|| SitePart { root: single_piece_root(bytes), size: bytes.len() as u32 })
     }
 
     /// The manifest of a version.
-    pub(crate) fn manifest(record: &SiteRecord) -> Result<Part, SiteRefusal> {
+    pub(crate) fn for_manifest(record: &SiteRecord) -> Result<SitePart, SiteRefusal> {
         if record.files as usize > SITE_FILES_MAX || record.bytes > SITE_BYTES_MAX {
             return Err(SiteRefusal::TooLarge);
         }
         let fits = (1..=SITE_MANIFEST_BYTES_MAX).contains(&(record.manifest_bytes as usize));
-        let part = Part { root: record.root, size: record.manifest_bytes };
+        let part = SitePart { root: record.root, size: record.manifest_bytes };
         fits.then_some(part).ok_or(SiteRefusal::Manifest)
     }
 
     /// Whether these are the bytes of this part.
-    pub(crate) fn proves(&self, bytes: &[u8]) -> bool {
-        Part::of(bytes) == Some(*self)
+    pub(crate) fn matches_bytes(&self, bytes: &[u8]) -> bool {
+        SitePart::from_bytes(bytes) == Some(*self)
     }
 }
 
@@ -131,38 +131,38 @@ impl Part {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Manifest {
     format: u8,
-    pub index: Vec<Part>,
-    pub data: Vec<Part>,
+    pub index: Vec<SitePart>,
+    pub data: Vec<SitePart>,
 }
 
 impl Manifest {
     /// Reads the manifest of a version from verified bytes.
-    pub(crate) fn admit(record: &SiteRecord, bytes: &[u8]) -> Result<Manifest, SiteRefusal> {
+    pub(crate) fn decode_and_check(record: &SiteRecord, bytes: &[u8]) -> Result<Manifest, SiteRefusal> {
         let manifest: Manifest =
             codec::decode(bytes, SITE_MANIFEST_BYTES_MAX).map_err(|_| SiteRefusal::Manifest)?;
-        let fits = |part: &Part| (1..=SITE_PART_BYTES_MAX).contains(&(part.size as usize));
-        if manifest.format != FORMAT || !manifest.parts().all(fits) {
+        let fits = |part: &SitePart| (1..=SITE_PART_BYTES_MAX).contains(&(part.size as usize));
+        if manifest.format != FORMAT_VERSION || !manifest.parts().all(fits) {
             return Err(SiteRefusal::Manifest);
         }
-        if total(&manifest.index) > SITE_INDEX_BYTES_MAX as u64 {
+        if total_bytes(&manifest.index) > SITE_INDEX_BYTES_MAX as u64 {
             return Err(SiteRefusal::IndexTooLarge);
         }
-        (total(&manifest.data) == record.bytes).then_some(manifest).ok_or(SiteRefusal::Totals)
+        (total_bytes(&manifest.data) == record.bytes).then_some(manifest).ok_or(SiteRefusal::Totals)
     }
 
     /// The parts of the index, then the parts of the data.
-    pub(crate) fn parts(&self) -> impl Iterator<Item = &Part> {
+    pub(crate) fn parts(&self) -> impl Iterator<Item = &SitePart> {
         self.index.iter().chain(&self.data)
     }
 }
 
-fn total(parts: &[Part]) -> u64 {
+fn total_bytes(parts: &[SitePart]) -> u64 {
     parts.iter().map(|part| u64::from(part.size)).sum()
 }
 
 /// A file as an index part lists it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Entry {
+struct SiteIndexEntry {
     path: String,
     size: u64,
     hash: Id,
@@ -170,7 +170,7 @@ struct Entry {
 
 /// A file of a site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct File {
+pub(crate) struct SiteFile {
     pub size: u64,
     /// Differs whenever the bytes differ: the SHA-256 of a small file, or a hash of a large file's parts.
     pub hash: Id,
@@ -178,7 +178,7 @@ pub(crate) struct File {
     start: u64,
 }
 
-impl File {
+impl SiteFile {
     /// Whether the file has parts of its own. A small file lies within one part.
     pub(crate) fn is_large(&self) -> bool {
         is_large(self.size)
@@ -190,52 +190,52 @@ fn is_large(size: u64) -> bool {
 }
 
 /// The hash of a large file. It can be checked without the file's bytes.
-fn large_hash(parts: &[Part]) -> Id {
+fn large_file_hash(parts: &[SitePart]) -> Id {
     Id::hash(&[b"djdns/1/site-file/", &codec::encode(parts)])
 }
 
 /// The files of a version, checked against its record and its manifest.
 #[derive(Debug, Default)]
-pub(crate) struct Index {
+pub(crate) struct SiteIndex {
     /// Sorted by path.
-    files: Vec<(Box<str>, File)>,
+    files: Vec<(Box<str>, SiteFile)>,
     /// The files whose paths are not in the composed form, by that form.
-    decomposed: HashMap<String, File>,
+    decomposed: HashMap<String, SiteFile>,
     has_precompressed: bool,
-    data: Vec<Part>,
+    data: Vec<SitePart>,
     /// Where each data part begins, and where the last part ends.
     starts: Vec<u64>,
 }
 
-impl Index {
+impl SiteIndex {
     /// Reads an index from the verified bytes of its parts.
-    pub(crate) fn admit(
+    pub(crate) fn decode_and_check(
         record: &SiteRecord,
         manifest: &Manifest,
         parts: &[&[u8]],
-    ) -> Result<Index, SiteRefusal> {
+    ) -> Result<SiteIndex, SiteRefusal> {
         let mut starts = vec![0];
         for part in &manifest.data {
             starts.push(starts[starts.len() - 1] + u64::from(part.size));
         }
-        let mut index = Index { data: manifest.data.clone(), starts, ..Index::default() };
+        let mut index = SiteIndex { data: manifest.data.clone(), starts, ..SiteIndex::default() };
         let mut start = 0;
         for bytes in parts {
-            let entries: Vec<Entry> =
+            let entries: Vec<SiteIndexEntry> =
                 codec::decode(bytes, SITE_PART_BYTES_MAX).map_err(|_| SiteRefusal::Index)?;
-            for Entry { path, size, hash } in entries {
+            for SiteIndexEntry { path, size, hash } in entries {
                 if size > record.bytes - start || index.files.len() == record.files as usize {
                     return Err(SiteRefusal::Totals);
                 }
                 let is_in_order = index.files.last().is_none_or(|(last, _)| **last < *path);
                 let order = if is_in_order { Ok(()) } else { Err(PathRefusal::Order) };
-                check_path(&path).and(order).map_err(|why| refuse_path(&path, why))?;
-                let file = File { size, hash, start };
+                check_path(&path).and(order).map_err(|why| invalid_path_error(&path, why))?;
+                let file = SiteFile { size, hash, start };
                 index.check_file(&file)?;
-                if let Cow::Owned(composed) = paths::composed(&path) {
+                if let Cow::Owned(composed) = paths::normalize_nfc(&path) {
                     index.decomposed.entry(composed).or_insert(file);
                 }
-                index.has_precompressed |= paths::precompressed(&path).is_some();
+                index.has_precompressed |= paths::split_precompressed_path(&path).is_some();
                 index.files.push((path.into(), file));
                 start += size;
             }
@@ -244,21 +244,21 @@ impl Index {
             return Err(SiteRefusal::Totals);
         }
         match index.files.iter().find(|(path, _)| index.is_folder(path)) {
-            Some((path, _)) => Err(refuse_path(path, PathRefusal::FileAndFolder)),
+            Some((path, _)) => Err(invalid_path_error(path, PathRefusal::FileAndFolder)),
             None => Ok(index),
         }
     }
 
     /// Checks where a file lies in the data, and its hash as far as that is possible without its bytes.
-    fn check_file(&self, file: &File) -> Result<(), SiteRefusal> {
+    fn check_file(&self, file: &SiteFile) -> Result<(), SiteRefusal> {
         let end = file.start + file.size;
         let is_right = if file.is_large() {
             match (self.starts.binary_search(&file.start), self.starts.binary_search(&end)) {
-                (Ok(first), Ok(after)) => large_hash(&self.data[first..after]) == file.hash,
+                (Ok(first), Ok(after)) => large_file_hash(&self.data[first..after]) == file.hash,
                 _ => false,
             }
         } else {
-            match self.locate(file, 0) {
+            match self.locate_offset(file, 0) {
                 Some((_, range)) => range.len() as u64 == file.size,
                 None => file.size == 0 && file.hash == Id::hash(&[]),
             }
@@ -267,15 +267,15 @@ impl Index {
     }
 
     /// The file at a path such as `css/site.css`: decoded, without a leading slash, and in its exact case.
-    pub(crate) fn find(&self, path: &str) -> Option<File> {
+    pub(crate) fn find(&self, path: &str) -> Option<SiteFile> {
         let at = self.files.binary_search_by(|(other, _)| (**other).cmp(path)).ok()?;
         Some(self.files[at].1)
     }
 
     /// The same, but an accent may be one character or two, in the path and in the file's name.
-    pub(crate) fn find_in_any_form(&self, path: &str) -> Option<File> {
+    pub(crate) fn find_in_any_unicode_form(&self, path: &str) -> Option<SiteFile> {
         self.find(path).or_else(|| {
-            let composed = paths::composed(path);
+            let composed = paths::normalize_nfc(path);
             let differs = matches!(composed, Cow::Owned(_));
             let found = differs.then(|| self.find(&composed)).flatten();
             found.or_else(|| self.decomposed.get(&*composed).copied())
@@ -295,13 +295,13 @@ impl Index {
     }
 
     /// All files, sorted by path.
-    pub(crate) fn files(&self) -> impl Iterator<Item = (&str, &File)> {
+    pub(crate) fn files(&self) -> impl Iterator<Item = (&str, &SiteFile)> {
         self.files.iter().map(|(path, file)| (&**path, file))
     }
 
     /// The part that holds a file's byte at `offset`, and the range of the part from there that belongs to the file.
     /// `None` at the end of the file.
-    pub(crate) fn locate(&self, file: &File, offset: u64) -> Option<(Part, Range<usize>)> {
+    pub(crate) fn locate_offset(&self, file: &SiteFile, offset: u64) -> Option<(SitePart, Range<usize>)> {
         let rest = file.size.checked_sub(offset).filter(|rest| *rest > 0)?;
         let position = file.start + offset;
         let at = self.starts.partition_point(|start| *start <= position) - 1;
@@ -311,14 +311,14 @@ impl Index {
     }
 
     /// About how many bytes of memory the index takes.
-    pub(crate) fn memory(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         let paths: usize = self.files.iter().map(|(path, _)| path.len() + 96).sum();
         let decomposed: usize = self.decomposed.keys().map(|path| path.len() + 160).sum();
         paths + decomposed + self.data.len() * 48 + 512
     }
 }
 
-fn refuse_path(path: &str, why: PathRefusal) -> SiteRefusal {
+fn invalid_path_error(path: &str, why: PathRefusal) -> SiteRefusal {
     SiteRefusal::Path(path.chars().take(60).collect(), why)
 }
 

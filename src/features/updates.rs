@@ -1,6 +1,6 @@
 //! Dynamic updates (RFC 2136): what a client sends, who may send it, and the result (U2).
 //!
-//! `dns` and `http` turn requests into an [`Update`], and pass it to [`Updates`], which the daemon implements.
+//! `dns` and `http` turn requests into an [`DnsUpdate`], and pass it to [`UpdateBackend`], which the daemon implements.
 
 use std::{future::Future, pin::Pin, sync::Arc};
 
@@ -36,7 +36,7 @@ const CLASS_ANY: u16 = 255;
 
 /// One UPDATE message. All of it is applied, or nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Update {
+pub(crate) struct DnsUpdate {
     /// The name in the zone section: the name of a page, or a name above it.
     pub zone: Name,
     pub prerequisites: Vec<Prerequisite>,
@@ -68,7 +68,7 @@ pub(crate) enum Prerequisite {
 
 /// The result of an update that was accepted. Both mean NOERROR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum UpdateOutcome {
     /// The new records are on disk, and are served.
     Changed,
     /// The page had these records already. Nothing was written.
@@ -111,7 +111,7 @@ pub(crate) enum UpdateRefusal {
 
 /// Why an update, or another message with a credential, is rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Rejection {
+pub(crate) enum UpdateRejection {
     NotAllowed,
     Unsigned,
     Malformed,
@@ -128,22 +128,22 @@ pub(crate) enum Rejection {
     Update(UpdateRefusal),
 }
 
-impl From<UpdateRefusal> for Rejection {
-    fn from(refusal: UpdateRefusal) -> Rejection {
-        Rejection::Update(refusal)
+impl From<UpdateRefusal> for UpdateRejection {
+    fn from(refusal: UpdateRefusal) -> UpdateRejection {
+        UpdateRejection::Update(refusal)
     }
 }
 
-/// The result of [`Updates::apply`], once it is known.
-pub(crate) type Applying = Pin<Box<dyn Future<Output = Result<Outcome, UpdateRefusal>> + Send>>;
+/// The result of [`UpdateBackend::apply`], once it is known.
+pub(crate) type UpdateFuture = Pin<Box<dyn Future<Output = Result<UpdateOutcome, UpdateRefusal>> + Send>>;
 
 /// Applies updates. No method waits for the disk, except where it says so.
-pub(crate) trait Updates: Send + Sync {
+pub(crate) trait UpdateBackend: Send + Sync {
     /// The credential with this TSIG key name or HTTP user name.
-    fn credential(&self, id: &Name) -> Option<Arc<Credential>>;
+    fn find_credential(&self, id: &Name) -> Option<Arc<Credential>>;
 
     /// Whether the credentials are lost, so that an unknown credential may be valid.
-    fn is_unavailable(&self) -> bool {
+    fn are_credentials_lost(&self) -> bool {
         false
     }
 
@@ -152,10 +152,10 @@ pub(crate) trait Updates: Send + Sync {
 
     /// Queues an update whose sender has proved the credential. Updates are applied in the order of
     /// the calls, also if the result is never awaited.
-    fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying;
+    fn apply(&self, credential: Arc<Credential>, update: DnsUpdate) -> UpdateFuture;
 
     /// The unsealed entries of a credential's page that may answer a query for `name`. Waits for the node's lock.
-    fn unsealed(&self, _credential: &Credential, _name: &Name) -> Vec<(Owner, RecordSets)> {
+    fn unsealed_entries(&self, _credential: &Credential, _name: &Name) -> Vec<(Owner, RecordSets)> {
         Vec::new()
     }
 
@@ -165,26 +165,26 @@ pub(crate) trait Updates: Send + Sync {
     ///
     /// # Errors
     /// The credential is not for the whole of this page.
-    fn current(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal>;
+    fn page_with_unsealed_changes(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal>;
 }
 
-impl Update {
+impl DnsUpdate {
     /// Reads the sections of a message (RFC 2136 sections 3.2 and 3.4.1).
     ///
     /// # Errors
     /// [`UpdateRefusal::Malformed`].
-    pub(crate) fn read(
+    pub(crate) fn from_sections(
         zone: Name,
         prerequisites: Vec<WireRecord>,
         changes: Vec<WireRecord>,
-    ) -> Result<Update, UpdateRefusal> {
-        Ok(Update {
+    ) -> Result<DnsUpdate, UpdateRefusal> {
+        Ok(DnsUpdate {
             zone,
             prerequisites: prerequisites
                 .into_iter()
-                .map(Prerequisite::read)
+                .map(Prerequisite::from_wire_record)
                 .collect::<Result<_, _>>()?,
-            changes: changes.into_iter().map(RecordUpdate::read).collect::<Result<_, _>>()?,
+            changes: changes.into_iter().map(RecordUpdate::from_wire_record).collect::<Result<_, _>>()?,
         })
     }
 
@@ -193,7 +193,7 @@ impl Update {
     ///
     /// # Errors
     /// The zone is above the credential's page, and a name is outside that page.
-    pub(crate) fn page<'a>(
+    pub(crate) fn target_page_name<'a>(
         &'a self,
         credential: &'a Credential,
     ) -> Result<&'a Name, UpdateRefusal> {
@@ -213,7 +213,7 @@ impl Update {
 }
 
 impl Prerequisite {
-    fn read(record: WireRecord) -> Result<Prerequisite, UpdateRefusal> {
+    fn from_wire_record(record: WireRecord) -> Result<Prerequisite, UpdateRefusal> {
         let WireRecord { name, class, rtype, ttl, rdata } = record;
         if ttl != 0 {
             return Err(UpdateRefusal::Malformed("a prerequisite has a TTL"));
@@ -244,7 +244,7 @@ impl Prerequisite {
 }
 
 impl RecordUpdate {
-    fn read(record: WireRecord) -> Result<RecordUpdate, UpdateRefusal> {
+    fn from_wire_record(record: WireRecord) -> Result<RecordUpdate, UpdateRefusal> {
         let WireRecord { name, class, rtype, ttl, rdata } = record;
         match class {
             CLASS_ANY | CLASS_NONE if ttl != 0 => {

@@ -2,7 +2,7 @@
 //!
 //! A web name leads a browser to a site, to a service at home, or to a server with a TLSA record.
 
-use self::origin::Origin;
+use self::origin::TlsaOrigin;
 use crate::{
     id::Id,
     page::{
@@ -20,10 +20,10 @@ pub(crate) mod origin;
 
 /// Where a web name leads. A name with several kinds of record gets the first kind in this list.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Destination {
+pub(crate) enum WebDestination {
     Site(SiteRecord),
     Service(ServiceRecord),
-    Origin(Origin),
+    Origin(TlsaOrigin),
 }
 
 /// A name that the gateway serves.
@@ -34,12 +34,12 @@ pub(crate) struct WebName {
     pub name: Name,
     /// The page that is authoritative for `name`.
     pub page: Id,
-    pub destination: Destination,
+    pub destination: WebDestination,
 }
 
 /// The result of looking up a name for the gateway.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Lookup {
+pub(crate) enum WebLookupResult {
     Found(WebName),
     /// No page has the name.
     NoSuchName,

@@ -445,7 +445,7 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
             "{} is shared from port {port} of this machine, but no program listens there", display_domain(service);
             "Start the program, or stop sharing it with {command}"
         ),
-        ServiceFails { share, fault } => fault.describe(share),
+        ServiceFails { share, fault } => fault.advice_with_command(share),
         AfterRestore { step, is_last } => {
             let dismiss = "`djdns repair --dismiss` hides the steps after the restore";
             describe_restore_step(step, command).then(if *is_last { dismiss } else { "" })
@@ -627,7 +627,7 @@ impl Display for Remedy {
                     shell_quote(owner)
                 )
             }
-            Share(share) => f.write_str(&share.command()),
+            Share(share) => f.write_str(&share.to_command_line()),
             Unshare { service } => write!(f, "djdns unshare {}", quote_page_name(service)),
             RepairFromBackup => write!(f, "djdns repair --from BACKUP"),
             EnableNameserver => write!(f, "djdns system enable"),

@@ -25,27 +25,27 @@ use crate::{
 // The commands of the features, each with its group in `djdns --help`.
 commands! {
     pub(crate) enum Command {
-        System(system::cli::System) in "This machine",
+        System(system::cli::SystemCommand) in "This machine",
         Site(sites::cli::SiteCommand) in "Sites and services",
         #[command(visible_alias = "music")]
-        Track(music::cli::Track) in "Music and agents",
-        Share(services::cli::Share) in "Sites and services",
-        Unshare(services::cli::Unshare) in "Sites and services",
-        Pipe(services::cli::pipe::Pipe) in "Sites and services",
-        Forward(services::cli::forward::Forward) in "Sites and services",
-        Gateway(gateway::cli::Gateway) in "Sites and services",
-        Agent(agents::cli::Agent) in "Music and agents",
+        Track(music::cli::TrackCommand) in "Music and agents",
+        Share(services::cli::ShareCommand) in "Sites and services",
+        Unshare(services::cli::UnshareCommand) in "Sites and services",
+        Pipe(services::cli::pipe::PipeCommand) in "Sites and services",
+        Forward(services::cli::forward::ForwardCommand) in "Sites and services",
+        Gateway(gateway::cli::GatewayCommand) in "Sites and services",
+        Agent(agents::cli::AgentCommand) in "Music and agents",
         #[command(hide = true)]
-        Confine(agents::cli::confine::Confine),
+        Confine(agents::cli::confine::ConfineCommand),
     }
 }
 
 // The subcommands that features add to `djdns name`.
 commands! {
     pub(crate) enum NameCommand {
-        Secret(updates::cli::Secret),
-        Secrets(updates::cli::Secrets),
-        Revoke(updates::cli::Revoke),
+        Secret(updates::cli::CreateSecretCommand),
+        Secrets(updates::cli::ListSecretsCommand),
+        Revoke(updates::cli::RevokeSecretCommand),
     }
 }
 
@@ -78,8 +78,8 @@ impl CliHooks for Features {
         dns: &[SocketAddr],
         dir: PathBuf,
     ) -> io::Result<Box<dyn Any>> {
-        let file = dir.join(system::daemon::FILE);
-        Ok(Box::new(system::daemon::Publisher::start(node.clone(), dns, file)?))
+        let file = dir.join(system::daemon::SUFFIX_LIST_FILE);
+        Ok(Box::new(system::daemon::SuffixListPublisher::start(node.clone(), dns, file)?))
     }
 
     fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)> {

@@ -24,7 +24,7 @@ use crate::{
 
 impl ClientHooks for Features {
     fn check_may_serve(data_dir: &Path) -> Result<()> {
-        system::client::check_not_served(data_dir)
+        system::client::check_no_service_for_data_dir(data_dir)
     }
 
     fn restart_service(client: &mut Client, program: &Path) -> Result<bool> {
@@ -36,11 +36,11 @@ impl ClientHooks for Features {
     }
 
     fn find_resolver_problem(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
-        system::client::problem::for_name(data_dir, name, is_page)
+        system::client::problem::diagnose_name(data_dir, name, is_page)
     }
 
     fn machine_problems(data_dir: &Path) -> Option<Problem> {
-        system::client::problem::find(data_dir)
+        system::client::problem::find_worst_problem(data_dir)
     }
 
     fn content_problems(client: &mut Client) -> Vec<Problem> {
@@ -50,9 +50,9 @@ impl ClientHooks for Features {
     fn revoke_local_grant(client: &mut Client, grant: &AccessGrant) -> Result<bool> {
         match (&grant.right, grant.holder) {
             (GrantedRight::Gateway { service, .. }, GrantHolder::Node(node)) => {
-                client.refuse_gateway(service, &node)?;
+                client.revoke_gateway(service, &node)?;
             }
-            (GrantedRight::AgentTasks { agent }, GrantHolder::Key(key)) => client.refuse_sender(agent, &key)?,
+            (GrantedRight::AgentTasks { agent }, GrantHolder::Key(key)) => client.remove_allowed_sender(agent, &key)?,
             _ => return Ok(false),
         }
         Ok(true)
@@ -62,7 +62,7 @@ impl ClientHooks for Features {
         let scope = client.gateway_scope()?;
         Ok(Box::new(move |club| {
             let scope = scope.as_ref().filter(|scope| scope.pages.contains(club))?;
-            Some(gateway::public::start_url(&scope.domain))
+            Some(gateway::public::start_page_url(&scope.domain))
         }))
     }
 

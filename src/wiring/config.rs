@@ -19,9 +19,9 @@ impl CombinedFeatureSettings {
     fn parse(text: &str) -> Result<CombinedFeatureSettings, toml::de::Error> {
         let sites = sites::config::SiteSettings::parse(text)?;
         Ok(CombinedFeatureSettings {
-            public: gateway::config::public::parse(text)?,
+            public: gateway::config::public::parse_section(text)?,
             sites,
-            web: gateway::config::parse(text)?,
+            web: gateway::config::parse_web_setting(text)?,
         })
     }
 }
@@ -40,24 +40,24 @@ impl FeatureSettings for CombinedFeatureSettings {
 
     fn settings_needing_restart(&self, at_start: &CombinedFeatureSettings) -> Vec<&'static str> {
         let [now, before] = [self, at_start].map(|settings| settings.public.as_ref().map(|public| public.listen));
-        let web = (self.web != at_start.web).then_some(gateway::config::NAME);
+        let web = (self.web != at_start.web).then_some(gateway::config::SETTING_NAME);
         web.into_iter().chain((now != before).then_some("gateway.listen")).collect()
     }
 
     fn top_level_rows(&self, config: &Config) -> Vec<SettingRow> {
-        vec![gateway::config::row(self.web, config.http.unwrap_or_default())]
+        vec![gateway::config::setting_row(self.web, config.http.unwrap_or_default())]
     }
 
     fn content_rows(&self) -> Vec<SettingRow> {
-        let public = gateway::config::public::rows(self.public.as_ref());
-        self.sites.rows().into_iter().chain(public).collect()
+        let public = gateway::config::public::setting_rows(self.public.as_ref());
+        self.sites.setting_rows().into_iter().chain(public).collect()
     }
 }
 
 impl ConfigHooks for Features {
-    const NAMES: &[&str] = &[gateway::config::NAME, gateway::config::public::SECTION];
-    const GATEWAY_NAMES: &[&str] = &gateway::config::public::NAMES;
-    const CONTENT_NAMES: &[&str] = &sites::config::NAMES;
+    const NAMES: &[&str] = &[gateway::config::SETTING_NAME, gateway::config::public::SECTION];
+    const GATEWAY_NAMES: &[&str] = &gateway::config::public::SETTING_NAMES;
+    const CONTENT_NAMES: &[&str] = &sites::config::SETTING_NAMES;
 
     fn check_settings(text: &str) -> Result<(), toml::de::Error> {
         CombinedFeatureSettings::parse(text).map(drop)

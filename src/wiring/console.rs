@@ -25,56 +25,56 @@ impl ViewHooks for Features {
     const SCRIPTS: &[&str] = &[music::console::SCRIPT];
 
     fn name_buttons(console: &mut Console<'_>) -> Box<dyn NameButtons> {
-        Box::new(gateway::console::OpenButtons::new(console))
+        Box::new(gateway::console::OpenSiteButtons::new(console))
     }
 
     fn render_persistent_footer() -> Markup {
-        music::console::player::bar()
+        music::console::player::render_player_bar()
     }
 
     fn home_sections(
         console: &mut Console<'_>,
         clubs: &[(&PageSummary, Vec<OwnKey>)],
     ) -> (Markup, Option<String>) {
-        gateway::console::home_section(console, clubs)
+        gateway::console::render_home_section(console, clubs)
     }
 
     fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Markup {
-        gateway::console::add_site(club, seats)
+        gateway::console::render_add_site_button(club, seats)
     }
 
     fn render_name_explanation(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup) {
         match console.load_or_default(|client| client.find_web_target(name)) {
-            Some(web) => (Some(gateway::console::web_card(console, name, &web)), html! {}),
-            None => (None, sites::console::kept_versions(console, name)),
+            Some(web) => (Some(gateway::console::render_web_status_card(console, name, &web)), html! {}),
+            None => (None, sites::console::render_old_versions_notice(console, name)),
         }
     }
 
     fn render_proposal_extras(review: &ChangeReview, media: Option<&str>) -> Markup {
         html! {
-            (music::console::proposed_albums(&review.albums, media))
-            (sites::console::proposed(review))
+            (music::console::render_proposed_albums(&review.albums, media))
+            (sites::console::render_proposed_sites(review))
         }
     }
 
     fn media_server_url(console: &mut Console<'_>) -> Option<String> {
-        console.media()
+        console.content_server_url()
     }
 }
 
 impl ServerHooks for Features {
     const DOWNLOADS: &[(&str, DownloadHandler)] =
-        &[(sites::console::DOWNLOAD, sites::console::server::download)];
+        &[(sites::console::DOWNLOAD_PATH, sites::console::server::serve_zip_download)];
 
     const ACTIONS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
-        music::console::server::parse,
-        sites::console::server::parse,
-        services::console::parse,
-        gateway::console::server::parse,
+        music::console::server::parse_add_music_form,
+        sites::console::server::parse_publish_form,
+        services::console::parse_share_form,
+        gateway::console::server::parse_pass_form,
     ];
 
     fn machine_dns_setup(client: &mut Client) -> Option<MachineDnsSetup> {
-        system::console::machine(client)
+        system::console::inspect_machine(client)
     }
 
     fn stop_sharing(client: &mut Client, name: &Name) -> bool {

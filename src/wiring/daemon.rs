@@ -22,9 +22,9 @@ use crate::{
     dns::{Access, service::SignedMessageHandler},
     features::{
         agents,
-        gateway::{self, daemon::https::Https},
+        gateway::{self, daemon::https::HttpsServer},
         music, services,
-        sites::daemon::Sites,
+        sites::daemon::SiteManager,
         updates, web,
     },
     hooks::Features,
@@ -41,7 +41,7 @@ pub(crate) struct FeatureSockets {
     default_players: Option<BindFailure>,
     /// For the gateway's `NAME.localhost`.
     web: Vec<TcpListener>,
-    public: Option<gateway::daemon::public::Socket>,
+    public: Option<gateway::daemon::public::PublicBindResult>,
 }
 
 impl DaemonHooks for Features {
@@ -58,17 +58,17 @@ impl DaemonHooks for Features {
         access: &Access,
         problems: &mut Vec<Problem>,
     ) -> anyhow::Result<Self::Sockets> {
-        let players = music::daemon::bind(options.config.content.door(), access, problems);
+        let players = music::daemon::bind_player_socket(options.config.content.door(), access, problems);
         let settings = CombinedFeatureSettings::load(&options.config)?;
         let configured = web.or(settings.web);
-        let mut web = gateway::config::addresses(configured, options.http);
+        let mut web = gateway::config::listen_addresses(configured, options.http);
         if configured.is_none() {
-            web = ports.choose_addresses(gateway::config::NAME, ListenerTransport::Tcp, &web).unwrap_or(web);
+            web = ports.choose_addresses(gateway::config::SETTING_NAME, ListenerTransport::Tcp, &web).unwrap_or(web);
         }
-        let web = gateway::daemon::bind(&web, access, problems)?;
+        let web = gateway::daemon::bind_listeners(&web, access, problems)?;
         let default_players = players.as_ref().err().cloned();
         let public =
-            settings.public.map(|public| gateway::daemon::public::bind(&public, access)).transpose()?;
+            settings.public.map(|public| gateway::daemon::public::bind_listener(&public, access)).transpose()?;
         Ok(FeatureSockets { players: players.ok().flatten(), default_players, web, public })
     }
 
@@ -76,7 +76,7 @@ impl DaemonHooks for Features {
         runtime: &Spawner,
         node: &Arc<Node>,
     ) -> anyhow::Result<(Arc<dyn SignedMessageHandler>, Arc<dyn FeatureEndpoint>)> {
-        let (dns, http) = updates::daemon::start(runtime, node)?;
+        let (dns, http) = updates::daemon::start_update_services(runtime, node)?;
         Ok((Arc::new(Arc::new(dns)), Arc::new(http)))
     }
 
@@ -91,33 +91,33 @@ impl DaemonHooks for Features {
     ) -> anyhow::Result<Box<dyn Any>> {
         let FeatureSockets { players, default_players, web, public } = sockets;
 
-        let _ = daemon.features.cell::<Arc<Sites>>().set(Sites::start(runtime, node, peers));
+        let _ = daemon.features.cell::<Arc<SiteManager>>().set(SiteManager::start(runtime, node, peers));
 
         if let Some(failure) = default_players {
-            let _ = daemon.features.cell().set(music::handlers::DefaultAddressUnbound(failure));
+            let _ = daemon.features.cell().set(music::handlers::DefaultAddressBindError(failure));
         }
         let players = players.map(|http| http.with_proxy_names(config.http_names.clone()));
         let players =
-            players.map(|http| music::daemon::serve(node, daemon, http, config.access.clone()));
+            players.map(|http| music::daemon::serve_players(node, daemon, http, config.access.clone()));
         let players = players.transpose().context("serving content")?;
 
-        let (gateway, web) = gateway::daemon::start(node, daemon, web, config.access.clone())
+        let (gateway, web) = gateway::daemon::start_gateway(node, daemon, web, config.access.clone())
             .context("serving sites")?;
         let public = public.map(|socket| {
-            gateway::daemon::public::start(node, daemon, &gateway, socket, config.access.clone())
+            gateway::daemon::public::start_listener(node, daemon, &gateway, socket, config.access.clone())
         });
         let public = public.transpose().context("serving the public gateway")?;
-        let _ = daemon.features.cell::<Https>().set(Https::start(node, gateway));
+        let _ = daemon.features.cell::<HttpsServer>().set(HttpsServer::start(node, gateway));
         runtime.spawn(gateway::daemon::https::wait_for_address(node.clone(), daemon.clone()));
 
-        services::handlers::trials::start(runtime, node, daemon);
-        let launcher = agents::daemon::launch::Launcher { config: config.clone(), dns };
-        runtime.spawn(agents::daemon::run(node.clone(), peers.clone(), launcher));
+        services::handlers::trials::start_trial_task(runtime, node, daemon);
+        let launcher = agents::daemon::launch::TaskLauncher { config: config.clone(), dns };
+        runtime.spawn(agents::daemon::run_task_loop(node.clone(), peers.clone(), launcher));
         Ok(Box::new((players, web, public)))
     }
 
     fn startup_message_lines(daemon: &DaemonHandle) -> Vec<String> {
-        let url = daemon.web().map(|web| web::host::introduction_url(web.port()));
+        let url = daemon.web_address().map(|web| web::host::introduction_url(web.port()));
         Vec::from_iter(url.map(|url| format!("open: {url}")))
     }
 }
@@ -128,6 +128,6 @@ impl ListenerHooks for Features {
     }
 
     fn serves_https(daemon: &DaemonHandle) -> bool {
-        daemon.https().is_some_and(Https::is_serving)
+        daemon.https().is_some_and(HttpsServer::is_serving)
     }
 }

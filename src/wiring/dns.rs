@@ -18,7 +18,7 @@ impl DnsHooks for Features {
 
     #[inline]
     fn may_answer_query(view: &View, name: &QueryName, qtype: RecordType, client: IpAddr) -> bool {
-        gateway::dns::may_lead_to_gateway(view, name, qtype, client)
+        gateway::dns::may_need_gateway_answer(view, name, qtype, client)
     }
 
     fn answer_query(

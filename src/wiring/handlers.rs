@@ -30,7 +30,7 @@ use crate::{
 };
 
 impl HandlerHooks for Features {
-    type SessionState = music::handlers::import::Importing;
+    type SessionState = music::handlers::import::ImportSession;
 
     fn is_uploading(session: &FeatureSession) -> bool {
         session.state.is_unfinished()
@@ -44,7 +44,7 @@ impl HandlerHooks for Features {
     ) -> Result<Answer, Failure> {
         Ok(match request {
             Request::Agent(request) => {
-                agents::handlers::fetch_page(api, &request)?;
+                agents::handlers::fetch_pages_for_request(api, &request)?;
                 let mut answer = agents::handlers::handle(api.node, session.user, request)?;
                 agents::handlers::add_descriptions(api, &mut answer);
                 Answer::Agent(answer)
@@ -66,7 +66,7 @@ impl HandlerHooks for Features {
                 progress,
             )?),
             Request::Gateway { name } => {
-                Answer::Gateway(gateway::handlers::report(api, name.as_ref())?)
+                Answer::Gateway(gateway::handlers::report_gateway_address(api, name.as_ref())?)
             }
             Request::Https(request) => {
                 let https = require_daemon(api)?.https();
@@ -75,13 +75,13 @@ impl HandlerHooks for Features {
                 )
             }
             Request::GatewayScope => Answer::GatewayScope(api.node.gateway_scope()),
-            Request::PublicGateway => Answer::PublicGateway(gateway::handlers::public::report(api)),
+            Request::PublicGateway => Answer::PublicGateway(gateway::handlers::public::report_public_gateway(api)),
             Request::Secret(request) => Answer::Secret(updates::handlers::handle(api, request)?),
             Request::Service(request) => {
                 Answer::Services(services::handlers::handle(api, request, &mut session.takeover)?)
             }
             Request::Site(request) => Answer::Site(sites::handlers::handle(api, request)?),
-            Request::WebNames => Answer::WebNames(gateway::handlers::links(api)),
+            Request::WebNames => Answer::WebNames(gateway::handlers::list_web_links(api)),
             _ => {
                 return Err(Failure::refused(
                     "this version of djdns has no handler for the request",
@@ -93,18 +93,18 @@ impl HandlerHooks for Features {
     fn problems(api: Api<'_>) -> Vec<Problem> {
         let mut problems = Vec::new();
         if let Some(sites) = api.daemon.and_then(DaemonHandle::sites) {
-            problems.extend(sites::daemon::hosting::problems(sites));
+            problems.extend(sites::daemon::hosting::collect_problems(sites));
         }
-        problems.extend(services::handlers::problems(api));
-        problems.extend(services::handlers::grants::closed_gateways(api));
-        problems.extend(gateway::handlers::public::problems(api));
-        problems.extend(music::handlers::problems(api));
+        problems.extend(services::handlers::collect_problems(api));
+        problems.extend(services::handlers::grants::refused_gateway_problems(api));
+        problems.extend(gateway::handlers::public::collect_problems(api));
+        problems.extend(music::handlers::collect_problems(api));
         problems.extend(api.node.task_failures());
         problems
     }
 
     fn setting_problems(api: Api<'_>) -> Vec<Problem> {
-        agents::handlers::policy::problems(api.node)
+        agents::handlers::policy::collect_problems(api.node)
     }
 
     fn restore_steps(api: Api<'_>) -> Vec<(RestoreStep, Remedy)> {
@@ -112,13 +112,13 @@ impl HandlerHooks for Features {
     }
 
     fn node_key_problems(api: Api<'_>) -> Vec<Problem> {
-        let mut problems = Vec::from_iter(gateway::handlers::grants::moved(api));
-        problems.extend(agents::handlers::grants::copied(api));
+        let mut problems = Vec::from_iter(gateway::handlers::grants::changed_node_key_problem(api));
+        problems.extend(agents::handlers::grants::restored_agents_problem(api));
         problems
     }
 
     fn browser_destination(api: Api<'_>, name: &Name) -> Option<WebTarget> {
-        gateway::handlers::web_of(api, name)
+        gateway::handlers::look_up_site_or_service(api, name)
     }
 
     fn complete_stats(node: &Node, stats: &mut ContentStats) {
@@ -128,16 +128,16 @@ impl HandlerHooks for Features {
 
 impl GrantHooks for Features {
     fn add_recorded_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
-        agents::handlers::grants::recorded(api, search);
-        services::handlers::grants::recorded(search);
+        agents::handlers::grants::collect_page_grants(api, search);
+        services::handlers::grants::collect_page_grants(search);
     }
 
     fn add_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
-        updates::handlers::grants(api, search);
-        music::handlers::grants::local(api, search);
-        agents::handlers::grants::local(api, search);
-        services::handlers::grants::local(api, search);
-        gateway::handlers::grants::local(api, search);
+        updates::handlers::collect_grants(api, search);
+        music::handlers::grants::collect_local_grants(api, search);
+        agents::handlers::grants::collect_local_grants(api, search);
+        services::handlers::grants::collect_local_grants(api, search);
+        gateway::handlers::grants::collect_local_grants(api, search);
     }
 }
 
@@ -146,10 +146,10 @@ impl CarryOverHooks for Features {
         let node = api.node;
         let old = &pages.old;
 
-        let mut found = node.services().bindings(&old.id);
+        let mut found = node.shared_services().bindings(&old.id);
         found.extend(node.agent_bindings(&old.id));
         found.extend(node.has_own_sites(&old.id).then_some(PageBoundItem::Sites));
-        found.extend(node.chosen_keep(&old.id).map(|_| PageBoundItem::MusicCopies));
+        found.extend(node.configured_keep_policy(&old.id).map(|_| PageBoundItem::MusicCopies));
         if pages.is_renaming()
             && node.public_settings().is_some_and(|settings| settings.pages.contains(&old.name))
         {
@@ -164,10 +164,10 @@ impl CarryOverHooks for Features {
 
         // One damaged file must not keep the other features open to the members who were left out.
         let results = [
-            node.services().carry_over(node, pages),
-            node.carry_agents(&old.id, new.id),
-            node.carry_site_versions(&old.id, new.id),
-            music::handlers::carry_keep(api, &old.id, &new.id),
+            node.shared_services().move_to_successor(node, pages),
+            node.move_agents_to_successor(&old.id, new.id),
+            node.move_sites_to_successor(&old.id, new.id),
+            music::handlers::move_copies_to_successor(api, &old.id, &new.id),
         ];
         results.into_iter().collect()
     }
@@ -175,15 +175,15 @@ impl CarryOverHooks for Features {
 
 impl ReviewHooks for Features {
     fn summarize_batch(page: &Governance, entries: &[&EntryChange], into: &mut OperationsSummary) {
-        into.music = music::handlers::review::of(page, entries);
+        into.music = music::handlers::review::summarize_album_changes(page, entries);
     }
 
     fn preview_url(api: Api<'_>, entry: &EntryChange) -> Option<String> {
-        sites::handlers::entry_preview(api, entry)
+        sites::handlers::entry_preview_url(api, entry)
     }
 
     fn add_change_details(api: Api<'_>, page: &Governance, changes: &mut [ChangeDetails]) {
-        sites::handlers::compare_sites(api, page, changes);
+        sites::handlers::add_site_diffs(api, page, changes);
     }
 
     fn add_proposal_details(api: Api<'_>, proposals: Vec<(&Governance, &mut Proposal)>) {
@@ -195,6 +195,6 @@ impl ReviewHooks for Features {
         changes: &[EarlierChange],
         entry: &ProposedEntry,
     ) -> Vec<(usize, Vec<String>)> {
-        sites::handlers::undone_files::find(api, changes, entry)
+        sites::handlers::undone_files::find_reverted_files(api, changes, entry)
     }
 }

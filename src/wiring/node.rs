@@ -17,29 +17,29 @@ impl NodeHooks for Features {
 
     fn open_state(store: &Store) -> Extensions {
         let state = Extensions::default();
-        state.cell().get_or_init(|| services::node::SharedServices::open(store));
+        state.cell().get_or_init(|| services::node::SharedServices::load(store));
         state
     }
 
     fn on_page_stored(node: &Node, state: &NodeState, id: &Id, page: Option<&Governance>) {
-        node.note_site_change(*id);
-        node.copy_state().page_changed.notify_one();
-        node.services().note_page(id, page);
-        node.services().note_successors(node, &|other| {
+        node.mark_page_sites_changed(*id);
+        node.replication_state().page_changed.notify_one();
+        node.shared_services().on_page_changed(id, page);
+        node.shared_services().refresh_successors(node, &|other| {
             if other == id { page } else { state.page(other) }.cloned()
         });
         if let Some(successor) = node.direct_migration_target(id) {
-            node.services().note_earlier_page(successor, page);
+            node.shared_services().on_predecessor_changed(successor, page);
         }
     }
 
     fn on_page_retention_changed(node: &Node, id: Id) {
-        node.note_site_change(id);
-        node.copy_state().page_changed.notify_one();
+        node.mark_page_sites_changed(id);
+        node.replication_state().page_changed.notify_one();
     }
 
     fn stored_bytes(node: &Node) -> u64 {
-        node.site_store().bytes()
+        node.site_store().total_disk_bytes()
     }
 
     fn stored_items(node: &Node) -> Vec<StoredItem> {
@@ -60,7 +60,7 @@ impl NodeHooks for Features {
     }
 
     fn on_clock_jumped(node: &Node) {
-        node.agent_state().wake();
+        node.agent_state().wake_workers();
     }
 
     fn apply_own_changes(node: &Node, page: &Id, changes: Vec<RecordUpdate>) -> Result<(), String> {

@@ -18,7 +18,7 @@ use crate::{
 impl NetworkHooks for Features {
     fn create_network_state(key: &SecretKey) -> Result<Extensions, CryptoError> {
         let state = Extensions::default();
-        let _ = state.cell().set(services::network::Services::new(key)?);
+        let _ = state.cell().set(services::network::ServiceConnections::new(key)?);
         Ok(state)
     }
 
@@ -28,9 +28,9 @@ impl NetworkHooks for Features {
         is_relayed: bool,
     ) -> Option<FeatureProtocol> {
         Some(FeatureProtocol {
-            config: network.services().config_for(incoming, is_relayed)?,
+            config: network.service_connections().server_config_for(incoming, is_relayed)?,
             serve: |shared, connection, key, from| {
-                Box::pin(services::network::visitors::serve(shared, connection, key, from))
+                Box::pin(services::network::visitors::serve_connection(shared, connection, key, from))
             },
         })
     }
@@ -38,7 +38,7 @@ impl NetworkHooks for Features {
 
 impl PeerHooks for Features {
     fn accept_streams(node: &Arc<Node>, network: &Network) {
-        network.set_service_host(Arc::new(services::peers::LocalPorts::new(node)));
+        network.set_service_host(Arc::new(services::peers::LocalServiceHost::new(node)));
     }
 
     fn answer_peer_request(node: &Node, peer: &Peer, request: &[u8]) -> Option<Vec<u8>> {
@@ -46,12 +46,12 @@ impl PeerHooks for Features {
     }
 
     fn start_peer_tasks(peers: &Arc<PeersContext>) {
-        peers.runtime.spawn(peers.clone().keep_copies());
-        peers.runtime.spawn(peers.clone().exchange_mail());
+        peers.runtime.spawn(peers.clone().run_music_replication());
+        peers.runtime.spawn(peers.clone().run_mail_exchange());
     }
 
     fn on_peer_connected(peers: &PeersContext, peer: &PublicKey) {
-        peers.met_for_agents(peer);
+        peers.flush_mail_on_connect(peer);
     }
 
     fn web_address(node: &Node) -> Option<WebAddress> {
@@ -59,7 +59,7 @@ impl PeerHooks for Features {
     }
 
     fn pages_listing_content(node: &Node, content: &Id) -> Vec<Governance> {
-        let names = node.pages_with_music(content);
+        let names = node.pages_listing_file(content);
         let sites = node.listed_sites();
         let has_site =
             |page: Id| sites.iter().any(|site| site.record.root == *content && site.page == page);
@@ -73,10 +73,10 @@ impl PeerHooks for Features {
     }
 
     fn read_piece(node: &Node, root: Id, size: u32) -> Option<Vec<u8>> {
-        node.read_site_part(&sites::Part { root, size })
+        node.read_site_part(&sites::SitePart { root, size })
     }
 
     fn content_offer(node: &Node, page: &Id) -> StorageOffer {
-        node.copy_offer(page)
+        node.replication_offer(page)
     }
 }

@@ -31,6 +31,6 @@ impl StoreHooks for Features {
     }
 
     fn verify_log(store: &Store) -> Result<u64, StoreError> {
-        store.verify_mail()
+        store.verify_mail_log()
     }
 }

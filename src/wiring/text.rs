@@ -13,19 +13,19 @@ use crate::{
 
 impl TextHooks for Features {
     const FILE_LOSS_CONSEQUENCES: &[FileLossConsequences] = &[
-        updates::text::FILE_LOSSES,
-        agents::text::FILE_LOSSES,
-        music::text::FILE_LOSSES,
-        services::text::FILE_LOSSES,
-        sites::text::FILE_LOSSES,
-        gateway::text::FILE_LOSSES,
+        updates::text::FILE_LOSS_CONSEQUENCES,
+        agents::text::FILE_LOSS_CONSEQUENCES,
+        music::text::FILE_LOSS_CONSEQUENCES,
+        services::text::FILE_LOSS_CONSEQUENCES,
+        sites::text::FILE_LOSS_CONSEQUENCES,
+        gateway::text::FILE_LOSS_CONSEQUENCES,
     ];
 
     fn describe_operations(page: &Name, operations: &OperationsSummary) -> ChangeDescription {
-        music::text::describe(page, &operations.music)
+        music::text::describe_music_change(page, &operations.music)
     }
 
     fn review_detail_lines(review: &ChangeReview) -> Vec<RichText> {
-        review.albums.iter().map(music::text::songs).collect()
+        review.albums.iter().map(music::text::format_song_list).collect()
     }
 }

@@ -34,7 +34,7 @@ pub enum PeerProblem {
     CutOff { has_resolver: bool, web_failure: Option<String> },
     /// The address of the setting `web-listen` cannot be bound.
     WebListenerUnbound { address: SocketAddr, cause: String },
-    /// No UDP leaves this network, and no machine of a page responds outside it. `web_failure` is as in `CutOff`.
+    /// No UDP leaves this network, and no machine of a page responds outside it. `web_failure` is as in `CutOffNetworks`.
     PageCutOff { page: Name, web_failure: Option<String> },
     /// The addresses of this host in a page differ from its settings.
     HostAddressOutdated { page: Name },

@@ -8,11 +8,11 @@ use super::{Attachment, policy::Policy};
 use crate::{id::Id, key::RawKey, os::confinement::Gap, page::name::Name};
 
 /// The values of [`Delivery::state`].
-pub(crate) const DELIVERED: &str = "delivered";
-pub(crate) const KEPT: &str = "kept";
-pub(crate) const PENDING: &str = "on its way";
+pub(crate) const DELIVERY_STATE_DELIVERED: &str = "delivered";
+pub(crate) const DELIVERY_STATE_STORED: &str = "kept";
+pub(crate) const DELIVERY_STATE_PENDING: &str = "on its way";
 /// The [`TaskReport::state`] of a completed task whose result has not arrived. The other values are words of `TaskState`.
-pub(crate) const FETCHING: &str = "fetching the result";
+pub(crate) const TASK_STATE_FETCHING: &str = "fetching the result";
 
 /// Why a request about agents has failed.
 #[derive(Debug)]

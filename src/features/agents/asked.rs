@@ -39,11 +39,11 @@ pub struct Task {
 }
 
 /// The reason of a task that has reached its deadline.
-const LATE: &str = "no agent completed the task in time";
+const DEADLINE_REASON: &str = "no agent completed the task in time";
 
 impl Attempt {
     /// How the attempt has ended, as a sentence.
-    fn outcome(&self) -> String {
+    fn describe_outcome(&self) -> String {
         let state = self.state.unwrap_or(TaskState::Failed);
         let why = if self.words.is_empty() { String::new() } else { format!(": {}", self.words) };
         format!("{} {state}{why}", self.to.name)
@@ -58,9 +58,9 @@ impl Asked {
     }
 
     /// Why the task has failed at its deadline, with the last reason that an agent gave.
-    fn why_late(&self) -> String {
+    fn describe_missed_deadline(&self) -> String {
         let failed = self.attempts.iter().rfind(|past| past.state == Some(TaskState::Failed));
-        failed.map_or_else(|| LATE.to_owned(), |past| format!("{LATE}; {}", past.outcome()))
+        failed.map_or_else(|| DEADLINE_REASON.to_owned(), |past| format!("{DEADLINE_REASON}; {}", past.describe_outcome()))
     }
 }
 
@@ -101,7 +101,7 @@ impl Agents {
             is_here: false,
             ended,
         };
-        self.put_asked(asked);
+        self.store_sent_task(asked);
         Ok(())
     }
 
@@ -110,8 +110,8 @@ impl Agents {
         self.asked.values().any(|asked| !asked.state.is_final())
     }
 
-    fn put_asked(&mut self, asked: Asked) {
-        self.store(Row::Asked, asked.id, &asked);
+    fn store_sent_task(&mut self, asked: Asked) {
+        self.store_row(Row::Asked, asked.id, &asked);
         self.asked.insert(asked.id, Arc::new(asked));
     }
 
@@ -126,7 +126,7 @@ impl Agents {
         let open = self.asked.values().filter(|asked| !asked.state.is_final());
         for asked in open.cloned().collect::<Vec<_>>() {
             if now.0 >= asked.deadline {
-                self.end_asked(&asked, TaskState::Failed, &asked.why_late(), now);
+                self.end_sent_task(&asked, TaskState::Failed, &asked.describe_missed_deadline(), now);
                 continue;
             }
             let tried =
@@ -148,38 +148,38 @@ impl Agents {
             // First those whose nodes answer. Each task begins at another one, so that all get some.
             next.sort_by_key(|recipient| {
                 let place = Id::hash(&[asked.id.as_bytes(), &recipient.agent.0]);
-                (self.is_away(&recipient.agent), place)
+                (self.is_agent_unresponsive(&recipient.agent), place)
             });
             let may_go_on = !next.is_empty() && asked.attempts.len() < ASKED_AGENTS_MAX;
             let last = asked.attempts.last();
-            let is_away = last.is_some_and(|last| self.is_away(&last.to.agent));
-            if !asked.is_due(may_go_on, is_away, now) {
+            let is_away = last.is_some_and(|last| self.is_agent_unresponsive(&last.to.agent));
+            if !asked.is_next_attempt_due(may_go_on, is_away, now) {
                 continue;
             }
             match next.into_iter().next().filter(|_| may_go_on) {
-                Some(next) => self.give(&asked, next, Id::hash(&[&random()]), now),
-                None => self.give_up(&asked, now),
+                Some(next) => self.assign_task(&asked, next, Id::hash(&[&random()]), now),
+                None => self.abandon_task(&asked, now),
             }
         }
     }
 
     /// Whether the node of an agent has not answered.
-    fn is_away(&self, agent: &RawKey) -> bool {
+    fn is_agent_unresponsive(&self, agent: &RawKey) -> bool {
         let known = self.cards.get(&PublicKey::from_prevalidated(*agent));
         known.is_some_and(|known| self.retries.is_silent(&known.card.home().key))
     }
 
     /// Notes that the node of an agent refuses a task.
-    pub(super) fn note_refused(&mut self, task: &Id, why: &str) {
+    pub(super) fn on_task_refused(&mut self, task: &Id, why: &str) {
         let has_it = |asked: &&Arc<Asked>| asked.attempts.iter().any(|past| past.task == *task);
         if let Some(asked) = self.asked.values().find(has_it).map(|asked| asked.id) {
             let words = &why[..why.floor_char_boundary(REPORT_WORDS_BYTES_MAX)];
-            self.note_state(&asked, task, TaskState::Rejected, words);
+            self.record_attempt_state(&asked, task, TaskState::Rejected, words);
         }
     }
 
     /// Gives a task to an agent.
-    fn give(&mut self, asked: &Asked, to: Recipient, task: Id, now: Timestamp) {
+    fn assign_task(&mut self, asked: &Asked, to: Recipient, task: Id, now: Timestamp) {
         let Some(input) = asked.input.clone() else { return };
         let id = asked.id;
         let capability = asked.capability.clone();
@@ -192,28 +192,28 @@ impl Agents {
         let attempt = Attempt { to: to.clone(), task, since: now.0, state, words };
         let mut given = asked.clone();
         given.attempts.push(attempt);
-        self.put_asked(given);
+        self.store_sent_task(given);
         if let Err(refusal) = self.send(&from, to, Body::Task(order), None, task, now.0) {
             let words = refusal.to_string();
             let end = words.floor_char_boundary(REPORT_WORDS_BYTES_MAX);
-            self.note_state(&asked.id, &task, TaskState::Failed, &words[..end]);
+            self.record_attempt_state(&asked.id, &task, TaskState::Failed, &words[..end]);
         }
     }
 
     /// Ends a task that no further agent can do. An agent that still works on it may end it.
-    fn give_up(&mut self, asked: &Asked, now: Timestamp) {
+    fn abandon_task(&mut self, asked: &Asked, now: Timestamp) {
         let is_worked_on = |past: &Attempt| past.state.is_none_or(|state| !state.is_final());
         if asked.attempts.iter().any(is_worked_on) {
             return;
         }
         let words = match asked.attempts.last() {
             None => format!("no agent listed in this node's pages offers `{}`", asked.capability),
-            Some(last) => last.outcome(),
+            Some(last) => last.describe_outcome(),
         };
-        self.end_asked(asked, TaskState::Failed, &words, now);
+        self.end_sent_task(asked, TaskState::Failed, &words, now);
     }
 
-    fn note_state(&mut self, asked: &Id, task: &Id, state: TaskState, words: &str) {
+    fn record_attempt_state(&mut self, asked: &Id, task: &Id, state: TaskState, words: &str) {
         let Some(row) = self.asked.get(asked) else { return };
         let mut row = Asked::clone(row);
         let attempt = row.attempts.iter_mut().find(|attempt| attempt.task == *task);
@@ -225,12 +225,12 @@ impl Agents {
             if !row.state.is_final() && !state.is_final() {
                 row.state = row.state.max(state);
             }
-            self.put_asked(row);
+            self.store_sent_task(row);
         }
     }
 
     /// Takes the report of an agent about a task that it got. Others are not believed.
-    pub(super) fn hear(&mut self, from: &PublicKey, report: &Report, now: Timestamp) {
+    pub(super) fn on_task_report(&mut self, from: &PublicKey, report: &Report, now: Timestamp) {
         let raw = from.raw();
         let is_its = |asked: &&Arc<Asked>| {
             asked.attempts.iter().any(|past| past.task == report.task && past.to.agent == raw)
@@ -238,11 +238,11 @@ impl Agents {
         let Some(asked) = self.asked.values().find(is_its).cloned() else { return };
         let id = asked.id;
         let state = report.state;
-        self.note_state(&id, &report.task, state, &report.words);
+        self.record_attempt_state(&id, &report.task, state, &report.words);
         let Some(asked) = self.asked.get(&id).cloned() else { return };
         // The reason may have waited at a host until after the deadline.
-        if asked.missed_deadline() && asked.words != asked.why_late() {
-            return self.put_asked(Asked { words: asked.why_late(), ..Asked::clone(&asked) });
+        if asked.missed_deadline() && asked.words != asked.describe_missed_deadline() {
+            return self.store_sent_task(Asked { words: asked.describe_missed_deadline(), ..Asked::clone(&asked) });
         }
         if asked.state.is_final() {
             return;
@@ -251,12 +251,12 @@ impl Agents {
             (TaskState::Completed, Some(result)) => {
                 let is_here = matches!(result, Attachment::Inline(_));
                 let done = Asked { result: Some(result.clone()), is_here, ..Asked::clone(&asked) };
-                self.end_asked(&done, state, "", now);
+                self.end_sent_task(&done, state, "", now);
             }
             (TaskState::Completed, None) => {
-                self.end_asked(&asked, TaskState::Failed, "the agent sent no result", now);
+                self.end_sent_task(&asked, TaskState::Failed, "the agent sent no result", now);
             }
-            (TaskState::InputRequired, _) => self.end_asked(&asked, state, &report.words, now),
+            (TaskState::InputRequired, _) => self.end_sent_task(&asked, state, &report.words, now),
             _ => {}
         }
     }
@@ -271,7 +271,7 @@ impl Agents {
     }
 
     /// Ends a task, and notifies the agents that may still work on it.
-    fn end_asked(&mut self, asked: &Asked, state: TaskState, words: &str, now: Timestamp) {
+    fn end_sent_task(&mut self, asked: &Asked, state: TaskState, words: &str, now: Timestamp) {
         for past in &asked.attempts {
             if past.state.is_some_and(TaskState::is_final) {
                 continue;
@@ -283,7 +283,7 @@ impl Agents {
         self.changes.extend(input.map(|content| Change::Forget(content.content)));
         let words = words.to_owned();
         let ended = Some(now.0);
-        self.put_asked(Asked { state, words, ended, input: None, ..asked.clone() });
+        self.store_sent_task(Asked { state, words, ended, input: None, ..asked.clone() });
     }
 
     /// Ends a task that its giver does not need any longer.
@@ -293,7 +293,7 @@ impl Agents {
     pub fn cancel_asked(&mut self, id: &Id, now: u64) -> Result<(), AgentRefusal> {
         let asked = self.asked.get(id).filter(|asked| asked.is_open()).cloned();
         let asked = asked.ok_or_else(|| AgentRefusal::NoTask(id.to_string()))?;
-        self.end_asked(&asked, TaskState::Canceled, "", Timestamp(now));
+        self.end_sent_task(&asked, TaskState::Canceled, "", Timestamp(now));
         Ok(())
     }
 
@@ -305,7 +305,7 @@ impl Agents {
         let now = Timestamp(now);
         match fetched {
             Ok(()) => {
-                self.put_asked(Asked { is_here: true, ..Asked::clone(&asked) });
+                self.store_sent_task(Asked { is_here: true, ..Asked::clone(&asked) });
                 let done = |past: &&Attempt| past.state == Some(TaskState::Completed);
                 let done = asked.attempts.iter().find(done).cloned();
                 // The agent need not keep it any longer.
@@ -313,7 +313,7 @@ impl Agents {
             }
             Err(why) => {
                 let words = format!("the task's result cannot be fetched: {why}");
-                self.end_asked(&asked, TaskState::Failed, &words, now);
+                self.end_sent_task(&asked, TaskState::Failed, &words, now);
             }
         }
     }
@@ -356,7 +356,7 @@ impl Agents {
         self.changes.extend(contents.map(|content| Change::Forget(content.content)));
     }
 
-    pub(super) fn expire_asked(&mut self, now: Timestamp) {
+    pub(super) fn expire_sent_tasks(&mut self, now: Timestamp) {
         let is_over = |asked: &Asked| asked.ended.is_some_and(|at| now >= Timestamp(at) + JOB_KEPT);
         let over = self.asked.values().filter(|asked| is_over(asked)).map(|asked| asked.id);
         over.collect::<Vec<_>>().iter().for_each(|id| self.drop_asked(id));

@@ -117,7 +117,7 @@ impl Chunks {
         while self.rest.len() > self.length {
             let later = self.rest.split_off(self.length);
             let chunk = std::mem::replace(&mut self.rest, later);
-            ready.extend(self.convert(&chunk, false)?);
+            ready.extend(self.encrypt_or_decrypt(&chunk, false)?);
         }
         Ok(ready)
     }
@@ -128,10 +128,10 @@ impl Chunks {
     /// [`Unreadable`], also when the end is missing.
     pub fn finish(mut self) -> Result<Vec<u8>, Unreadable> {
         let rest = std::mem::take(&mut self.rest);
-        self.convert(&rest, true)
+        self.encrypt_or_decrypt(&rest, true)
     }
 
-    fn convert(&mut self, chunk: &[u8], is_last: bool) -> Result<Vec<u8>, Unreadable> {
+    fn encrypt_or_decrypt(&mut self, chunk: &[u8], is_last: bool) -> Result<Vec<u8>, Unreadable> {
         let mut nonce = [0; 12];
         nonce[..8].copy_from_slice(&self.number.to_be_bytes());
         nonce[8] = is_last.into();

@@ -146,7 +146,7 @@ impl Card {
         let mail_key = <[u8; 32]>::try_from(&*raw.mail_key.0)
             .map_err(|_| CardRefusal::Key("the key is not 32 bytes long".to_owned()))?;
         let count = raw.nodes.len();
-        let nodes: Option<Vec<NodeContact>> = raw.nodes.into_iter().map(read_place).collect();
+        let nodes: Option<Vec<NodeContact>> = raw.nodes.into_iter().map(parse_node_contact).collect();
         let nodes = nodes.filter(|nodes| {
             let is_twice = |at: usize| nodes[..at].iter().any(|other| other.key == nodes[at].key);
             (1..=CARD_NODES_MAX).contains(&count) && !(0..count).any(is_twice)
@@ -189,27 +189,27 @@ impl Card {
     /// Whether the agent may still have its key. Earlier versions sign cards that expire after a week, two weeks before the
     /// key is deleted.
     pub(crate) fn is_usable(&self, now: Timestamp) -> bool {
-        now < Timestamp(self.body().until) + MESSAGE_LIFE && !self.is_ahead(now)
+        now < Timestamp(self.body().until) + MESSAGE_LIFE && !self.is_future_dated(now)
     }
 
     /// Whether the agent has signed a newer card by now, unless its node is off.
-    pub(crate) fn is_old(&self, now: Timestamp) -> bool {
+    pub(crate) fn is_likely_superseded(&self, now: Timestamp) -> bool {
         !self.is_current(now.0) || now >= Timestamp(self.body().issued) + MAIL_KEY_LIFE
     }
 
     /// Whether a node is the agent's own node, or keeps its messages.
-    pub(crate) fn names(&self, node: &PublicKey) -> bool {
+    pub(crate) fn lists_node(&self, node: &PublicKey) -> bool {
         self.body().nodes.iter().any(|place| place.key == *node)
     }
 
     /// Whether it is dated too far ahead to count.
-    pub(crate) fn is_ahead(&self, now: Timestamp) -> bool {
+    pub(crate) fn is_future_dated(&self, now: Timestamp) -> bool {
         Timestamp(self.body().issued) > now + MESSAGE_AHEAD_MAX
     }
 }
 
 /// Reads a node. `None` if its key is invalid, or the beacon that of another one.
-fn read_place((key, beacons): (RawKey, Vec<Rdata>)) -> Option<NodeContact> {
+fn parse_node_contact((key, beacons): (RawKey, Vec<Rdata>)) -> Option<NodeContact> {
     let key = PublicKey::admit(key).ok()?;
     let beacon = match &beacons[..] {
         [] => None,
@@ -241,7 +241,7 @@ impl Serialize for NodeContact {
 impl<'de> Deserialize<'de> for NodeContact {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<NodeContact, D::Error> {
         let raw = Deserialize::deserialize(deserializer)?;
-        read_place(raw).ok_or_else(|| {
+        parse_node_contact(raw).ok_or_else(|| {
             de::Error::custom("a node's key or address in an agent's data is invalid")
         })
     }

@@ -49,10 +49,10 @@ mod edit;
 mod json;
 mod permissions;
 
-use permissions::Permissions;
+use permissions::PermissionArgs;
 
 /// Characters of a reason in the table of tasks (choice: a line).
-const WORDS_SHOWN: usize = 80;
+const REASON_CHARS_MAX: usize = 80;
 
 /// Run agents, and send them messages and tasks.
 ///
@@ -61,13 +61,13 @@ const WORDS_SHOWN: usize = 80;
 /// nodes that host its page store them.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns agent find cad.model")]
-pub(crate) struct Agent {
+pub(crate) struct AgentCommand {
     #[command(subcommand)]
-    what: Action,
+    what: AgentSubcommand,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum AgentSubcommand {
     /// Create an agent, and propose its name in a page.
     ///
     /// With --run, a program handles the agent's tasks. It reads the input from standard input, writes the result to
@@ -105,11 +105,11 @@ enum Action {
         #[arg(long, value_name = "S", value_parser = args::size, requires = "run")]
         max_size: Option<u64>,
         #[command(flatten)]
-        permissions: Permissions,
+        permissions: PermissionArgs,
         #[command(flatten)]
         casting: ProposerArgs,
     },
-    Edit(edit::Edit),
+    Edit(edit::AgentEditCommand),
     /// Show what the tasks of an agent may do, and who may give them.
     #[command(after_help = "EXAMPLE\n  djdns agent show modeller")]
     Show {
@@ -126,7 +126,7 @@ enum Action {
         /// Its name on this node
         name: String,
         #[command(flatten)]
-        permissions: Permissions,
+        permissions: PermissionArgs,
     },
     /// List the agents of this node.
     #[command(after_help = "EXAMPLE\n  djdns agent list")]
@@ -160,7 +160,7 @@ enum Action {
         /// The text; `-` reads it from standard input. Write `--` before a text that begins with a minus sign
         text: String,
         #[command(flatten)]
-        from: From,
+        from: SenderArg,
     },
     /// Show the messages that your agents received.
     #[command(after_help = "EXAMPLE\n  djdns agent inbox")]
@@ -199,7 +199,7 @@ enum Action {
         #[arg(long, conflicts_with = "output")]
         no_wait: bool,
         #[command(flatten)]
-        from: From,
+        from: SenderArg,
     },
     /// List the tasks that your agents sent and received.
     #[command(after_help = "EXAMPLE\n  djdns agent tasks")]
@@ -229,16 +229,16 @@ enum Action {
 
 /// The sending agent.
 #[derive(Args)]
-struct From {
+struct SenderArg {
     /// The sending agent, if you have several agents without a program
     #[arg(id = "sending-agent", long = "from", value_name = "AGENT")]
     name: Option<String>,
 }
 
-impl Agent {
+impl AgentCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.what {
-            Action::New {
+            AgentSubcommand::New {
                 name,
                 page,
                 capabilities,
@@ -264,29 +264,29 @@ impl Agent {
                     ..default
                 });
                 let options = AgentOptions { page, capabilities, description: words, program };
-                create(context, &name, &options, &casting)
+                create_agent(context, &name, &options, &casting)
             }
-            Action::Show { name } => {
+            AgentSubcommand::Show { name } => {
                 let permissions = context.agent_permissions(&name)?;
-                permissions::print(context, &permissions)
+                permissions::print_permissions(context, &permissions)
             }
-            Action::Restrict { name, permissions } => {
+            AgentSubcommand::Restrict { name, permissions } => {
                 let permissions = context.restrict_agent(&name, &permissions.into())?;
-                permissions::print(context, &permissions)
+                permissions::print_permissions(context, &permissions)
             }
-            Action::Edit(edit) => edit.run(context),
-            Action::List => list(context),
-            Action::Remove { name, yes } => remove(context, &name, yes),
-            Action::Find { capability } => find(context, capability.as_deref()),
-            Action::Send { to, text, from } => send(context, &to, text, from.name.as_deref()),
-            Action::Inbox { agent, clear: true, .. } => {
+            AgentSubcommand::Edit(edit) => edit.run(context),
+            AgentSubcommand::List => list_agents(context),
+            AgentSubcommand::Remove { name, yes } => remove_agent(context, &name, yes),
+            AgentSubcommand::Find { capability } => find_agents(context, capability.as_deref()),
+            AgentSubcommand::Send { to, text, from } => send_message(context, &to, text, from.name.as_deref()),
+            AgentSubcommand::Inbox { agent, clear: true, .. } => {
                 let count = context.clear_messages(agent.as_deref())?;
                 print_removed(context, count, "message")
             }
-            Action::Inbox { agent, all, .. } => inbox(context, agent.as_deref(), all),
-            Action::Ask { capability, input, output, to, within, no_wait, from } => {
+            AgentSubcommand::Inbox { agent, all, .. } => print_inbox(context, agent.as_deref(), all),
+            AgentSubcommand::Ask { capability, input, output, to, within, no_wait, from } => {
                 context.require_daemon()?;
-                check_output(output.as_deref())?;
+                check_output_path(output.as_deref())?;
                 let is_pipe = stdio::is_input_piped();
                 if input.is_none() && is_pipe {
                     context.show_note("standard input is not used. To use it, add `--input -`");
@@ -294,7 +294,7 @@ impl Agent {
                 let options = TaskOptions { to, from: from.name, within };
                 let task = match input {
                     Some(path) => {
-                        context.start_task_from(&capability, InputSource::open(&path)?, &options)?
+                        context.start_task_from_stream(&capability, InputSource::open(&path)?, &options)?
                     }
                     None => context.start_task(&capability, TaskInput::Bytes(&[]), &options)?,
                 };
@@ -302,7 +302,7 @@ impl Agent {
                     return match context.json {
                         true => output::print_json(&TaskReport {
                             result: task.result.clone(),
-                            ..json::task(&task)
+                            ..json::task_to_json(&task)
                         }),
                         false => output::print(&format!("{}\n", task.id)),
                     };
@@ -311,24 +311,24 @@ impl Agent {
                     "task {}. To get the result later, run `djdns agent result {0}`",
                     task.id.short()
                 ));
-                finish(context, task, output)
+                wait_and_write_result(context, task, output)
             }
-            Action::Tasks { clear: true } => {
+            AgentSubcommand::Tasks { clear: true } => {
                 let count = context.clear_tasks()?;
                 print_removed(context, count, "task")
             }
-            Action::Tasks { clear: false } => tasks(context),
-            Action::Result { id, output } => {
-                check_output(output.as_deref())?;
+            AgentSubcommand::Tasks { clear: false } => list_tasks(context),
+            AgentSubcommand::Result { id, output } => {
+                check_output_path(output.as_deref())?;
                 let task = context.task(&id)?;
-                finish(context, task, output)
+                wait_and_write_result(context, task, output)
             }
-            Action::Cancel { id } => {
+            AgentSubcommand::Cancel { id } => {
                 let task = context.cancel_task(&id)?;
                 if context.json {
-                    return output::print_json(&json::task(&task));
+                    return output::print_json(&json::task_to_json(&task));
                 }
-                context.show_note(format!("task {}: {}", task.id.short(), task.state_word()));
+                context.show_note(format!("task {}: {}", task.id.short(), task.state_name()));
                 Ok(())
             }
         }
@@ -336,7 +336,7 @@ impl Agent {
 }
 
 /// Refuses a path at which no file can be written, before an agent works for it.
-fn check_output(path: Option<&Path>) -> Result<()> {
+fn check_output_path(path: Option<&Path>) -> Result<()> {
     let Some(path) = path.filter(|path| path.as_os_str() != "-") else { return Ok(()) };
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     match path.is_dir() || folder.is_some_and(|folder| !folder.is_dir()) {
@@ -359,13 +359,13 @@ fn print_removed(context: &CommandContext, count: usize, what: &str) -> Result<(
 
 /// A new agent, and the operation that lists it.
 #[derive(Serialize)]
-struct Created {
+struct NewAgentJson {
     #[serde(flatten)]
     agent: AgentReport,
     operation: Option<OperationReport>,
 }
 
-fn create(context: &mut CommandContext, name: &str, new: &AgentOptions, casting: &ProposerArgs) -> Result<()> {
+fn create_agent(context: &mut CommandContext, name: &str, new: &AgentOptions, casting: &ProposerArgs) -> Result<()> {
     if new.page.is_none() && casting.has_any_option() {
         context.show_note("note: --as, --no-vote and --reason have no effect without --page");
     }
@@ -376,12 +376,12 @@ fn create(context: &mut CommandContext, name: &str, new: &AgentOptions, casting:
     };
     let agent = context.new_agent(name, new)?;
     let operation = match plan {
-        Some(plan) => context.list_agent_with(&plan, name, &agent)?,
+        Some(plan) => context.propose_agent_record(&plan, name, &agent)?,
         None => None,
     };
     if context.json {
         let operation = operation.as_ref().map(Into::into);
-        return output::print_json(&Created { agent: json::agent(agent), operation });
+        return output::print_json(&NewAgentJson { agent: json::agent_to_json(agent), operation });
     }
     output::print(&format!("{}\n", agent.key))?;
     match operation {
@@ -401,10 +401,10 @@ fn create(context: &mut CommandContext, name: &str, new: &AgentOptions, casting:
     Ok(())
 }
 
-fn list(context: &mut CommandContext) -> Result<()> {
+fn list_agents(context: &mut CommandContext) -> Result<()> {
     let agents = context.agents()?;
     if context.json {
-        return output::print_json(&agents.into_iter().map(json::agent).collect::<Vec<_>>());
+        return output::print_json(&agents.into_iter().map(json::agent_to_json).collect::<Vec<_>>());
     }
     if agents.is_empty() {
         context.show_note("you have no agents on this node. Create one with `djdns agent new`");
@@ -423,7 +423,7 @@ fn list(context: &mut CommandContext) -> Result<()> {
     output::print(&table.render(context.style))
 }
 
-fn remove(context: &mut CommandContext, name: &str, yes: bool) -> Result<()> {
+fn remove_agent(context: &mut CommandContext, name: &str, yes: bool) -> Result<()> {
     for AgentOffer { name, page, .. } in &context.remove_agent(name, yes)? {
         let page = page.trim_end_matches('.');
         let owner = name.strip_suffix(page).unwrap_or(name).trim_end_matches('.');
@@ -434,11 +434,11 @@ fn remove(context: &mut CommandContext, name: &str, yes: bool) -> Result<()> {
     print_removed(context, 1, "agent")
 }
 
-fn find(context: &mut CommandContext, capability: Option<&str>) -> Result<()> {
+fn find_agents(context: &mut CommandContext, capability: Option<&str>) -> Result<()> {
     let offers = context.find_agents(capability)?;
     context.report_omitted_pages()?;
     if context.json {
-        return output::print_json(&offers.into_iter().map(json::offer).collect::<Vec<_>>());
+        return output::print_json(&offers.into_iter().map(json::offer_to_json).collect::<Vec<_>>());
     }
     if offers.is_empty() {
         return Err(ClientError::not_found(match capability {
@@ -459,7 +459,7 @@ fn find(context: &mut CommandContext, capability: Option<&str>) -> Result<()> {
     output::print(&table.render(context.style))
 }
 
-fn send(context: &mut CommandContext, to: &str, text: String, from: Option<&str>) -> Result<()> {
+fn send_message(context: &mut CommandContext, to: &str, text: String, from: Option<&str>) -> Result<()> {
     let text = match text.as_str() {
         "-" => input::read_stdin_text(InputLimit {
             bytes: MESSAGE_TEXT_BYTES_MAX as u64,
@@ -470,7 +470,7 @@ fn send(context: &mut CommandContext, to: &str, text: String, from: Option<&str>
     };
     let sent = context.send_message(to, &text, from)?;
     if context.json {
-        return output::print_json(&json::delivery(sent));
+        return output::print_json(&json::delivery_to_json(sent));
     }
     context.show_note(describe_delivery(&sent, "the message"));
     if sent.state != DeliveryState::Delivered && !context.daemon_runs()? {
@@ -500,10 +500,10 @@ fn describe_delivery(sent: &Delivery, what: &str) -> String {
     }
 }
 
-fn inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> Result<()> {
+fn print_inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> Result<()> {
     let mailbox = context.messages(agent, all)?;
     if context.json {
-        return output::print_json(&json::inbox(mailbox));
+        return output::print_json(&json::inbox_to_json(mailbox));
     }
     let Mailbox { messages, undelivered } = mailbox;
     // One line for all messages to one agent that are in the same state.
@@ -537,7 +537,7 @@ fn inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> Result
             false => format!("{name}, {}", date(letter.created)),
         };
         // Every line is indented, so that no text looks like the head of another message.
-        let lines = letter.text.lines().map(|line| format!("  {}\n", plain(line)));
+        let lines = letter.text.lines().map(|line| format!("  {}\n", sanitize_line(line)));
         format!("{}\n{}", context.style.paint(TextColor::Bold, &head), lines.collect::<String>())
     };
     let text = messages.iter().map(shown).collect::<Vec<String>>().join("\n");
@@ -546,14 +546,14 @@ fn inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> Result
 
 /// A task, and its result if that is a short text and no file was named.
 #[derive(Serialize)]
-struct Finished {
+struct TaskResultJson {
     #[serde(flatten)]
     task: TaskReport,
     text: Option<String>,
 }
 
 /// Waits for the end of a task, and writes its result.
-fn finish(context: &mut CommandContext, task: Task, output: Option<PathBuf>) -> Result<()> {
+fn wait_and_write_result(context: &mut CommandContext, task: Task, output: Option<PathBuf>) -> Result<()> {
     let mut last = String::new();
     let mut note_change = |client: &Client, task: &Task| {
         let state = match task.other_agents.last() {
@@ -561,8 +561,8 @@ fn finish(context: &mut CommandContext, task: Task, output: Option<PathBuf>) -> 
                 let nodes = agree(task.stored_by, "node keeps", "nodes keep");
                 format!("{} is offline. {} {nodes} the task for it", sanitize(agent), task.stored_by)
             }
-            Some(agent) => format!("{}: {}", sanitize(agent), task.state_word()),
-            None => task.state_word().to_owned(),
+            Some(agent) => format!("{}: {}", sanitize(agent), task.state_name()),
+            None => task.state_name().to_owned(),
         };
         if state != last {
             client.show_note(&state);
@@ -587,7 +587,7 @@ fn finish(context: &mut CommandContext, task: Task, output: Option<PathBuf>) -> 
                 .show_note("the result is too long for JSON, or is not text. Save it with `djdns agent result ID -o FILE`");
         }
         let text = text.map(str::to_owned);
-        output::print_json(&Finished { task: json::task(&task), text })?;
+        output::print_json(&TaskResultJson { task: json::task_to_json(&task), text })?;
     }
     let end = match task.status {
         TaskStatus::Completed => return Ok(()),
@@ -604,7 +604,7 @@ fn finish(context: &mut CommandContext, task: Task, output: Option<PathBuf>) -> 
 /// Writes the result of a task to a file, or to standard output.
 fn write_result(context: &mut CommandContext, result: &Attachment, path: Option<&Path>) -> Result<()> {
     if path.is_none() && io::stdout().is_terminal() {
-        return show(result);
+        return print_short_result(result);
     }
     let mut out = OutputDestination::open(path)?;
     context.read_attachment(result, &mut |bytes| out.write(bytes))?;
@@ -612,30 +612,30 @@ fn write_result(context: &mut CommandContext, result: &Attachment, path: Option<
 }
 
 /// Shows a short result at a terminal, which it must not control.
-fn show(result: &Attachment) -> Result<()> {
+fn print_short_result(result: &Attachment) -> Result<()> {
     let Attachment::Inline(bytes) = result else {
         return Err(ClientError::refused(
             "the result is too long to show. Write it to a file with -o FILE",
         ));
     };
     let text = String::from_utf8_lossy(&bytes.0);
-    output::print(&text.lines().map(|line| plain(line) + "\n").collect::<String>())
+    output::print(&text.lines().map(|line| sanitize_line(line) + "\n").collect::<String>())
 }
 
 /// A line of another person's text for a terminal.
-fn plain(line: &str) -> String {
+fn sanitize_line(line: &str) -> String {
     sanitize(&line.replace('\t', "    "))
 }
 
 /// A reason in one line. A program says in its last line why it has failed.
-fn short_reason(reason: &str) -> String {
-    truncate_with_length(sanitize(reason.trim_end().lines().last().unwrap_or_default()), WORDS_SHOWN)
+fn shorten_reason(reason: &str) -> String {
+    truncate_with_length(sanitize(reason.trim_end().lines().last().unwrap_or_default()), REASON_CHARS_MAX)
 }
 
-fn tasks(context: &mut CommandContext) -> Result<()> {
+fn list_tasks(context: &mut CommandContext) -> Result<()> {
     let tasks = context.tasks()?;
     if context.json {
-        return output::print_json(&json::tasks(&tasks));
+        return output::print_json(&json::tasks_to_json(&tasks));
     }
     if tasks.is_empty() {
         context.show_note("there are no tasks. Give a task to an agent with `djdns agent ask`");
@@ -658,8 +658,8 @@ fn tasks(context: &mut CommandContext) -> Result<()> {
             text_cell(sanitize(&task.capability)),
             text_cell(from),
             text_cell(to),
-            text_cell(task.state_word()),
-            text_cell(short_reason(&task.reason)),
+            text_cell(task.state_name()),
+            text_cell(shorten_reason(&task.reason)),
         ]);
     }
     let rendered = table.render(context.style);

@@ -112,7 +112,7 @@ impl AgentProgram {
         }
     }
 
-    fn request(&self) -> Result<NewProgram> {
+    fn to_request(&self) -> Result<NewProgram> {
         let path = file_names::real_path(&self.path)
             .map_err(|error| ClientError::from_file_error("read", &self.path, &error))?;
         let path = path.into_os_string().into_string();
@@ -140,15 +140,15 @@ impl Client {
                 false => options.capabilities.clone(),
             },
             words: options.description.clone(),
-            program: options.program.as_ref().map(AgentProgram::request).transpose()?,
+            program: options.program.as_ref().map(AgentProgram::to_request).transpose()?,
         };
         let Some(program) = &options.program else {
-            return agent(self.call(super::calls::create(new))?);
+            return agent_from_report(self.call(super::calls::create(new))?);
         };
-        let call = super::calls::create_with_policy(new, self.policy(&program.permissions)?);
-        let created = agent(self.call(call)?)?;
-        let report = self.policy_request(name, None)?;
-        self.warn_about(&created.name, &report);
+        let call = super::calls::create_with_policy(new, self.permissions_to_policy(&program.permissions)?);
+        let created = agent_from_report(self.call(call)?)?;
+        let report = self.send_policy_request(name, None)?;
+        self.warn_about_policy_gaps(&created.name, &report);
         let home = std::env::home_dir().and_then(|home| file_names::real_path(&home).ok());
         let folder = created.program.as_ref().and_then(|program| program.parent());
         if folder.is_some() && folder == home.as_deref() {
@@ -165,7 +165,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn agents(&mut self) -> Result<Vec<Agent>> {
-        self.call(super::calls::list())?.into_iter().map(agent).collect()
+        self.call(super::calls::list())?.into_iter().map(agent_from_report).collect()
     }
 
     /// Returns the agents that stored pages list: all, or only agents with this capability.
@@ -173,7 +173,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn find_agents(&mut self, capability: Option<&str>) -> Result<Vec<AgentOffer>> {
-        self.call(super::calls::find(capability))?.into_iter().map(offer).collect()
+        self.call(super::calls::find(capability))?.into_iter().map(offer_from_report).collect()
     }
 
     /// Deletes an agent with its key, messages and tasks. Asks the user first, unless `is_confirmed`.
@@ -200,7 +200,7 @@ impl Client {
     }
 }
 
-fn agent(report: AgentReport) -> Result<Agent> {
+fn agent_from_report(report: AgentReport) -> Result<Agent> {
     Ok(Agent {
         name: report.name,
         key: field::parse_key(&report.agent)?,
@@ -213,7 +213,7 @@ fn agent(report: AgentReport) -> Result<Agent> {
     })
 }
 
-fn offer(report: Offer) -> Result<AgentOffer> {
+fn offer_from_report(report: Offer) -> Result<AgentOffer> {
     Ok(AgentOffer {
         name: report.name,
         key: field::parse_key(&report.agent)?,

@@ -42,25 +42,25 @@ mod fetch;
 pub(crate) mod launch;
 pub(crate) mod secrets;
 
-use confine::{ERRORS, INPUT, OUTPUT};
-use fetch::fetch;
-pub(crate) use launch::Launcher;
+use confine::{STDERR_FILE, INPUT_FILE, STDOUT_FILE};
+use fetch::fetch_attachment;
+pub(crate) use launch::TaskLauncher;
 use launch::remove_folder;
 
 /// The exit status by which a program says that it needs another input (`EX_DATAERR` of sysexits.h).
-const NEEDS_INPUT: i32 = 65;
+const NEEDS_INPUT_EXIT_CODE: i32 = 65;
 /// The folder of all tasks.
-const TASKS: &str = "tasks";
+const TASKS_DIR: &str = "tasks";
 
 /// The tasks or results that a thread is working on.
-type Busy = Mutex<BTreeSet<Id>>;
+type ActiveTaskIds = Mutex<BTreeSet<Id>>;
 
 /// Works on tasks for as long as the process runs. Only a task that is being worked on has a thread.
-pub(crate) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Launcher) {
+pub(crate) async fn run_task_loop(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: TaskLauncher) {
     // An interrupted run may have left files.
-    let folder = node.data_dir().join(TASKS);
+    let folder = node.data_dir().join(TASKS_DIR);
     let _ = spawn_blocking(move || remove_folder(&folder)).await;
-    let [jobs, results] = [Arc::new(Busy::default()), Arc::new(Busy::default())];
+    let [jobs, results] = [Arc::new(ActiveTaskIds::default()), Arc::new(ActiveTaskIds::default())];
     let working = node.clone();
     let launcher = Arc::new(launcher);
     let begin_work = move || {
@@ -71,9 +71,9 @@ pub(crate) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Laun
         if let Err(failure) = working.look_after_agents() {
             tracing::warn!(%failure, "cannot process agent tasks; trying again later");
         }
-        begin_jobs(&working, &peers, &launcher, &jobs);
+        start_ready_jobs(&working, &peers, &launcher, &jobs);
         fetch_results(&working, &peers, &results);
-        working.task_pause()
+        working.time_until_task_due()
     };
     while let Ok(pause) = spawn_blocking(begin_work.clone()).await {
         let _ = timeout(pause, node.agent_state().work.notified()).await;
@@ -81,17 +81,17 @@ pub(crate) async fn run(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: Laun
 }
 
 /// Starts a thread for each task that is next.
-fn begin_jobs(
+fn start_ready_jobs(
     node: &Arc<Node>,
     peers: &Arc<PeersHandle>,
-    launcher: &Arc<Launcher>,
-    busy: &Arc<Busy>,
+    launcher: &Arc<TaskLauncher>,
+    busy: &Arc<ActiveTaskIds>,
 ) {
     loop {
         let running: Vec<Id> = lock(busy).iter().copied().collect();
         let now = node.now();
         let next = node.with_agents(|agents| {
-            agents.reject_other_senders(&|| node.current_pages(), Timestamp(now));
+            agents.reject_unauthorized_tasks(&|| node.current_pages(), Timestamp(now));
             if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
         });
         let Ok(Some(assignment)) = next else { return };
@@ -103,7 +103,7 @@ fn begin_jobs(
         let busy = busy.clone();
         let launcher = launcher.clone();
         let started = thread::Builder::new().spawn(move || {
-            let outcome = work(&node, &peers, &launcher, &assignment);
+            let outcome = run_job(&node, &peers, &launcher, &assignment);
             let now = node.now();
             if let Err(failure) = node.with_agents(|agents| agents.end_job(&id, outcome, now)) {
                 tracing::warn!(%failure, "the result of a task cannot be stored");
@@ -120,7 +120,7 @@ fn begin_jobs(
 }
 
 /// Starts a thread for each result that is content and not here yet.
-fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
+fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<ActiveTaskIds>) {
     let wanted = node.with_agents(|agents| agents.wanted_results()).unwrap_or_default();
     for WantedResult { asked, content, from } in wanted {
         if !lock(busy).insert(asked) {
@@ -135,7 +135,7 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
                 let wanted = node.with_agents(|agents| agents.wanted_results());
                 wanted.is_ok_and(|wanted| wanted.iter().any(|wanted_result| wanted_result.asked == asked))
             };
-            let fetched = match fetch(&node, &peers, &content, from.as_ref(), None, &is_wanted)
+            let fetched = match fetch_attachment(&node, &peers, &content, from.as_ref(), None, &is_wanted)
             {
                 Ok(()) => Some(Ok(())),
                 Err(DownloadError::Failed(why)) => Some(Err(why)),
@@ -154,7 +154,7 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
             }
             lock(&busy).remove(&asked);
         });
-        // As in `begin_jobs`.
+        // As in `start_ready_jobs`.
         if started.is_err() {
             lock(all_busy).remove(&asked);
         }
@@ -162,9 +162,9 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<Busy>) {
 }
 
 /// Works on a task, in a folder of its own that is removed afterwards.
-fn work(node: &Node, peers: &PeersHandle, launcher: &Launcher, assignment: &Assignment) -> Outcome {
-    let folder = node.data_dir().join(TASKS).join(&assignment.id.to_string()[..16]);
-    let worked = work_in(node, peers, launcher, assignment, &folder);
+fn run_job(node: &Node, peers: &PeersHandle, launcher: &TaskLauncher, assignment: &Assignment) -> Outcome {
+    let folder = node.data_dir().join(TASKS_DIR).join(&assignment.id.to_string()[..16]);
+    let worked = run_job_in_folder(node, peers, launcher, assignment, &folder);
     if let Err(error) = remove_folder(&folder) {
         tracing::warn!(%error, "cannot remove the task folder {}", folder.display());
     }
@@ -175,10 +175,10 @@ fn work(node: &Node, peers: &PeersHandle, launcher: &Launcher, assignment: &Assi
     })
 }
 
-fn work_in(
+fn run_job_in_folder(
     node: &Node,
     peers: &PeersHandle,
-    launcher: &Launcher,
+    launcher: &TaskLauncher,
     assignment: &Assignment,
     folder: &Path,
 ) -> io::Result<Outcome> {
@@ -195,7 +195,7 @@ fn work_in(
     let is_wanted = || node.with_agents(|agents| agents.is_wanted(id)).unwrap_or(true);
     let _ = remove_folder(folder);
     permissions::create_private_dirs(folder)?;
-    let input = folder.join(INPUT);
+    let input = folder.join(INPUT_FILE);
     match &job.order.input {
         Attachment::Inline(bytes) => fs::write(&input, &bytes.0)?,
         input if input.length() > program.output => {
@@ -210,32 +210,32 @@ fn work_in(
                 node.with_agents(|agents| agents.card_of(&giver).map(|card| card.home().clone()));
             let from = from.unwrap_or_default();
             let deadline = Some(Timestamp(job.order.deadline));
-            match fetch(node, peers, content, from.as_ref(), deadline, &is_wanted) {
-                Ok(()) => decrypt(node, content, &input)?,
+            match fetch_attachment(node, peers, content, from.as_ref(), deadline, &is_wanted) {
+                Ok(()) => decrypt_to_file(node, content, &input)?,
                 Err(DownloadError::Stalled(why) | DownloadError::Failed(why)) => {
                     return failed(&format!("the input cannot be fetched: {why}"));
                 }
             }
         }
     }
-    let said = launcher.run(node, assignment, folder, &is_wanted)?;
+    let said = launcher.run_program(node, assignment, folder, &is_wanted)?;
     let output = result_file(folder);
-    let errors = excerpt(&folder.join(ERRORS), true);
+    let errors = read_excerpt(&folder.join(STDERR_FILE), true);
     let note = |words: &str| match errors.trim() {
         "" => words.to_owned(),
         errors => format!("{words}. It wrote: {errors}"),
     };
     match said.trim().parse::<i32>() {
-        Ok(0 | NEEDS_INPUT) if !fs::symlink_metadata(&output).is_ok_and(|file| file.is_file()) => {
+        Ok(0 | NEEDS_INPUT_EXIT_CODE) if !fs::symlink_metadata(&output).is_ok_and(|file| file.is_file()) => {
             failed("the agent's program deleted its own output file")
         }
         Ok(0) => {
             let words = String::new();
-            let result = Some(attach(node, &output)?);
+            let result = Some(attach_result_file(node, &output)?);
             Ok(Outcome { state: TaskState::Completed, note: words.clone(), words, result })
         }
-        Ok(NEEDS_INPUT) => {
-            let words = excerpt(&output, false);
+        Ok(NEEDS_INPUT_EXIT_CODE) => {
+            let words = read_excerpt(&output, false);
             let words = if words.trim().is_empty() {
                 "the agent's program gave no details"
             } else {
@@ -258,7 +258,7 @@ fn work_in(
 
 /// The file with the program's standard output. Up to 0.5 that was `output`, which a silent program may still write.
 fn result_file(folder: &Path) -> PathBuf {
-    let stdout = folder.join(OUTPUT);
+    let stdout = folder.join(STDOUT_FILE);
     let older = folder.join("output");
     let is_silent = fs::symlink_metadata(&stdout).is_ok_and(|file| file.len() == 0);
     if is_silent && fs::symlink_metadata(&older).is_ok_and(|file| file.is_file()) {
@@ -269,7 +269,7 @@ fn result_file(folder: &Path) -> PathBuf {
 }
 
 /// The first bytes of a text file, or its last ones, as many as fit in a report.
-fn excerpt(path: &Path, from_end: bool) -> String {
+fn read_excerpt(path: &Path, from_end: bool) -> String {
     let mut bytes = Vec::new();
     // The program may have left a link to a key, or a pipe that blocks.
     if fs::symlink_metadata(path).is_ok_and(|file| file.is_file())
@@ -287,7 +287,7 @@ fn excerpt(path: &Path, from_end: bool) -> String {
 }
 
 /// Writes encrypted content to a file.
-fn decrypt(node: &Node, content: &SealedContent, to: &Path) -> io::Result<()> {
+fn decrypt_to_file(node: &Node, content: &SealedContent, to: &Path) -> io::Result<()> {
     let store = node.content().map_err(io::Error::other)?;
     let mut from = store.read(&content.content, node.now()).map_err(io::Error::other)?;
     let key = <[u8; 32]>::try_from(&*content.key.0).map_err(io::Error::other)?;
@@ -304,7 +304,7 @@ fn decrypt(node: &Node, content: &SealedContent, to: &Path) -> io::Result<()> {
 }
 
 /// A file as the result of a task: a long one becomes encrypted content.
-fn attach(node: &Node, path: &PathBuf) -> io::Result<Attachment> {
+fn attach_result_file(node: &Node, path: &PathBuf) -> io::Result<Attachment> {
     let mut file = File::open(path)?;
     if file.metadata()?.len() <= ATTACHMENT_INLINE_BYTES_MAX as u64 {
         let mut bytes = Vec::new();

@@ -6,8 +6,8 @@ use super::{
     Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
     TaskState,
     api::{
-        AgentAnswer, AgentError, AgentInbox, AgentReport, AgentRequest, DELIVERED, Delivery,
-        FETCHING, KEPT, Letter, NewAgent, NewProgram, NewTask, Offer, PENDING, TaskReport,
+        AgentAnswer, AgentError, AgentInbox, AgentReport, AgentRequest, DELIVERY_STATE_DELIVERED, Delivery,
+        TASK_STATE_FETCHING, DELIVERY_STATE_STORED, Letter, NewAgent, NewProgram, NewTask, Offer, DELIVERY_STATE_PENDING, TaskReport,
     },
     asked::Task,
     attachment::PLAIN_BYTES_MAX,
@@ -35,13 +35,13 @@ pub(crate) mod policy;
 pub(crate) mod settings;
 
 /// The name of the agent that is made for a user without one.
-const DEFAULT_NAME: &str = "me";
+const DEFAULT_AGENT_NAME: &str = "me";
 
 /// The id of the requesting user.
 #[derive(Clone, Copy)]
-struct User(u32);
+struct RequestingUser(u32);
 
-impl User {
+impl RequestingUser {
     /// Whether the user acts for the daemon: its own user, and root.
     fn is_operator(self) -> bool {
         control_socket::is_operator(self.0)
@@ -54,7 +54,7 @@ impl User {
     /// Whether commands that name no agent mean the agents of this owner.
     ///
     /// A data directory from another machine has that machine's user numbers. Their agents go to the daemon's own user.
-    fn stands_for(self, owner: u32) -> bool {
+    fn acts_for_owner(self, owner: u32) -> bool {
         let is_known =
             || users::find(|user| control_socket::user_number(user.id) == owner).is_some();
         owner == self.0 || self.0 != 0 && self.is_operator() && !is_known()
@@ -76,68 +76,68 @@ impl From<AgentError> for Failure {
 /// # Errors
 /// A [`Failure`] with a sentence for the user.
 pub(crate) fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnswer, Failure> {
-    let user = User(user);
+    let user = RequestingUser(user);
     Ok(match request {
         AgentRequest::New(new) => {
-            AgentAnswer::Agent(Box::new(create(node, user, new, Policy::default())?))
+            AgentAnswer::Agent(Box::new(create_agent(node, user, new, Policy::default())?))
         }
         AgentRequest::NewWithPolicy(new, policy) => {
-            AgentAnswer::Agent(Box::new(create(node, user, new, policy)?))
+            AgentAnswer::Agent(Box::new(create_agent(node, user, new, policy)?))
         }
         AgentRequest::Policy { name, new } => {
-            AgentAnswer::PolicyWithGaps(policy(node, user, &name, new)?, policy::gaps(node))
+            AgentAnswer::PolicyWithGaps(get_or_replace_policy(node, user, &name, new)?, policy::find_confinement_gaps(node))
         }
-        AgentRequest::Senders(senders) => AgentAnswer::Senders(policy::senders(node, &senders)?),
-        AgentRequest::List => AgentAnswer::Agents(list(node, user)?),
+        AgentRequest::Senders(senders) => AgentAnswer::Senders(policy::report_senders(node, &senders)?),
+        AgentRequest::List => AgentAnswer::Agents(list_own_agents(node, user)?),
         AgentRequest::Remove { name } => {
             let now = node.now();
-            change(node, |agents| {
-                owned(agents, user, &name)?;
+            update_agents(node, |agents| {
+                find_owned_agent(agents, user, &name)?;
                 agents.remove(&name, now).map_err(Failure::refused)
             })?;
             AgentAnswer::Done
         }
         AgentRequest::Find { capability } => {
-            AgentAnswer::Offers(find(node, capability.as_deref())?)
+            AgentAnswer::Offers(find_offers(node, capability.as_deref())?)
         }
         AgentRequest::Send { from, to, text } => {
-            let from = sender(node, user, from.as_deref())?;
-            let to = recipient(node, &to)?;
+            let from = find_or_create_sender(node, user, from.as_deref())?;
+            let to = resolve_recipient(node, &to)?;
             let id = Id::hash(&[&node.random()]);
             let now = node.now();
             let body = Body::Text(text);
-            change(node, |agents| {
+            update_agents(node, |agents| {
                 agents.send(&from, to, body, None, id, now).map_err(Failure::refused)
             })?;
-            AgentAnswer::Delivery(delivery(node, &id)?)
+            AgentAnswer::Delivery(look_up_delivery(node, &id)?)
         }
-        AgentRequest::Delivery { id } => AgentAnswer::Delivery(delivery(node, &id)?),
+        AgentRequest::Delivery { id } => AgentAnswer::Delivery(look_up_delivery(node, &id)?),
         AgentRequest::Inbox { agent, all } => {
-            AgentAnswer::Inbox(inbox(node, user, agent.as_deref(), all, usize::MAX)?)
+            AgentAnswer::Inbox(read_inbox(node, user, agent.as_deref(), all, usize::MAX)?)
         }
         AgentRequest::Clear { agent } => {
-            let own = chosen(node, user, agent.as_deref())?;
+            let own = select_own_agents(node, user, agent.as_deref())?;
             let clear =
                 |agents: &mut Agents| own.iter().map(|agent| agents.clear_read(agent)).sum();
             AgentAnswer::Cleared(node.with_agents(clear)?)
         }
-        AgentRequest::Ask(task) => AgentAnswer::Task(Box::new(ask(node, user, task)?)),
-        AgentRequest::Tasks => AgentAnswer::Tasks(tasks(node, user)?),
+        AgentRequest::Ask(task) => AgentAnswer::Task(Box::new(start_task(node, user, task)?)),
+        AgentRequest::Tasks => AgentAnswer::Tasks(list_tasks(node, user)?),
         AgentRequest::Task { prefix } => {
-            AgentAnswer::Task(Box::new(task_of(node, user, &prefix)?.1))
+            AgentAnswer::Task(Box::new(find_task_by_id_prefix(node, user, &prefix)?.1))
         }
-        AgentRequest::ClearTasks => AgentAnswer::Cleared(clear_tasks(node, user)?),
+        AgentRequest::ClearTasks => AgentAnswer::Cleared(clear_ended_tasks(node, user)?),
         AgentRequest::Cancel { prefix } => {
-            AgentAnswer::Task(Box::new(cancel(node, user, &prefix)?))
+            AgentAnswer::Task(Box::new(cancel_task(node, user, &prefix)?))
         }
         AgentRequest::InputLimit { to, capability } => {
-            AgentAnswer::InputLimit(input_limit(node, to.as_deref(), &capability)?)
+            AgentAnswer::InputLimit(input_bytes_max(node, to.as_deref(), &capability)?)
         }
     })
 }
 
 /// Changes the agents, unless `call` fails.
-fn change<T>(
+fn update_agents<T>(
     node: &Node,
     call: impl FnOnce(&mut Agents) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
@@ -145,7 +145,7 @@ fn change<T>(
 }
 
 /// An agent of this user.
-fn owned<'a>(agents: &'a Agents, user: User, name: &str) -> Result<&'a OwnAgent, Failure> {
+fn find_owned_agent<'a>(agents: &'a Agents, user: RequestingUser, name: &str) -> Result<&'a OwnAgent, Failure> {
     let agent = agents.named(name).map_err(Failure::not_found)?;
     match user.owns(agent) {
         true => Ok(agent),
@@ -172,7 +172,7 @@ pub(crate) fn add_descriptions(api: Api<'_>, answer: &mut AgentAnswer) {
 }
 
 /// Fetches the linked pages on the way to the page or agent that a request names.
-pub(crate) fn fetch_page(api: Api<'_>, request: &AgentRequest) -> Result<(), Failure> {
+pub(crate) fn fetch_pages_for_request(api: Api<'_>, request: &AgentRequest) -> Result<(), Failure> {
     let name = match request {
         AgentRequest::New(new) | AgentRequest::NewWithPolicy(new, _) => {
             return new.page.as_deref().map_or(Ok(()), |page| api.fetch_linked_pages(page));
@@ -186,7 +186,7 @@ pub(crate) fn fetch_page(api: Api<'_>, request: &AgentRequest) -> Result<(), Fai
     name.filter(|name| name.contains('.')).map_or(Ok(()), |name| api.fetch_linked_pages(name))
 }
 
-fn create(node: &Node, user: User, new: NewAgent, policy: Policy) -> Result<AgentReport, Failure> {
+fn create_agent(node: &Node, user: RequestingUser, new: NewAgent, policy: Policy) -> Result<AgentReport, Failure> {
     let NewAgent { name, page, capabilities, words, program } = new;
     let name = name.to_lowercase();
     let page = page.map(|page| node.select(&page)).transpose()?;
@@ -194,57 +194,57 @@ fn create(node: &Node, user: User, new: NewAgent, policy: Policy) -> Result<Agen
         check_name_is_free(node, user, page, &name)?;
     }
     let page = page.map(|page| page.page().id());
-    let program = program.map(|program| admit_program(user, program)).transpose()?;
+    let program = program.map(|program| authorize_program(user, program)).transpose()?;
     let policy = program.as_ref().map(|_| policy);
-    policy.iter().try_for_each(|policy| policy::check(node, policy, page.is_some()))?;
+    policy.iter().try_for_each(|policy| policy::check_policy(node, policy, page.is_some()))?;
     let mut agent = OwnAgent::new(name.clone(), user.0, node.random(), node.now());
     agent.page = page;
     let capability = |name: String| Capability { name, words: words.clone() };
     agent.capabilities = capabilities.into_iter().map(capability).collect();
     agent.program = program;
-    change(node, |agents| {
+    update_agents(node, |agents| {
         agents.add(agent).map_err(Failure::refused)?;
         // An agent that no page listed has kept its key.
-        let key = owned(agents, user, &name)?.public();
+        let key = find_owned_agent(agents, user, &name)?.public();
         if let Some(policy) = policy {
             agents.set_policy(&key, policy);
         }
         Ok(())
     })?;
     node.refresh_agents()?;
-    let all = list(node, user)?;
+    let all = list_own_agents(node, user)?;
     all.into_iter()
         .find(|agent| agent.name == name)
         .ok_or_else(|| Failure::refused("it was removed"))
 }
 
 /// Reports the policy of an agent, after replacing it with `new`.
-fn policy(node: &Node, user: User, name: &str, new: Option<Policy>) -> Result<Policy, Failure> {
-    let name = local_name(node, name)?;
-    let agent = change(node, |agents| owned(agents, user, &name).cloned())?;
+fn get_or_replace_policy(node: &Node, user: RequestingUser, name: &str, new: Option<Policy>) -> Result<Policy, Failure> {
+    let name = find_local_name(node, name)?;
+    let agent = update_agents(node, |agents| find_owned_agent(agents, user, &name).cloned())?;
     if agent.program.is_none() {
         return Err(Failure::refused(format!(
             "the agent `{name}` has no program, so it takes no tasks"
         )));
     }
     if let Some(new) = new {
-        check_programs_run()?;
+        check_confinement_supported()?;
         if !user.is_operator() {
             return Err(Failure::refused(
                 "only root and the daemon's user may change what an agent's program can do. Run this with `sudo`",
             ));
         }
-        policy::check(node, &new, agent.page.is_some())?;
+        policy::check_policy(node, &new, agent.page.is_some())?;
         node.with_agents(|agents| agents.set_policy(&agent.public(), new))?;
     }
     let policy = node.with_agents(|agents| agents.policy(&agent.public()).cloned())?;
-    Ok(policy.unwrap_or_else(Policy::of_older_agent))
+    Ok(policy.unwrap_or_else(Policy::for_legacy_agent))
 }
 
 /// A page lists one agent at a name.
 fn check_name_is_free(
     node: &Node,
-    user: User,
+    user: RequestingUser,
     page: &Governance,
     name: &str,
 ) -> Result<(), Failure> {
@@ -266,14 +266,14 @@ fn check_name_is_free(
 }
 
 /// Fails on a system that cannot confine programs.
-fn check_programs_run() -> Result<(), Failure> {
+fn check_confinement_supported() -> Result<(), Failure> {
     confinement::refusal().map_or(Ok(()), |refusal| Err(Failure::refused(refusal)))
 }
 
 /// Only the daemon's own user and root may choose programs, because they run with the daemon's rights.
-fn admit_program(user: User, new: NewProgram) -> Result<Program, Failure> {
+fn authorize_program(user: RequestingUser, new: NewProgram) -> Result<Program, Failure> {
     let NewProgram { path, time, memory, files } = new;
-    check_programs_run()?;
+    check_confinement_supported()?;
     if !user.is_operator() {
         return Err(AgentError::ProgramNeedsOperator { path }.into());
     }
@@ -296,7 +296,7 @@ fn admit_program(user: User, new: NewProgram) -> Result<Program, Failure> {
 }
 
 /// The names that pages here give to agents.
-fn names(listed: &[ListedAgent]) -> BTreeMap<RawKey, Vec<String>> {
+fn listed_names_by_agent(listed: &[ListedAgent]) -> BTreeMap<RawKey, Vec<String>> {
     let mut names: BTreeMap<RawKey, Vec<String>> = BTreeMap::new();
     for agent in listed {
         names.entry(agent.entry.agent.raw()).or_default().push(agent.name.clone());
@@ -304,8 +304,8 @@ fn names(listed: &[ListedAgent]) -> BTreeMap<RawKey, Vec<String>> {
     names
 }
 
-fn list(node: &Node, user: User) -> Result<Vec<AgentReport>, Failure> {
-    let names = names(&node.agents_in_pages());
+fn list_own_agents(node: &Node, user: RequestingUser) -> Result<Vec<AgentReport>, Failure> {
+    let names = listed_names_by_agent(&node.agents_in_pages());
     let report = |agents: &Agents, agent: &OwnAgent| AgentReport {
         name: agent.name.clone(),
         agent: agent.public().to_string(),
@@ -325,7 +325,7 @@ fn list(node: &Node, user: User) -> Result<Vec<AgentReport>, Failure> {
     })
 }
 
-fn find(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
+fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
     let listed = node.agents_in_pages();
     let is_meant = |agent: &&ListedAgent| {
         capability.is_none_or(|wanted| agent.entry.capabilities.iter().any(|name| name == wanted))
@@ -352,7 +352,7 @@ fn find(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
 }
 
 /// The name on this node of an agent that a page lists as `name`.
-fn local_name(node: &Node, name: &str) -> Result<String, Failure> {
+fn find_local_name(node: &Node, name: &str) -> Result<String, Failure> {
     let listed = node.agents_in_pages().into_iter().find(|agent| agent.name == name);
     let own = node.with_agents(|agents| {
         listed.and_then(|listed| Some(agents.own_agent(&listed.entry.agent)?.name.clone()))
@@ -361,23 +361,23 @@ fn local_name(node: &Node, name: &str) -> Result<String, Failure> {
 }
 
 /// The agents of this user: the named one, or all.
-fn chosen(node: &Node, user: User, name: Option<&str>) -> Result<Vec<PublicKey>, Failure> {
-    let name = name.map(|name| local_name(node, name)).transpose()?;
-    change(node, |agents| match &name {
-        Some(name) => owned(agents, user, name).map(|agent| vec![agent.public()]),
+fn select_own_agents(node: &Node, user: RequestingUser, name: Option<&str>) -> Result<Vec<PublicKey>, Failure> {
+    let name = name.map(|name| find_local_name(node, name)).transpose()?;
+    update_agents(node, |agents| match &name {
+        Some(name) => find_owned_agent(agents, user, name).map(|agent| vec![agent.public()]),
         None => {
-            let own = agents.own().filter(|agent| user.stands_for(agent.owner));
+            let own = agents.own().filter(|agent| user.acts_for_owner(agent.owner));
             Ok(own.map(OwnAgent::public).collect())
         }
     })
 }
 
 /// The agent that a user sends from: the named one, or the only one without a program, which is made if there is none.
-fn sender(node: &Node, user: User, name: Option<&str>) -> Result<PublicKey, Failure> {
-    let name = name.map(|name| local_name(node, name)).transpose()?;
+fn find_or_create_sender(node: &Node, user: RequestingUser, name: Option<&str>) -> Result<PublicKey, Failure> {
+    let name = name.map(|name| find_local_name(node, name)).transpose()?;
     let seed = node.random();
     let now = node.timestamp();
-    let (key, has_card) = change(node, |agents| {
+    let (key, has_card) = update_agents(node, |agents| {
         let key = choose_sender(agents, user, name.as_deref(), seed, now)?;
         Ok((key, agents.card_of(&key).is_some()))
     })?;
@@ -389,17 +389,17 @@ fn sender(node: &Node, user: User, name: Option<&str>) -> Result<PublicKey, Fail
 
 fn choose_sender(
     agents: &mut Agents,
-    user: User,
+    user: RequestingUser,
     name: Option<&str>,
     seed: [u8; 32],
     now: Timestamp,
 ) -> Result<PublicKey, Failure> {
     if let Some(name) = name {
-        return owned(agents, user, name).map(OwnAgent::public);
+        return find_owned_agent(agents, user, name).map(OwnAgent::public);
     }
-    let is_person = |agent: &&OwnAgent| agent.program.is_none() && user.stands_for(agent.owner);
+    let is_person = |agent: &&OwnAgent| agent.program.is_none() && user.acts_for_owner(agent.owner);
     let own: Vec<&OwnAgent> = agents.own().filter(is_person).collect();
-    match (&own[..], own.iter().find(|agent| agent.name == DEFAULT_NAME)) {
+    match (&own[..], own.iter().find(|agent| agent.name == DEFAULT_AGENT_NAME)) {
         ([], _) => {}
         ([agent], _) | (_, Some(agent)) => return Ok(agent.public()),
         (several, None) => {
@@ -411,9 +411,9 @@ fn choose_sender(
             )));
         }
     }
-    let is_taken = agents.named(DEFAULT_NAME).is_ok();
+    let is_taken = agents.named(DEFAULT_AGENT_NAME).is_ok();
     let name =
-        if is_taken { format!("{DEFAULT_NAME}-{}", user.0) } else { DEFAULT_NAME.to_owned() };
+        if is_taken { format!("{DEFAULT_AGENT_NAME}-{}", user.0) } else { DEFAULT_AGENT_NAME.to_owned() };
     let agent = OwnAgent::new(name, user.0, seed, now.0);
     let key = agent.public();
     agents.add(agent).map_err(Failure::refused)?;
@@ -421,7 +421,7 @@ fn choose_sender(
 }
 
 /// The agent with this key, with this name in a page, or with this name on this node.
-fn recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
+fn resolve_recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
     let listed = node.agents_in_pages();
     if let Ok(key) = PublicKey::parse(to) {
         if let Some(agent) = listed.iter().find(|agent| agent.entry.agent == key) {
@@ -452,42 +452,42 @@ fn recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
 }
 
 /// How many other nodes keep a message. If only this node has it, it has not been sent yet.
-fn kept_by(node: &Node, row: &Outgoing) -> usize {
+fn count_storing_nodes(node: &Node, row: &Outgoing) -> usize {
     row.kept_by.iter().filter(|keeper| **keeper != node.key().raw()).count()
 }
 
 fn report_delivery(node: &Node, row: &Outgoing) -> Delivery {
-    let kept_by = kept_by(node, row);
+    let kept_by = count_storing_nodes(node, row);
     Delivery {
         id: row.id.to_string(),
         to: row.to.name.clone(),
-        state: if kept_by == 0 { PENDING } else { KEPT }.to_owned(),
+        state: if kept_by == 0 { DELIVERY_STATE_PENDING } else { DELIVERY_STATE_STORED }.to_owned(),
         kept_by,
         words: row.refusal.clone(),
     }
 }
 
-fn delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
+fn look_up_delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
     let row =
         node.with_agents(|agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
     let id = id.to_string();
     let to = String::new();
     let words = String::new();
-    Ok(row.unwrap_or(Delivery { id, to, state: DELIVERED.to_owned(), kept_by: 0, words }))
+    Ok(row.unwrap_or(Delivery { id, to, state: DELIVERY_STATE_DELIVERED.to_owned(), kept_by: 0, words }))
 }
 
-fn inbox(
+fn read_inbox(
     node: &Node,
-    user: User,
+    user: RequestingUser,
     agent: Option<&str>,
     all: bool,
     bytes_max: usize,
 ) -> Result<AgentInbox, Failure> {
-    let own = chosen(node, user, agent)?;
-    let names = names(&node.agents_in_pages());
+    let own = select_own_agents(node, user, agent)?;
+    let names = listed_names_by_agent(&node.agents_in_pages());
     let letter = |agents: &Agents, row: &Received| Letter {
         id: row.id.to_string(),
-        agent: own_name(agents, &row.to),
+        agent: own_agent_name(agents, &row.to),
         from: PublicKey::from_prevalidated(row.from).to_string(),
         name: names.get(&row.from).and_then(|names| names.first().cloned()),
         created: row.created,
@@ -505,21 +505,21 @@ fn inbox(
         rows.sort_by_key(|row| row.order());
         // The oldest that were not read, or the newest of all.
         let mut sizes: Vec<usize> =
-            rows.iter().map(|row| row.text.len() + LETTER_OVERHEAD).collect();
+            rows.iter().map(|row| row.text.len() + MESSAGE_OVERHEAD_BYTES).collect();
         if all {
             sizes.reverse();
         }
         let fitting = sizes
             .iter()
             .scan(bytes_max, |left, size| left.checked_sub(*size).inspect(|rest| *left = *rest));
-        let count = fitting.count().clamp(1, LETTERS_SHOWN).min(rows.len());
+        let count = fitting.count().clamp(1, INBOX_MESSAGES_MAX).min(rows.len());
         let rows = if all { &rows[rows.len() - count..] } else { &rows[..count] };
         agents.note_read(rows);
         let undelivered = own.iter().flat_map(|agent| agents.undelivered(agent));
         AgentInbox {
             messages: rows.iter().map(|row| letter(agents, row)).collect(),
             undelivered: undelivered
-                .take(LETTERS_SHOWN)
+                .take(INBOX_MESSAGES_MAX)
                 .map(|row| report_delivery(node, &row))
                 .collect(),
         }
@@ -527,26 +527,26 @@ fn inbox(
 }
 
 /// The name of an agent of this node.
-fn own_name(agents: &Agents, agent: &RawKey) -> String {
+fn own_agent_name(agents: &Agents, agent: &RawKey) -> String {
     let own = agents.own_agent(&PublicKey::from_prevalidated(*agent));
     own.map(|own| own.name.clone()).unwrap_or_default()
 }
 
 /// Texts in one response (choice: with the longest texts a quarter of the largest message).
-const LETTERS_SHOWN: usize = 200;
+const INBOX_MESSAGES_MAX: usize = 200;
 /// The bytes of the names and the date of a message in a report (estimate).
-const LETTER_OVERHEAD: usize = 250;
+const MESSAGE_OVERHEAD_BYTES: usize = 250;
 
-fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
+fn start_task(node: &Node, user: RequestingUser, new: NewTask) -> Result<TaskReport, Failure> {
     let NewTask { from, to, capability, input, within } = new;
     if !input.is_valid() {
         return Err(Failure::refused("the input is too long"));
     }
-    let only = to.map(|to| recipient(node, &to)).transpose()?;
-    if only.is_none() && find(node, Some(&capability))?.is_empty() {
-        return Err(not_offered(&capability));
+    let only = to.map(|to| resolve_recipient(node, &to)).transpose()?;
+    if only.is_none() && find_offers(node, Some(&capability))?.is_empty() {
+        return Err(not_offered_error(&capability));
     }
-    let from = sender(node, user, from.as_deref())?;
+    let from = find_or_create_sender(node, user, from.as_deref())?;
     if let Some(content) = input.content() {
         // Until now it counts as added by a person.
         let pinned = node.content()?.pin(&content.content, Pin::Task);
@@ -555,20 +555,20 @@ fn ask(node: &Node, user: User, new: NewTask) -> Result<TaskReport, Failure> {
     let id = Id::hash(&[&node.random()]);
     let now = node.now();
     let task = Task { capability, input, deadline: now.saturating_add(within), only };
-    change(node, |agents| agents.ask(&from, task, id, now).map_err(Failure::refused))?;
+    update_agents(node, |agents| agents.ask(&from, task, id, now).map_err(Failure::refused))?;
     node.advance_tasks()?;
-    Ok(task_of(node, user, &id.to_string())?.1)
+    Ok(find_task_by_id_prefix(node, user, &id.to_string())?.1)
 }
 
-fn not_offered(capability: &str) -> Failure {
+fn not_offered_error(capability: &str) -> Failure {
     AgentError::NotOffered { capability: capability.to_owned() }.into()
 }
 
 /// The longest input that any agent for a task may take. A card does not state the agent's limit, so an agent of another
 /// node may take all that the protocol allows.
-fn input_limit(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, Failure> {
+fn input_bytes_max(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, Failure> {
     let candidates: Vec<PublicKey> = match to {
-        Some(to) => vec![PublicKey::from_prevalidated(recipient(node, to)?.agent)],
+        Some(to) => vec![PublicKey::from_prevalidated(resolve_recipient(node, to)?.agent)],
         None => {
             let listed = node.agents_in_pages().into_iter().map(|agent| agent.entry);
             let offering =
@@ -583,10 +583,10 @@ fn input_limit(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, F
         };
         candidates.iter().map(limit).max()
     })?;
-    Ok(longest.ok_or_else(|| not_offered(capability))?.min(PLAIN_BYTES_MAX))
+    Ok(longest.ok_or_else(|| not_offered_error(capability))?.min(PLAIN_BYTES_MAX))
 }
 
-fn given(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {
+fn report_sent_task(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {
     let last = asked.attempts.last().map(|last| last.task);
     let attempt = |past: &Attempt| match past.state {
         _ if last == Some(past.task) => past.to.name.clone(),
@@ -597,25 +597,25 @@ fn given(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {
     let on_its_way = last.and_then(|last| agents.outgoing(&last));
     TaskReport {
         id: asked.id.to_string(),
-        agent: own_name(agents, &asked.from),
+        agent: own_agent_name(agents, &asked.from),
         is_given: true,
         capability: asked.capability.clone(),
         others: asked.attempts.iter().map(attempt).collect(),
         created: asked.created,
         deadline: asked.deadline,
-        state: if is_arriving { FETCHING } else { asked.state.word() }.to_owned(),
-        kept_by: on_its_way.map_or(0, |row| kept_by(node, row)),
+        state: if is_arriving { TASK_STATE_FETCHING } else { asked.state.word() }.to_owned(),
+        kept_by: on_its_way.map_or(0, |row| count_storing_nodes(node, row)),
         words: asked.words.clone(),
         ended: asked.ended.filter(|_| !is_arriving),
         result: asked.result.clone().filter(|_| asked.is_here),
     }
 }
 
-fn received(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -> TaskReport {
+fn report_received_task(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -> TaskReport {
     let from = names.get(&job.from).and_then(|names| names.first().cloned());
     TaskReport {
         id: job.order.id.to_string(),
-        agent: own_name(agents, &job.agent),
+        agent: own_agent_name(agents, &job.agent),
         is_given: false,
         capability: job.order.capability.clone(),
         others: vec![from.unwrap_or_else(|| PublicKey::from_prevalidated(job.from).to_string())],
@@ -630,18 +630,18 @@ fn received(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -
 }
 
 /// Whether an agent runs on this node and belongs to the user.
-fn is_owned(agents: &Agents, user: User, agent: &RawKey) -> bool {
+fn is_owned(agents: &Agents, user: RequestingUser, agent: &RawKey) -> bool {
     agents.own_agent(&PublicKey::from_prevalidated(*agent)).is_some_and(|own| user.owns(own))
 }
 
-fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {
-    let names = names(&node.agents_in_pages());
+fn list_tasks(node: &Node, user: RequestingUser) -> Result<Vec<TaskReport>, Failure> {
+    let names = listed_names_by_agent(&node.agents_in_pages());
     node.with_agents(|agents| {
         let is_owned = |agent: &RawKey| is_owned(agents, user, agent);
         let asked = agents.asked().into_iter().filter(|asked| is_owned(&asked.from));
         let jobs = agents.jobs().into_iter().filter(|(_, job)| is_owned(&job.agent));
-        let jobs = jobs.map(|(_, job)| received(agents, &job, &names));
-        let asked = asked.map(|asked| TaskReport { result: None, ..given(node, agents, &asked) });
+        let jobs = jobs.map(|(_, job)| report_received_task(agents, &job, &names));
+        let asked = asked.map(|asked| TaskReport { result: None, ..report_sent_task(node, agents, &asked) });
         let mut all: Vec<TaskReport> = asked.chain(jobs).collect();
         all.sort_by(|left, other| (left.created, &left.id).cmp(&(other.created, &other.id)));
         all
@@ -649,14 +649,14 @@ fn tasks(node: &Node, user: User) -> Result<Vec<TaskReport>, Failure> {
 }
 
 /// The task that this user assigned to an agent and whose id begins with these digits.
-fn task_of(node: &Node, user: User, prefix: &str) -> Result<(Id, TaskReport), Failure> {
+fn find_task_by_id_prefix(node: &Node, user: RequestingUser, prefix: &str) -> Result<(Id, TaskReport), Failure> {
     node.with_agents(|agents| {
         let is_meant = |asked: &Arc<Asked>| {
             asked.id.has_hex_prefix(prefix) && is_owned(agents, user, &asked.from)
         };
         let found: Vec<Arc<Asked>> = agents.asked().into_iter().filter(is_meant).collect();
         match &found[..] {
-            [asked] => Ok((asked.id, given(node, agents, asked))),
+            [asked] => Ok((asked.id, report_sent_task(node, agents, asked))),
             [] => Err(AgentError::UnknownTask { prefix: prefix.to_owned() }.into()),
             several => Err(Failure::refused(format!(
                 "{} tasks begin with {prefix}. Use more digits",
@@ -667,14 +667,14 @@ fn task_of(node: &Node, user: User, prefix: &str) -> Result<(Id, TaskReport), Fa
 }
 
 /// Ends a task that this user assigned, or that one of the user's agents received.
-fn cancel(node: &Node, user: User, prefix: &str) -> Result<TaskReport, Failure> {
+fn cancel_task(node: &Node, user: RequestingUser, prefix: &str) -> Result<TaskReport, Failure> {
     let now = node.now();
-    let given = task_of(node, user, prefix);
+    let given = find_task_by_id_prefix(node, user, prefix);
     if let Ok((id, _)) = &given {
-        change(node, |agents| agents.cancel_asked(id, now).map_err(Failure::refused))?;
-        return Ok(task_of(node, user, prefix)?.1);
+        update_agents(node, |agents| agents.cancel_asked(id, now).map_err(Failure::refused))?;
+        return Ok(find_task_by_id_prefix(node, user, prefix)?.1);
     }
-    let names = names(&node.agents_in_pages());
+    let names = listed_names_by_agent(&node.agents_in_pages());
     let ended = node.with_agents(|agents| {
         let is_meant = |(id, job): &(Id, Arc<Job>)| {
             let is_its = job.order.id.has_hex_prefix(prefix) && agents.is_wanted(id);
@@ -683,7 +683,7 @@ fn cancel(node: &Node, user: User, prefix: &str) -> Result<TaskReport, Failure> 
         let (id, _) = agents.jobs().into_iter().find(is_meant)?;
         agents.reject_job(&id, "the agent's owner ended the task", now);
         let job = agents.jobs().into_iter().find(|(other, _)| *other == id)?.1;
-        Some(received(agents, &job, &names))
+        Some(report_received_task(agents, &job, &names))
     })?;
     match (ended, given) {
         (Some(ended), _) => Ok(ended),
@@ -693,7 +693,7 @@ fn cancel(node: &Node, user: User, prefix: &str) -> Result<TaskReport, Failure> 
 }
 
 /// Removes the tasks of this user that have ended, with their files.
-fn clear_tasks(node: &Node, user: User) -> Result<usize, Failure> {
+fn clear_ended_tasks(node: &Node, user: RequestingUser) -> Result<usize, Failure> {
     node.with_agents(|agents| {
         let is_owned = |agent: &RawKey| is_owned(agents, user, agent);
         let asked = agents.asked().into_iter();
@@ -716,8 +716,8 @@ mod tests {
     fn the_daemons_user_inherits_moved_agents() {
         let own = control_socket::user_number(users::real_id());
         let moved = 1_999_999_999;
-        assert!(User(own).stands_for(own));
-        assert_eq!(User(own).stands_for(moved), own != 0);
-        assert!(!User(moved - 1).stands_for(moved));
+        assert!(RequestingUser(own).acts_for_owner(own));
+        assert_eq!(RequestingUser(own).acts_for_owner(moved), own != 0);
+        assert!(!RequestingUser(moved - 1).acts_for_owner(moved));
     }
 }

@@ -11,7 +11,7 @@ use super::{
         MESSAGES_ANSWER_BYTES,
     },
     message::SealedMessage,
-    rows::{Change, HeldMessage, KnownCard, Row, id_of, places},
+    rows::{Change, HeldMessage, RemoteAgentCard, Row, agent_row_id, bytes_to_quota_units},
 };
 use crate::{
     id::Id,
@@ -40,10 +40,10 @@ impl Agents {
         now: u64,
     ) -> Vec<u8> {
         let now = Timestamp(now);
-        self.expire(now);
+        self.expire_rows(now);
         match request {
             Request::Card(card) => {
-                codec::encode(&self.keep_card(&card.0, client, node, is_listed, now))
+                codec::encode(&self.accept_hosted_card(&card.0, client, node, is_listed, now))
             }
             Request::CardOf(agent) => {
                 let card = PublicKey::admit(*agent).ok().and_then(|agent| self.card_of(&agent));
@@ -51,10 +51,10 @@ impl Agents {
                 codec::encode(&card.into_iter().collect::<Vec<Rdata>>())
             }
             Request::Deliver(messages) => {
-                let verdict = |message: &Rdata| self.take(&message.0, client, now);
+                let verdict = |message: &Rdata| self.accept_or_hold_message(&message.0, client, now);
                 codec::encode(&messages.iter().map(verdict).collect::<Vec<Verdict>>())
             }
-            Request::Fetch(wanted) => codec::encode(&self.hand_over(wanted, client)),
+            Request::Fetch(wanted) => codec::encode(&self.serve_held_messages(wanted, client)),
         }
     }
 
@@ -65,7 +65,7 @@ impl Agents {
     }
 
     /// Keeps the card of an agent that names this node, or whose page this node hosts, and from then on its messages.
-    fn keep_card(
+    fn accept_hosted_card(
         &mut self,
         bytes: &[u8],
         client: Client,
@@ -87,7 +87,7 @@ impl Agents {
                  The sender's or the receiver's clock is wrong",
             );
         }
-        if !is_listed && !card.names(node) {
+        if !is_listed && !card.lists_node(node) {
             return refused("the agent has not listed this node as one that stores its messages");
         }
         if self.own.contains_key(&agent) {
@@ -98,7 +98,7 @@ impl Agents {
         let known = self.cards.get(&agent).cloned();
         let newer = known
             .as_ref()
-            .filter(|known| !known.card.is_ahead(now) && known.card.body().issued >= body.issued);
+            .filter(|known| !known.card.is_future_dated(now) && known.card.body().issued >= body.issued);
         if let Some(known) = newer.filter(|known| known.is_kept) {
             // Another node passes on the card that it has, to learn whether messages may follow (A6).
             return match known.card == card || client.peer != card.home().key {
@@ -118,7 +118,7 @@ impl Agents {
             return Verdict::Later;
         }
         let source = Rdata(source.octets().into());
-        self.put_card(KnownCard { card, is_kept: true, is_listed, source });
+        self.store_card(RemoteAgentCard { card, is_kept: true, is_listed, source });
         Verdict::Taken
     }
 
@@ -149,11 +149,11 @@ impl Agents {
     /// Learns the card of an agent to which an own one writes. An older one changes nothing.
     pub(super) fn learn_card(&mut self, card: &Card, now: Timestamp) {
         let agent = card.agent();
-        if self.own.contains_key(&agent) || card.is_ahead(now) {
+        if self.own.contains_key(&agent) || card.is_future_dated(now) {
             return;
         }
         let known = self.cards.get(&agent).cloned();
-        let counting = known.as_ref().map(|known| &known.card).filter(|known| !known.is_ahead(now));
+        let counting = known.as_ref().map(|known| &known.card).filter(|known| !known.is_future_dated(now));
         if counting.is_some_and(|known| known.body().issued >= card.body().issued) {
             return;
         }
@@ -161,37 +161,37 @@ impl Agents {
             return;
         }
         let new = match known {
-            Some(known) => KnownCard { card: card.clone(), ..KnownCard::clone(&known) },
+            Some(known) => RemoteAgentCard { card: card.clone(), ..RemoteAgentCard::clone(&known) },
             None => {
                 let is_kept = false;
                 let is_listed = false;
-                KnownCard { card: card.clone(), is_kept, is_listed, source: Rdata(Box::default()) }
+                RemoteAgentCard { card: card.clone(), is_kept, is_listed, source: Rdata(Box::default()) }
             }
         };
-        self.put_card(new);
+        self.store_card(new);
     }
 
-    pub(super) fn put_card(&mut self, known: KnownCard) {
+    pub(super) fn store_card(&mut self, known: RemoteAgentCard) {
         let agent = known.card.agent();
-        self.store(Row::Card, id_of(&agent), &known);
+        self.store_row(Row::Card, agent_row_id(&agent), &known);
         self.cards.insert(agent, Arc::new(known));
     }
 
     pub(super) fn drop_card(&mut self, agent: &PublicKey) {
         if self.cards.remove(agent).is_some() {
-            self.changes.push(Change::Remove(Row::Card, id_of(agent)));
+            self.changes.push(Change::Remove(Row::Card, agent_row_id(agent)));
         }
     }
 
     /// Drops the cards to which no message can be sealed any longer, and that no agent renews.
     pub(super) fn expire_cards(&mut self, now: Timestamp) {
-        let is_over = |known: &KnownCard| now >= Timestamp(known.card.body().until) + MESSAGE_LIFE;
+        let is_over = |known: &RemoteAgentCard| now >= Timestamp(known.card.body().until) + MESSAGE_LIFE;
         let over = self.cards.iter().filter(|(_, known)| is_over(known)).map(|(agent, _)| *agent);
         over.collect::<Vec<_>>().iter().for_each(|agent| self.drop_card(agent));
     }
 
     /// Takes a message for an own agent, or for one whose card this node keeps.
-    fn take(&mut self, bytes: &[u8], client: Client, now: Timestamp) -> Verdict {
+    fn accept_or_hold_message(&mut self, bytes: &[u8], client: Client, now: Timestamp) -> Verdict {
         let message = match SealedMessage::decode(bytes, now.0) {
             Ok(message) => message,
             Err(refusal) => return Verdict::Refused(refusal.to_string()),
@@ -200,17 +200,17 @@ impl Agents {
         let receiver = PublicKey::admit(message.to).ok();
         match receiver {
             Some(agent) if self.own.contains_key(&agent) => {
-                self.open(&agent, &message, source, now)
+                self.decrypt_and_accept(&agent, &message, source, now)
             }
             Some(agent) if self.cards.get(&agent).is_some_and(|known| known.is_kept) => {
-                self.hold(message, &client.peer, source)
+                self.hold_message(message, &client.peer, source)
             }
             _ => Verdict::Refused("this node does not store messages for this agent".to_owned()),
         }
     }
 
     /// Keeps a message until its receiver fetches it.
-    pub(super) fn hold(
+    pub(super) fn hold_message(
         &mut self,
         message: SealedMessage,
         peer: &PublicKey,
@@ -220,35 +220,35 @@ impl Agents {
         if self.held.contains_key(&id) {
             return Verdict::Taken;
         }
-        let wanted = message.places();
+        let wanted = message.quota_units();
         let free = MAIL_PLACES_MAX.saturating_sub(self.held_places);
         if wanted > free || self.held_from.check(Shares::of_free(free), peer, source).is_err() {
             return Verdict::Later;
         }
         let source = Rdata(source.octets().into());
         let held = HeldMessage { message, peer: peer.raw(), source };
-        self.store(Row::Held, id, &held);
-        self.put_held(id, held);
+        self.store_row(Row::Held, id, &held);
+        self.store_held_message(id, held);
         Verdict::Taken
     }
 
-    pub(super) fn put_held(&mut self, id: Id, held: HeldMessage) {
-        self.held_places += held.message.places();
+    pub(super) fn store_held_message(&mut self, id: Id, held: HeldMessage) {
+        self.held_places += held.message.quota_units();
         let (peer, source) = held.sender();
-        self.held_from.add(&peer, source, held.message.places());
+        self.held_from.add(&peer, source, held.message.quota_units());
         self.held.insert(id, Arc::new(held));
     }
 
-    pub(super) fn drop_held(&mut self, id: &Id) {
+    pub(super) fn drop_held_message(&mut self, id: &Id) {
         let Some(held) = self.held.remove(id) else { return };
-        self.held_places -= held.message.places();
+        self.held_places -= held.message.quota_units();
         let (peer, source) = held.sender();
-        self.held_from.remove(&peer, source, held.message.places());
+        self.held_from.remove(&peer, source, held.message.quota_units());
         self.changes.push(Change::Remove(Row::Held, *id));
     }
 
     /// Hands messages to the node that their receiver's card names as its own, and removes those that have arrived there.
-    fn hand_over(&mut self, wanted: &FetchOf, client: Client) -> Messages {
+    fn serve_held_messages(&mut self, wanted: &FetchOf, client: Client) -> Messages {
         let is_home = |agent: &RawKey| {
             let known = PublicKey::admit(*agent).ok().and_then(|agent| self.cards.get(&agent));
             known.is_some_and(|known| known.is_kept && known.card.home().key == client.peer)
@@ -257,7 +257,7 @@ impl Agents {
             wanted.agents.iter().partition(|agent| is_home(agent));
         for id in &wanted.done {
             if self.held.get(id).is_some_and(|held| known.contains(&held.message.to)) {
-                self.drop_held(id);
+                self.drop_held_message(id);
             }
         }
         let mut answer = Messages { unknown, ..Messages::default() };
@@ -283,7 +283,7 @@ impl Agents {
     }
 }
 
-impl KnownCard {
+impl RemoteAgentCard {
     /// Whether messages are kept for an agent that no page here lists, and that has renewed its card recently. The card of
     /// any other such agent is evicted when its place is needed.
     fn is_active_guest(&self, now: Timestamp) -> bool {
@@ -293,7 +293,7 @@ impl KnownCard {
 }
 
 impl SealedMessage {
-    fn places(&self) -> usize {
-        places(self.sealed.0.len())
+    fn quota_units(&self) -> usize {
+        bytes_to_quota_units(self.sealed.0.len())
     }
 }

@@ -11,16 +11,16 @@ use crate::{
     key::{PublicKey, SecretKey, Signature},
 };
 
-const PREFIXES: [&str; 2] = ["node-signature.1:", "node-signature.2:"];
-const BODY: &[u8] = b"djdns/1/agent-home";
+const CAPABILITY_PREFIXES: [&str; 2] = ["node-signature.1:", "node-signature.2:"];
+const SIGNED_BODY: &[u8] = b"djdns/1/agent-home";
 
 /// The agent's key takes the place of the page id, which is zero for every card.
-fn subject(agent: &PublicKey) -> Id {
+fn signature_subject(agent: &PublicKey) -> Id {
     Id::from_bytes(*agent.as_bytes())
 }
 
-pub(super) fn sign(node: &SecretKey, agent: &PublicKey) -> Signature {
-    node.sign(Kind::Card, &subject(agent), BODY)
+pub(super) fn sign_agent_key(node: &SecretKey, agent: &PublicKey) -> Signature {
+    node.sign(Kind::Card, &signature_subject(agent), SIGNED_BODY)
 }
 
 pub(super) fn to_capabilities(signature: &Signature) -> Vec<Capability> {
@@ -28,21 +28,21 @@ pub(super) fn to_capabilities(signature: &Signature) -> Vec<Capability> {
         name: format!("{prefix}{}", BASE64URL_NOPAD.encode(bytes)),
         words: String::new(),
     };
-    PREFIXES.iter().zip(signature.0.chunks(32)).map(half).collect()
+    CAPABILITY_PREFIXES.iter().zip(signature.0.chunks(32)).map(half).collect()
 }
 
 /// The signature in a card, not checked.
-pub(super) fn signature_in(card: &Card) -> Option<Signature> {
+pub(super) fn extract_signature(card: &Card) -> Option<Signature> {
     let half = |prefix: &str| {
         let mut names = card.body().capabilities.iter().map(|capability| &capability.name);
         BASE64URL_NOPAD.decode(names.find_map(|name| name.strip_prefix(prefix))?.as_bytes()).ok()
     };
-    [half(PREFIXES[0])?, half(PREFIXES[1])?].concat().try_into().ok().map(Signature)
+    [half(CAPABILITY_PREFIXES[0])?, half(CAPABILITY_PREFIXES[1])?].concat().try_into().ok().map(Signature)
 }
 
 /// The agent's node, if that node has confirmed it.
-pub(super) fn proven_home(card: &Card) -> Option<PublicKey> {
+pub(super) fn verified_home_node(card: &Card) -> Option<PublicKey> {
     let node = card.home().key;
-    node.verify(Kind::Card, &subject(&card.agent()), BODY, &signature_in(card)?).ok()?;
+    node.verify(Kind::Card, &signature_subject(&card.agent()), SIGNED_BODY, &extract_signature(card)?).ok()?;
     Some(node)
 }

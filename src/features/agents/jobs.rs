@@ -40,7 +40,7 @@ pub struct Outcome {
 
 impl Agents {
     /// Takes a task, rejects it, or lets it wait at its giver. `known`: its name here.
-    pub(super) fn take_job(
+    pub(super) fn accept_or_reject_job(
         &mut self,
         known: Id,
         message: &Message,
@@ -83,10 +83,10 @@ impl Agents {
             ended,
             result: None,
         };
-        self.report(&job, words, now);
-        self.put_job(known, job);
+        self.send_job_report(&job, words, now);
+        self.store_job(known, job);
         if refusal.is_some() {
-            self.drop_oldest_rejected();
+            self.drop_oldest_rejected_job();
         }
         Verdict::Taken
     }
@@ -99,7 +99,7 @@ impl Agents {
     }
 
     /// Reports the state of a task to its sender.
-    fn report(&mut self, job: &Job, words: String, now: Timestamp) {
+    fn send_job_report(&mut self, job: &Job, words: String, now: Timestamp) {
         let result = job.result.iter().cloned().collect();
         let report = Report { task: job.task, state: job.state, words, result };
         let agent = PublicKey::from_prevalidated(job.agent);
@@ -112,8 +112,8 @@ impl Agents {
         }
     }
 
-    fn put_job(&mut self, id: Id, job: Job) {
-        self.store(Row::Job, id, &job);
+    fn store_job(&mut self, id: Id, job: Job) {
+        self.store_row(Row::Job, id, &job);
         self.jobs.insert(id, Arc::new(job));
     }
 
@@ -133,8 +133,8 @@ impl Agents {
         };
         if job.state != TaskState::Working {
             let job = Job { state: TaskState::Working, ..Job::clone(&job) };
-            self.report(&job, String::new(), Timestamp(now));
-            self.put_job(id, job);
+            self.send_job_report(&job, String::new(), Timestamp(now));
+            self.store_job(id, job);
         }
         Some(Assignment { id, job, program })
     }
@@ -154,8 +154,8 @@ impl Agents {
         let input = job.order.input.content().map(|content| Change::Forget(content.content));
         self.changes.extend(input);
         let job = Job { state, words: note, ended: Some(now), result, ..Job::clone(&job) };
-        self.report(&job, words, Timestamp(now));
-        self.put_job(*id, job);
+        self.send_job_report(&job, words, Timestamp(now));
+        self.store_job(*id, job);
     }
 
     /// Ends a task that its giver does not need any longer, or removes its result, which has arrived.
@@ -164,7 +164,7 @@ impl Agents {
             && let Some(result) = job.result.as_ref().and_then(Attachment::content)
         {
             self.changes.push(Change::Forget(result.content));
-            return self.put_job(*id, Job { result: None, ..Job::clone(&job) });
+            return self.store_job(*id, Job { result: None, ..Job::clone(&job) });
         }
         let words = String::new();
         let state = TaskState::Canceled;
@@ -188,15 +188,15 @@ impl Agents {
     }
 
     /// Rejects a task whose sender may not give it, and keeps nothing of its input.
-    pub(super) fn reject_sender(&mut self, id: &Id, why: &str, now: Timestamp) {
+    pub(super) fn reject_unauthorized_job(&mut self, id: &Id, why: &str, now: Timestamp) {
         if let Some(job) = self.jobs.get_mut(id).filter(|job| job.state == TaskState::Submitted) {
             Arc::make_mut(job).order.input = Attachment::Inline(Rdata(Box::default()));
         }
         self.reject_job(id, why, now.0);
-        self.drop_oldest_rejected();
+        self.drop_oldest_rejected_job();
     }
 
-    fn drop_oldest_rejected(&mut self) {
+    fn drop_oldest_rejected_job(&mut self) {
         let rejected = self.jobs.iter().filter(|(_, job)| job.state == TaskState::Rejected);
         let rejected: Vec<(u64, Id)> = rejected.map(|(id, job)| (job.received, *id)).collect();
         if let Some((_, id)) = rejected.iter().min().filter(|_| rejected.len() > JOBS_REJECTED_MAX)

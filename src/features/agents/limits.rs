@@ -22,9 +22,9 @@ pub const MAIL_KEY_LIFE: Duration = Duration::from_secs(7 * 86_400);
 pub const MESSAGE_LIFE: Duration = Duration::from_secs(14 * 86_400);
 /// How long a card stays usable while its agent's node is off, and cannot replace it (choice: longer than any absence
 /// after which people still expect their messages).
-pub(crate) const CARD_LIFE: Duration = Duration::from_secs(365 * 86_400);
+pub(crate) const CARD_LIFETIME: Duration = Duration::from_secs(365 * 86_400);
 /// Hosts of its page that keep an agent's messages (choice: with the agent's node and one correspondent they fill a card).
-pub(crate) const MAIL_HOSTS_OF_PAGE: usize = 2;
+pub(crate) const MAIL_HOSTS_PER_PAGE: usize = 2;
 /// How far ahead of this clock a card or a message may be dated: one hour, as for attestations (T7).
 pub const MESSAGE_AHEAD_MAX: Duration = Duration::from_secs(3600);
 /// Bytes of the text of a message (choice: some pages).
@@ -64,17 +64,17 @@ pub const MAIL_FETCHED_EVERY: Duration = Duration::from_secs(60);
 pub const MAIL_FETCHED_FULL: Duration = Duration::from_secs(600);
 /// The same at a node that hosts no page of the agent, and how many nodes of earlier cards are remembered (choice: each fetch
 /// takes a handshake, and messages wait there only after this node could not be reached).
-pub(crate) const MAIL_FETCHED_SELDOM: Duration = Duration::from_secs(12 * 3600);
+pub(crate) const MAIL_SLOW_FETCH_INTERVAL: Duration = Duration::from_secs(12 * 3600);
 pub(crate) const MAIL_FORMER_HOSTS_MAX: usize = 16;
 /// Attempts of such a fetch (choice: longer than a laptop can be offline without [`MAIL_OFFLINE_AFTER`] noticing it).
 pub(crate) const MAIL_FETCH_ATTEMPTS: u32 = 7;
 /// Time without a peer after which all messages are fetched (choice: longer than the pause between two looks).
 pub(crate) const MAIL_OFFLINE_AFTER: Duration = Duration::from_secs(150);
 /// How long an undelivered message causes frequent requests (choice: its sender has stopped watching by then).
-pub(crate) const MAIL_URGENT: Duration = Duration::from_secs(600);
+pub(crate) const MAIL_URGENT_PERIOD: Duration = Duration::from_secs(600);
 /// How long a receiver's node is awaited before it is called offline (choice: the slowest way takes about 10 s, for a call, a lookup
 /// of its introducers, an introduction, and then a relay).
-pub(crate) const MAIL_DELIVERY_WAIT: Duration = Duration::from_secs(15);
+pub(crate) const MAIL_DELIVERY_TIMEOUT: Duration = Duration::from_secs(15);
 /// The longest time for an answer about messages (choice: the other node writes them to its disk).
 pub const MAIL_ANSWER_PATIENCE: Duration = Duration::from_secs(10);
 /// Nodes that are asked at a time (choice).
@@ -139,5 +139,5 @@ const _: () = {
 };
 
 /// How long a call waits for a task, by default and at most (choice: clients commonly give up after a minute).
-pub(crate) const MCP_WAIT: Duration = Duration::from_secs(20);
+pub(crate) const MCP_WAIT_DEFAULT: Duration = Duration::from_secs(20);
 pub(crate) const MCP_WAIT_MAX: Duration = Duration::from_secs(50);

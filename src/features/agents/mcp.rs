@@ -15,7 +15,7 @@ use super::{
         messages::DeliveryState,
         tasks::{Task, TaskInput, TaskOptions, TaskStatus},
     },
-    limits::{MCP_WAIT, MCP_WAIT_MAX, MESSAGE_LIFE},
+    limits::{MCP_WAIT_DEFAULT, MCP_WAIT_MAX, MESSAGE_LIFE},
 };
 use crate::{
     client::{ClientError, Result},
@@ -25,8 +25,8 @@ use crate::{
     time::date,
 };
 
-const TASK: ToolParameter = required_parameter("id", ToolParameterType::Text, "The task's id");
-const WAIT: ToolParameter = optional_parameter(
+const TASK_ID_PARAMETER: ToolParameter = required_parameter("id", ToolParameterType::Text, "The task's id");
+const WAIT_PARAMETER: ToolParameter = optional_parameter(
     "wait_seconds",
     ToolParameterType::Number(MCP_WAIT_MAX.as_secs()),
     "How long to wait for the task's end. Default: 20",
@@ -46,7 +46,7 @@ pub(crate) const TOOLS: &[Tool] = &[
             ToolParameterType::Text,
             "List only the agents with this capability",
         )],
-        run: find,
+        run: find_agents,
     },
     Tool {
         name: "send_message",
@@ -56,7 +56,7 @@ pub(crate) const TOOLS: &[Tool] = &[
             required_parameter("to", ToolParameterType::Text, "The agent's name or key"),
             required_parameter("text", ToolParameterType::Text, "The message, at most 16 KiB"),
         ],
-        run: send,
+        run: send_message,
     },
     Tool {
         name: "read_messages",
@@ -88,7 +88,7 @@ pub(crate) const TOOLS: &[Tool] = &[
                 ToolParameterType::Number(MESSAGE_LIFE.as_secs()),
                 "The time after which the task fails. Default: 3600",
             ),
-            WAIT,
+            WAIT_PARAMETER,
         ],
         run: start_task,
     },
@@ -97,8 +97,8 @@ pub(crate) const TOOLS: &[Tool] = &[
         description: "Get the state of a task, and its result. A long result comes in parts: pass `next_offset` as `offset`.",
         effect: ToolEffect::Reads,
         parameters: &[
-            TASK,
-            WAIT,
+            TASK_ID_PARAMETER,
+            WAIT_PARAMETER,
             optional_parameter(
                 "offset",
                 ToolParameterType::Number(u32::MAX as u64),
@@ -123,12 +123,12 @@ pub(crate) const TOOLS: &[Tool] = &[
         name: "cancel_task",
         description: "Cancel a task that the user gave to an agent.",
         effect: ToolEffect::Destroys,
-        parameters: &[TASK],
+        parameters: &[TASK_ID_PARAMETER],
         run: cancel_task,
     },
 ];
 
-fn find(call: &mut ToolCall) -> Result<Value> {
+fn find_agents(call: &mut ToolCall) -> Result<Value> {
     let capability = call.text_argument("capability");
     let offers = call.client.find_agents(capability)?;
     call.client.report_omitted_pages()?;
@@ -143,7 +143,7 @@ fn find(call: &mut ToolCall) -> Result<Value> {
     Ok(json!({ "agents": agents.collect::<Vec<_>>(), "total": offers.len() }))
 }
 
-fn send(call: &mut ToolCall) -> Result<Value> {
+fn send_message(call: &mut ToolCall) -> Result<Value> {
     let to = call.required_argument("to");
     let text = call.required_argument("text");
     let from = call.toolbox.agent.as_deref();
@@ -159,7 +159,7 @@ fn send(call: &mut ToolCall) -> Result<Value> {
 fn read_messages(call: &mut ToolCall) -> Result<Value> {
     let agent = call.toolbox.agent.as_deref();
     let include_read = call.flag_argument("include_read");
-    let mailbox = call.client.messages_within(agent, include_read, MCP_RESULT_BYTES_MAX)?;
+    let mailbox = call.client.read_messages_up_to(agent, include_read, MCP_RESULT_BYTES_MAX)?;
     let own = call.client.agents()?;
     let unread: usize = own
         .iter()
@@ -196,32 +196,32 @@ fn start_task(call: &mut ToolCall) -> Result<Value> {
     };
     let capability = call.required_argument("capability");
     let task = call.client.start_task(capability, TaskInput::Bytes(&input), &options)?;
-    finish(call, task)
+    wait_and_describe_task(call, task)
 }
 
 /// The task that the argument `id` names. It is never a task that one of the user's agents received.
-fn named_task(call: &mut ToolCall) -> Result<Task> {
+fn find_task_from_argument(call: &mut ToolCall) -> Result<Task> {
     let id = crate::client::parse::parse_id_prefix(call.required_argument("id")).map_err(ClientError::invalid)?;
     call.client.task(&id)
 }
 
 fn get_task(call: &mut ToolCall) -> Result<Value> {
-    let task = named_task(call)?;
-    finish(call, task)
+    let task = find_task_from_argument(call)?;
+    wait_and_describe_task(call, task)
 }
 
 fn list_tasks(call: &mut ToolCall) -> Result<Value> {
     let tasks = call.client.tasks()?;
     let given = tasks.iter().rev().filter(|task| task.is_outgoing).take(MCP_ROWS_MAX);
-    Ok(json!({ "tasks": given.map(describe).collect::<Vec<_>>() }))
+    Ok(json!({ "tasks": given.map(task_to_json).collect::<Vec<_>>() }))
 }
 
 fn cancel_task(call: &mut ToolCall) -> Result<Value> {
-    let id = named_task(call)?.id.to_string();
-    Ok(describe(&call.client.cancel_task(&id)?))
+    let id = find_task_from_argument(call)?.id.to_string();
+    Ok(task_to_json(&call.client.cancel_task(&id)?))
 }
 
-fn describe(task: &Task) -> Value {
+fn task_to_json(task: &Task) -> Value {
     let state = match task.status {
         TaskStatus::InProgress => "in_progress",
         TaskStatus::Completed => "completed",
@@ -240,8 +240,8 @@ fn describe(task: &Task) -> Value {
 }
 
 /// Waits for a task as long as the call allows, and describes it with a part of its result.
-fn finish(call: &mut ToolCall, mut task: Task) -> Result<Value> {
-    let wait = call.number_argument("wait_seconds").map_or(MCP_WAIT, Duration::from_secs);
+fn wait_and_describe_task(call: &mut ToolCall, mut task: Task) -> Result<Value> {
+    let wait = call.number_argument("wait_seconds").map_or(MCP_WAIT_DEFAULT, Duration::from_secs);
     let until = clock::tick() + wait;
     while task.ended.is_none()
         && clock::tick() < until
@@ -251,15 +251,15 @@ fn finish(call: &mut ToolCall, mut task: Task) -> Result<Value> {
         clock::pause(POLL_INTERVAL);
         task = call.client.task(&task.id.to_string())?;
     }
-    let mut described = describe(&task);
+    let mut described = task_to_json(&task);
     let offset = call.number_argument("offset").unwrap_or(0);
-    let mut part = Part { skip: offset, bytes: Vec::new(), has_more: false };
+    let mut part = ResultPartWriter { skip: offset, bytes: Vec::new(), has_more: false };
     let has_result = call.client.write_task_result(&task, &mut part);
     if !part.has_more && !has_result? {
         return Ok(described);
     }
     let wants_text = call.text_argument("encoding") != Some("base64");
-    let (encoding, result, length) = match part.text().filter(|_| wants_text) {
+    let (encoding, result, length) = match part.as_text().filter(|_| wants_text) {
         Some(text) => {
             let text = fitting_text(text);
             ("text", text.to_owned(), text.len())
@@ -293,15 +293,15 @@ fn fitting_text(text: &str) -> &str {
 }
 
 /// Keeps one part of what is written to it, and fails after that part so that the writer stops.
-struct Part {
+struct ResultPartWriter {
     skip: u64,
     bytes: Vec<u8>,
     has_more: bool,
 }
 
-impl Part {
+impl ResultPartWriter {
     /// The part as text, without a character that continues in the next part. `None` if it is binary.
-    fn text(&self) -> Option<&str> {
+    fn as_text(&self) -> Option<&str> {
         let end = match str::from_utf8(&self.bytes) {
             Ok(text) => text.len(),
             Err(error) if self.has_more && error.error_len().is_none() => error.valid_up_to(),
@@ -311,7 +311,7 @@ impl Part {
     }
 }
 
-impl Write for Part {
+impl Write for ResultPartWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let skipped = usize::try_from(self.skip).map_or(bytes.len(), |skip| skip.min(bytes.len()));
         self.skip -= skipped as u64;

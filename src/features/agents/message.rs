@@ -33,9 +33,9 @@ pub(crate) type MailKem = X25519HkdfSha256;
 pub(crate) type MailKdf = HkdfSha256;
 pub(crate) type MailAead = ChaCha20Poly1305;
 /// Separates these messages from other uses of a key.
-pub(crate) const MAIL_INFO: &[u8] = b"djdns/1/message";
+pub(crate) const HPKE_INFO: &[u8] = b"djdns/1/message";
 /// Octets of the encapsulated key, with which the sealed part begins.
-const ENCAPSULATED_BYTES: usize = 32;
+const ENCAPSULATED_KEY_BYTES: usize = 32;
 
 tagged! {
     /// The body of a message.
@@ -194,7 +194,7 @@ pub fn mail_key(seed: &[u8; 32]) -> [u8; 32] {
 
 impl SealedMessage {
     /// The parts that nodes on the way see, which the encryption authenticates.
-    pub(crate) fn associated(to: &PublicKey, created: u64, until: u64) -> Vec<u8> {
+    pub(crate) fn associated_data(to: &PublicKey, created: u64, until: u64) -> Vec<u8> {
         codec::encode(&(to.raw(), created, until))
     }
 
@@ -220,9 +220,9 @@ impl SealedMessage {
         receiver: &PublicKey,
         seeds: impl IntoIterator<Item = &'k [u8; 32]>,
     ) -> Result<Message, MessageRefusal> {
-        let associated = SealedMessage::associated(receiver, self.created, self.until);
+        let associated = SealedMessage::associated_data(receiver, self.created, self.until);
         let (encapsulated, sealed) =
-            self.sealed.0.split_at_checked(ENCAPSULATED_BYTES).ok_or(MessageRefusal::Sealed)?;
+            self.sealed.0.split_at_checked(ENCAPSULATED_KEY_BYTES).ok_or(MessageRefusal::Sealed)?;
         let encapsulated = <MailKem as Kem>::EncappedKey::from_bytes(encapsulated)
             .map_err(|_| MessageRefusal::Sealed)?;
         let open = |seed: &[u8; 32]| {
@@ -231,7 +231,7 @@ impl SealedMessage {
                 &OpModeR::Base,
                 &secret,
                 &encapsulated,
-                MAIL_INFO,
+                HPKE_INFO,
                 sealed,
                 &associated,
             )

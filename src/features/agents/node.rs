@@ -19,7 +19,7 @@ use super::{
     Agents, Change, NodeContact, Recipient, Row,
     exchange::Request,
     holding::Client,
-    limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_OF_PAGE, MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM},
+    limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_PER_PAGE, MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM},
     outgoing::Errand,
     store::{AGENTS, MAIL, MailLog},
 };
@@ -42,12 +42,12 @@ mod seal;
 mod tests;
 
 /// How long the file of a task stays without a task (choice: far longer than any request takes).
-const STRAY_FILE_KEPT: Duration = Duration::from_secs(3600);
+const ORPHAN_FILE_RETENTION: Duration = Duration::from_secs(3600);
 
 /// The agents of a node.
 #[derive(Default)]
 pub struct AgentState {
-    opened: Mutex<Option<Opened>>,
+    opened: Mutex<Option<AgentStore>>,
     /// This node's own beacon, if it has one.
     home: Mutex<Option<Beacon>>,
     /// When keys and cards were renewed last, in seconds since 1970; 0 makes that due.
@@ -64,13 +64,13 @@ pub type AgentRoom = AgentState;
 
 impl AgentState {
     /// Makes the work on messages and on tasks look for what is due.
-    pub(crate) fn wake(&self) {
+    pub(crate) fn wake_workers(&self) {
         self.mail.notify_one();
         self.work.notify_one();
     }
 }
 
-struct Opened {
+struct AgentStore {
     agents: Agents,
     log: MailLog,
 }
@@ -92,9 +92,9 @@ impl Node {
     pub fn with_agents<T>(&self, call: impl FnOnce(&mut Agents) -> T) -> Result<T, Failure> {
         let mut opened = lock(&self.agent_state().opened);
         if opened.is_none() {
-            *opened = Some(self.open_agents()?);
+            *opened = Some(self.open_agent_store()?);
         }
-        let Some(Opened { agents, log }) = &mut *opened else {
+        let Some(AgentStore { agents, log }) = &mut *opened else {
             return Err(Failure::refused("the agents cannot be read"));
         };
         let mut after = agents.clone();
@@ -102,11 +102,11 @@ impl Node {
         let changes = after.take_changes();
         if !changes.is_empty() {
             self.store_agents(&after, log, &changes)?;
-            self.agent_state().wake();
+            self.agent_state().wake_workers();
         }
         *agents = after;
         if log.is_mostly_old() || changes.contains(&Change::Erase) {
-            let records = agents.rows().map(|(row, id, bytes)| record(row, id, bytes));
+            let records = agents.rows().map(|(row, id, bytes)| row_to_log_record(row, id, bytes));
             match self.store.rewrite_mail(self.new_log_nonce(), records) {
                 Ok(new) => *log = new,
                 Err(error) => tracing::warn!(%error, "the message log could not be compacted"),
@@ -122,7 +122,7 @@ impl Node {
             || self.store.load_secret(AGENTS).map_or(true, |agents| !agents.is_empty())
     }
 
-    fn open_agents(&self) -> Result<Opened, Failure> {
+    fn open_agent_store(&self) -> Result<AgentStore, Failure> {
         let mut agents = Agents::default();
         let own = self.store.load_secret(AGENTS).map_err(Failure::refused)?;
         if !own.is_empty() {
@@ -132,26 +132,26 @@ impl Node {
                 ))
             })?;
         }
-        let log = match self.read_mail(&mut agents) {
+        let log = match self.load_mail_log(&mut agents) {
             Err(error @ StoreError::Damaged(_)) => {
                 tracing::warn!("{error}");
                 self.store.quarantine_file(MAIL).map_err(sentence)?;
                 let own = agents.encode_own();
                 agents = Agents::default();
                 agents.restore_own(&own).map_err(Failure::refused)?;
-                self.read_mail(&mut agents).map_err(sentence)?
+                self.load_mail_log(&mut agents).map_err(sentence)?
             }
             read => read.map_err(sentence)?,
         };
-        Ok(Opened { agents, log })
+        Ok(AgentStore { agents, log })
     }
 
-    fn read_mail(&self, agents: &mut Agents) -> Result<MailLog, StoreError> {
+    fn load_mail_log(&self, agents: &mut Agents) -> Result<MailLog, StoreError> {
         // The last record with an id counts.
         let mut rows: BTreeMap<(Row, Id), Vec<u8>> = BTreeMap::new();
         let log = self.store.open_mail(self.new_log_nonce(), &mut |record| {
-            let Some(row) = Row::from_tag(record.kind & !REMOVED) else { return };
-            match record.kind & REMOVED {
+            let Some(row) = Row::from_tag(record.kind & !ROW_REMOVED_MARKER) else { return };
+            match record.kind & ROW_REMOVED_MARKER {
                 0 => _ = rows.insert((row, record.id), record.bytes),
                 _ => _ = rows.remove(&(row, record.id)),
             }
@@ -174,9 +174,9 @@ impl Node {
             self.store.set_agents(&after.encode_own()).map_err(sentence)?;
         }
         let records = changes.iter().filter_map(|change| match change {
-            Change::Put(row, id, bytes) => Some(record(*row, *id, bytes.clone())),
+            Change::Put(row, id, bytes) => Some(row_to_log_record(*row, *id, bytes.clone())),
             Change::Remove(row, id) => {
-                Some(Record { kind: *row as u8 | REMOVED, id: *id, bytes: Vec::new() })
+                Some(Record { kind: *row as u8 | ROW_REMOVED_MARKER, id: *id, bytes: Vec::new() })
             }
             Change::Own | Change::Forget(_) | Change::Erase => None,
         });
@@ -235,7 +235,7 @@ impl Node {
         let now = self.time_for_expiry();
         for (content, stored) in store.all() {
             // A file is stored a moment before its task names it.
-            let is_old = now.since(Timestamp(stored.used)) > STRAY_FILE_KEPT;
+            let is_old = now.since(Timestamp(stored.used)) > ORPHAN_FILE_RETENTION;
             if stored.pin == Pin::Task
                 && is_old
                 && !named.contains(&content)
@@ -248,9 +248,9 @@ impl Node {
     }
 
     /// The time until [`Node::look_after_agents`] or a task is due, unless `work` is notified before.
-    pub(crate) fn task_pause(&self) -> Duration {
+    pub(crate) fn time_until_task_due(&self) -> Duration {
         let opened = lock(&self.agent_state().opened);
-        if opened.as_ref().is_none_or(|opened| opened.agents.has_work()) {
+        if opened.as_ref().is_none_or(|opened| opened.agents.has_unfinished_tasks()) {
             return MAIL_LOOKED_EVERY;
         }
         let passed = self.now().abs_diff(self.agent_state().refreshed.load(Ordering::Relaxed));
@@ -258,12 +258,12 @@ impl Node {
     }
 
     /// The time until a request may be due that was not due at `checked`, unless `mail` is notified before.
-    pub(crate) fn mail_pause(&self, checked: Timestamp) -> Duration {
+    pub(crate) fn time_until_mail_due(&self, checked: Timestamp) -> Duration {
         if !self.has_agents() {
             return IDLE_LOOK_INTERVAL;
         }
         let opened = lock(&self.agent_state().opened);
-        let next = opened.as_ref().map_or(Some(checked), |store| store.agents.next_due(checked));
+        let next = opened.as_ref().map_or(Some(checked), |store| store.agents.next_request_time(checked));
         let pause = next.map_or(Duration::MAX, |next| next.since(self.timestamp()));
         pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
     }
@@ -277,18 +277,18 @@ impl Node {
         let pages = self.pages();
         let nodes = |page: Option<&Id>| {
             let page = pages.iter().find(|stored_page| Some(stored_page.page().id()) == page.copied());
-            let hosts = page.map(|page| self.agent_hosts_of(page)).unwrap_or_default();
+            let hosts = page.map(|page| self.page_hosts_by_power(page)).unwrap_or_default();
             let others = hosts.into_iter().filter(|place| place.key != home.key);
-            [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_OF_PAGE).collect()
+            [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_PER_PAGE).collect()
         };
         let mut random = || (self.env.random)();
         let now = self.now();
         let refreshed = self.with_agents(|agents| {
             agents.refresh(&nodes, &mut random, now)?;
-            agents.confirm_own(&self.key, Timestamp(now))
+            agents.add_home_proofs_to_cards(&self.key, Timestamp(now))
         })?;
         self.agent_state().refreshed.store(now, Ordering::Relaxed);
-        self.note_agent_hosts()?;
+        self.update_agent_hosts()?;
         refreshed.map_err(Failure::refused)
     }
 
@@ -306,32 +306,32 @@ impl Node {
     }
 
     /// Moves the own agents of a page to its successor. Their next cards name the successor's hosts.
-    pub(crate) fn carry_agents(&self, old: &Id, new: Id) -> Result<(), Failure> {
+    pub(crate) fn move_agents_to_successor(&self, old: &Id, new: Id) -> Result<(), Failure> {
         if self.agent_bindings(old).is_empty() {
             return Ok(());
         }
 
-        self.with_agents(|agents| agents.move_page(old, new))?;
+        self.with_agents(|agents| agents.move_to_successor_page(old, new))?;
         self.refresh_agents()
     }
 
     /// Records which nodes now host the pages of the other agents that they know (A6).
-    fn note_agent_hosts(&self) -> Result<(), Failure> {
-        let mut listed = self.listed_agent();
-        let followed = self.with_agents(|agents| agents.followed())?;
+    fn update_agent_hosts(&self) -> Result<(), Failure> {
+        let mut listed = self.agents_listed_in_pages();
+        let followed = self.with_agents(|agents| agents.tracked_remote_agents())?;
         listed.retain(|(.., entry)| followed.contains(&entry.agent));
         let mut of_page = BTreeMap::new();
         let mut hosts = BTreeMap::new();
         for (page, _, entry) in listed {
             let of_page = of_page.entry(page.page().id()).or_insert_with(|| {
-                let mut hosts = self.agent_hosts_of(&page);
+                let mut hosts = self.page_hosts_by_power(&page);
                 let is_hosted = self.is_hosted(&page);
                 hosts.retain(|host| is_hosted || host.key != self.key());
                 hosts
             });
             hosts
                 .entry(entry.agent)
-                .or_insert_with(|| of_page.iter().take(HINTS_MAX).cloned().collect());
+                .or_insert_with(|| of_page.iter().take(CARD_LOOKUP_NODES_MAX).cloned().collect());
         }
         let has_hosts = !hosts.is_empty();
         self.with_agents(|agents| agents.set_page_hosts(&self.key(), hosts))?;
@@ -343,7 +343,7 @@ impl Node {
     }
 
     /// The nodes that host a page, those with the most power first. The demonstration never leaves a machine.
-    fn agent_hosts_of(&self, page: &Governance) -> Vec<NodeContact> {
+    fn page_hosts_by_power(&self, page: &Governance) -> Vec<NodeContact> {
         if page.page().is_demonstration() {
             return Vec::new();
         }
@@ -356,7 +356,7 @@ impl Node {
     }
 
     /// The agents that pages here list. A page that only has the name of a trusted page cannot give names to agents.
-    pub(super) fn listed_agent(&self) -> Vec<(Governance, Owner, AgentEntry)> {
+    pub(super) fn agents_listed_in_pages(&self) -> Vec<(Governance, Owner, AgentEntry)> {
         let is_real = |page: &Governance| !page.page().is_demonstration();
         let mut listed = self.listed_agents(is_real);
         let mut shadowed = BTreeMap::new();
@@ -369,7 +369,7 @@ impl Node {
 
     /// The agents that pages here list, with their names.
     pub fn agents_in_pages(&self) -> Vec<ListedAgent> {
-        let listed = self.listed_agent();
+        let listed = self.agents_listed_in_pages();
         let named = |(page, owner, entry): (Governance, Owner, AgentEntry)| {
             let name = owner.at(page.page().name()).ok()?.to_string();
             Some(ListedAgent { page, name: name.trim_end_matches('.').to_owned(), entry })
@@ -379,13 +379,13 @@ impl Node {
 
     /// An agent of a page, as something is sent to it.
     pub fn recipient(&self, agent: &ListedAgent) -> Recipient {
-        let mut hints = self.agent_hosts_of(&agent.page);
+        let mut hints = self.page_hosts_by_power(&agent.page);
         if let Ok(Code::Long(beacon)) = agent.entry.beacon.parse()
             && hints.iter().all(|place| place.key != beacon.key())
         {
             hints.insert(0, NodeContact { key: beacon.key(), beacon: Some(beacon) });
         }
-        hints.truncate(HINTS_MAX);
+        hints.truncate(CARD_LOOKUP_NODES_MAX);
         Recipient { agent: agent.entry.agent.raw(), name: agent.name.clone(), hints }
     }
 
@@ -423,7 +423,7 @@ impl Node {
         let node = self.key();
         let now = self.now();
         let mut seal = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
-            seal::seal(key, associated, plain, (self.env.random)())
+            seal::encrypt_to_key(key, associated, plain, (self.env.random)())
         };
         self.with_agents(|agents| agents.due(&node, busy, &mut seal, now))
     }
@@ -447,11 +447,11 @@ impl Node {
 }
 
 /// Marks the removal of a row.
-const REMOVED: u8 = 0x80;
+const ROW_REMOVED_MARKER: u8 = 0x80;
 /// Nodes that are asked for a card (choice).
-const HINTS_MAX: usize = 8;
+const CARD_LOOKUP_NODES_MAX: usize = 8;
 
-fn record(row: Row, id: Id, bytes: Vec<u8>) -> Record {
+fn row_to_log_record(row: Row, id: Id, bytes: Vec<u8>) -> Record {
     Record { kind: row as u8, id, bytes }
 }
 

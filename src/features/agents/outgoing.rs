@@ -18,12 +18,12 @@ use super::{
     exchange::{FetchOf, Messages, Request, Verdict},
     limits::{
         AGENTS_MAX, MAIL_FETCH_ATTEMPTS, MAIL_FETCHED_EVERY, MAIL_FETCHED_EVERY_WAITING,
-        MAIL_FETCHED_FULL, MAIL_FETCHED_SELDOM, MAIL_FORMER_HOSTS_MAX, MAIL_FULL_PAUSE,
-        MAIL_PLACES_MAX, MAIL_RETRY, MAIL_RETRY_MAX, MAIL_URGENT, MESSAGE_LIFE,
+        MAIL_FETCHED_FULL, MAIL_SLOW_FETCH_INTERVAL, MAIL_FORMER_HOSTS_MAX, MAIL_FULL_PAUSE,
+        MAIL_PLACES_MAX, MAIL_RETRY, MAIL_RETRY_MAX, MAIL_URGENT_PERIOD, MESSAGE_LIFE,
         REPORT_WORDS_BYTES_MAX,
     },
     message::{Body, Message, MessageRefusal, SealedMessage},
-    rows::{AgentRefusal, Change, Outgoing, Recipient, Relay, Row, Sealed, places},
+    rows::{AgentRefusal, Change, Outgoing, Recipient, RelayState, Row, EncryptedCopy, bytes_to_quota_units},
 };
 use crate::{
     id::Id,
@@ -36,10 +36,10 @@ use crate::{
 
 mod handover;
 
-use handover::keepers;
+use handover::select_mail_hosts;
 
 /// The pauses between requests to a node that does not answer.
-const PAUSES: Backoff = Backoff { first: MAIL_RETRY, max: MAIL_RETRY_MAX };
+const RETRY_DELAYS: Backoff = Backoff { first: MAIL_RETRY, max: MAIL_RETRY_MAX };
 
 /// The time of the last fetch that makes the next fetch due.
 const NEVER_FETCHED: Timestamp = Timestamp(0);
@@ -57,7 +57,7 @@ pub struct Errand {
 }
 
 /// Requests for one round. A node gets one of each kind at most.
-struct Round<'a> {
+struct RequestRound<'a> {
     node: &'a PublicKey,
     busy: &'a [PublicKey],
     now: Timestamp,
@@ -72,14 +72,14 @@ struct Round<'a> {
 }
 
 impl Body {
-    fn places(&self) -> usize {
-        places(codec::encode(self).len())
+    fn quota_units(&self) -> usize {
+        bytes_to_quota_units(codec::encode(self).len())
     }
 }
 
 impl Outgoing {
     fn is_urgent(&self, now: Timestamp) -> bool {
-        now < Timestamp(self.created) + MAIL_URGENT
+        now < Timestamp(self.created) + MAIL_URGENT_PERIOD
     }
 }
 
@@ -112,13 +112,13 @@ impl Agents {
             let created = now;
             let number = self.sent;
             let message = Message { id, from, to: agent, created, number, answers, card, body };
-            return match self.accept(message, Source::Local, Timestamp(now)) {
+            return match self.accept_message(message, Source::Local, Timestamp(now)) {
                 Verdict::Taken => Ok(()),
                 Verdict::Later => Err(AgentRefusal::NoRoom),
                 Verdict::Refused(why) => Err(AgentRefusal::Refused(why)),
             };
         }
-        if self.outgoing_places + body.places() > MAIL_PLACES_MAX {
+        if self.outgoing_places + body.quota_units() > MAIL_PLACES_MAX {
             return Err(AgentRefusal::OutgoingFull(self.outgoing.len()));
         }
         let sealed = Default::default();
@@ -129,21 +129,21 @@ impl Agents {
         let number = self.sent;
         let row =
             Outgoing { id, from, to, created, number, answers, body, sealed, kept_by, refusal };
-        self.store(Row::Outgoing, id, &row);
-        self.put_outgoing(id, row);
+        self.store_row(Row::Outgoing, id, &row);
+        self.store_outgoing(id, row);
         Ok(())
     }
 
-    pub(super) fn put_outgoing(&mut self, id: Id, row: Outgoing) {
-        self.outgoing_places += row.body.places();
+    pub(super) fn store_outgoing(&mut self, id: Id, row: Outgoing) {
+        self.outgoing_places += row.body.quota_units();
         if let Some(before) = self.outgoing.insert(id, Arc::new(row)) {
-            self.outgoing_places -= before.body.places();
+            self.outgoing_places -= before.body.quota_units();
         }
     }
 
     pub(super) fn drop_outgoing(&mut self, id: &Id) {
         let Some(row) = self.outgoing.remove(id) else { return };
-        self.outgoing_places -= row.body.places();
+        self.outgoing_places -= row.body.quota_units();
         self.changes.push(Change::Remove(Row::Outgoing, *id));
     }
 
@@ -170,7 +170,7 @@ impl Agents {
             card.is_some_and(|known| {
                 let mut others = known.card.body().nodes.iter().skip(1).peekable();
                 others.peek().is_some()
-                    && others.all(|place| row.is_kept_by(&place.key, &known.card))
+                    && others.all(|place| row.is_stored_by(&place.key, &known.card))
             })
         };
         self.outgoing.values().filter(|row| row.from == raw && !is_everywhere(row)).count()
@@ -181,7 +181,7 @@ impl Agents {
         let card = self.own.get(agent).and_then(|own| own.card());
         let newest = card.map(|card| (Timestamp(card.body().issued), true));
         let has_card =
-            |relay: &Relay| newest.is_some() && relay.cards.get(agent).copied() == newest;
+            |relay: &RelayState| newest.is_some() && relay.cards.get(agent).copied() == newest;
         self.relays.iter().filter(|(_, relay)| has_card(relay)).map(|(key, _)| *key).collect()
     }
 
@@ -205,31 +205,31 @@ impl Agents {
         now: u64,
     ) -> Vec<Errand> {
         let now = Timestamp(now);
-        self.expire(now);
+        self.expire_rows(now);
         let errands = Default::default();
         let deliveries = Default::default();
         let full = Default::default();
         let asked_for_cards = Default::default();
         let introduced = Default::default();
         let mut round =
-            Round { node, busy, now, errands, deliveries, full, asked_for_cards, introduced };
+            RequestRound { node, busy, now, errands, deliveries, full, asked_for_cards, introduced };
         let rows: Vec<Arc<Outgoing>> = self.outgoing.values().cloned().collect();
         for row in rows {
-            self.deliver(&row, seal, &mut round);
+            self.add_delivery_requests(&row, seal, &mut round);
         }
-        self.hand_on(&mut round);
-        self.visit_relays(&mut round);
+        self.add_handover_requests(&mut round);
+        self.add_relay_requests(&mut round);
         let asked: BTreeSet<PublicKey> = round.errands.iter().map(|errand| errand.host.key).collect_tree();
-        asked.iter().for_each(|host| self.retries.asked(host, PAUSES, now));
+        asked.iter().for_each(|host| self.retries.asked(host, RETRY_DELAYS, now));
         round.errands
     }
 
     /// The first time after `now` at which [`Agents::due`] may return another request although nothing has changed.
-    pub(crate) fn next_due(&self, now: Timestamp) -> Option<Timestamp> {
+    pub(crate) fn next_request_time(&self, now: Timestamp) -> Option<Timestamp> {
         let soon = self.is_waiting().then(|| now + Duration::from_secs(1));
         let pauses = self.pauses.values().chain(self.card_pauses.values()).copied();
         let fetches = self.relays.values().flat_map(|relay| {
-            [MAIL_FETCHED_EVERY, MAIL_FETCHED_FULL, MAIL_FETCHED_SELDOM]
+            [MAIL_FETCHED_EVERY, MAIL_FETCHED_FULL, MAIL_SLOW_FETCH_INTERVAL]
                 .map(|pause| relay.fetched + pause)
         });
         let retries = self.retries.times();
@@ -237,66 +237,66 @@ impl Agents {
     }
 
     /// Whether a node can get a request now.
-    fn is_free(&self, host: &PublicKey, round: &Round) -> bool {
+    fn can_send_to_node(&self, host: &PublicKey, round: &RequestRound) -> bool {
         host != round.node && !round.busy.contains(host) && self.retries.is_due(host, round.now)
     }
 
-    fn is_paused(&self, host: &PublicKey, agent: &PublicKey, now: Timestamp) -> bool {
+    fn is_backing_off(&self, host: &PublicKey, agent: &PublicKey, now: Timestamp) -> bool {
         self.pauses.get(&(*host, *agent)).is_some_and(|until| now < *until)
     }
 
     /// Adds the requests for one message.
-    fn deliver(&mut self, row: &Outgoing, seal: &mut Seal, round: &mut Round) {
+    fn add_delivery_requests(&mut self, row: &Outgoing, seal: &mut Seal, round: &mut RequestRound) {
         let agent = PublicKey::from_prevalidated(row.to.agent);
         let card = self.cards.get(&agent).map(|known| known.card.clone());
-        let hosts = self.hosts_of(&row.to);
+        let hosts = self.recipient_hosts(&row.to);
         let Some(card) = card.filter(|card| card.is_usable(round.now)) else {
-            self.ask_for_card(&agent, &hosts, round);
-            return self.ask_for_card(&agent, &row.to.hints, round);
+            self.request_card(&agent, &hosts, round);
+            return self.request_card(&agent, &row.to.hints, round);
         };
         let home = card.home().key;
-        let is_away = self.retries.is_silent(&home) || self.is_paused(&home, &agent, round.now);
+        let is_away = self.retries.is_silent(&home) || self.is_backing_off(&home, &agent, round.now);
         if is_away {
             // It may have moved. During a long absence, that is checked only as often as its node is called.
             if row.is_urgent(round.now) || self.retries.is_due(&home, round.now) {
-                self.ask_for_card(&agent, &hosts, round);
-                self.ask_for_card(&agent, &row.to.hints, round);
+                self.request_card(&agent, &hosts, round);
+                self.request_card(&agent, &row.to.hints, round);
             }
-        } else if card.is_old(round.now) && !self.card_pauses.contains_key(&(home, agent)) {
+        } else if card.is_likely_superseded(round.now) && !self.card_pauses.contains_key(&(home, agent)) {
             // The agent may have deleted the key of this card.
-            return self.ask_for_card(&agent, &card.body().nodes, round);
+            return self.request_card(&agent, &card.body().nodes, round);
         }
         let mut places = vec![card.home()];
         if is_away {
             places.extend(&card.body().nodes[1..]);
-            places.extend(keepers(&hosts, &card).into_iter().filter(|host| !card.names(&host.key)));
+            places.extend(select_mail_hosts(&hosts, &card).into_iter().filter(|host| !card.lists_node(&host.key)));
         }
         for place in places {
             let host = &place.key;
             let is_here = host == round.node;
-            let may_go = is_here || self.is_free(host, round) && !round.is_full(host);
-            if !may_go || self.is_paused(host, &agent, round.now) || row.is_kept_by(host, &card) {
+            let may_go = is_here || self.can_send_to_node(host, round) && !round.is_full(host);
+            if !may_go || self.is_backing_off(host, &agent, round.now) || row.is_stored_by(host, &card) {
                 continue;
             }
-            if !is_here && !self.introduce(place, &card, round) {
+            if !is_here && !self.ensure_host_has_card(place, &card, round) {
                 continue;
             }
-            let Some(sealed) = self.sealed(&row.id, &card, seal, round.now) else { return };
+            let Some(sealed) = self.encrypt_or_reuse_message(&row.id, &card, seal, round.now) else { return };
             if !is_here {
                 round.add_message(place, row.id, sealed);
                 continue;
             }
             // This node stores messages for the receiver.
             if let Ok(message) = SealedMessage::decode(&sealed.0, round.now.0)
-                && self.hold(message, round.node, Source::Local) == Verdict::Taken
+                && self.hold_message(message, round.node, Source::Local) == Verdict::Taken
             {
-                self.note_kept(&row.id, round.node);
+                self.record_storing_node(&row.id, round.node);
             }
         }
     }
 
     /// The message in its sealed form, which changes only with the receiver's key.
-    fn sealed(&mut self, id: &Id, card: &Card, seal: &mut Seal, now: Timestamp) -> Option<Rdata> {
+    fn encrypt_or_reuse_message(&mut self, id: &Id, card: &Card, seal: &mut Seal, now: Timestamp) -> Option<Rdata> {
         let row = self.outgoing.get(id).cloned()?;
         let to = card.agent();
         let mail_key = card.body().mail_key;
@@ -323,22 +323,22 @@ impl Agents {
             body: row.body.clone(),
         };
         let until = created + MESSAGE_LIFE.as_secs();
-        let associated = SealedMessage::associated(&to, now.0, until);
+        let associated = SealedMessage::associated_data(&to, now.0, until);
         let sealed = seal(&mail_key, &associated, &message.sign(&own.key()))?;
         let sealed =
             SealedMessage { to: to.raw(), created: now.0, until, sealed: Rdata(sealed.into()) };
         let message = Rdata(codec::encode(&sealed).into());
-        let sealed = Some(Sealed { mail_key: Rdata(mail_key.into()), message: message.clone() });
+        let sealed = Some(EncryptedCopy { mail_key: Rdata(mail_key.into()), message: message.clone() });
         let row = Outgoing { sealed, kept_by: Vec::new(), ..Outgoing::clone(&row) };
-        self.store(Row::Outgoing, row.id, &row);
-        self.put_outgoing(row.id, row);
+        self.store_row(Row::Outgoing, row.id, &row);
+        self.store_outgoing(row.id, row);
         Some(message)
     }
 
-    fn ask_for_card(&mut self, agent: &PublicKey, hints: &[NodeContact], round: &mut Round) {
+    fn request_card(&mut self, agent: &PublicKey, hints: &[NodeContact], round: &mut RequestRound) {
         for place in hints {
             let question = (place.key, agent.raw());
-            if self.is_free(&place.key, round)
+            if self.can_send_to_node(&place.key, round)
                 && self
                     .card_pauses
                     .get(&(place.key, *agent))
@@ -352,7 +352,7 @@ impl Agents {
     }
 
     /// Shows the cards of own agents to the nodes that they name, and fetches their messages there.
-    fn visit_relays(&mut self, round: &mut Round) {
+    fn add_relay_requests(&mut self, round: &mut RequestRound) {
         let mut named: BTreeMap<PublicKey, (NodeContact, Vec<Card>)> = BTreeMap::new();
         for card in self.own().filter_map(OwnAgent::card) {
             for place in card.body().nodes.iter().skip(1) {
@@ -363,11 +363,11 @@ impl Agents {
         for (key, (place, _)) in &named {
             self.relays.entry(*key).or_default().named = Some((place.clone(), round.now));
         }
-        self.visit_former_relays(&named, round);
+        self.add_former_relay_requests(&named, round);
 
         let expects_answer = self.expects_answer(round.now);
         for (key, (place, cards)) in named {
-            if !self.is_free(&key, round) {
+            if !self.can_send_to_node(&key, round) {
                 continue;
             }
             let is_host = self.own().any(|agent| agent.is_hosted_by(&key));
@@ -385,11 +385,11 @@ impl Agents {
             } else if is_host {
                 MAIL_FETCHED_EVERY
             } else {
-                MAIL_FETCHED_SELDOM
+                MAIL_SLOW_FETCH_INTERVAL
             };
             // A correspondent's node may be gone for good. Its new cards go with a fetch, whose attempts are limited.
             let has_news = !is_host && !new_cards.is_empty() && relay.unanswered == 0;
-            let fetches = has_news || relay.is_due(pause, round.now);
+            let fetches = has_news || relay.is_fetch_due(pause, round.now);
             if !is_host && !fetches {
                 continue;
             }
@@ -402,16 +402,16 @@ impl Agents {
             }
             if fetches {
                 let agents = cards.iter().map(|card| card.agent().raw()).collect();
-                add(relay.fetch(agents, round.now));
+                add(relay.start_fetch(agents, round.now));
             }
         }
     }
 
     /// Fetches messages from the nodes that earlier cards named, for as long as a message can wait there.
-    fn visit_former_relays(
+    fn add_former_relay_requests(
         &mut self,
         named: &BTreeMap<PublicKey, (NodeContact, Vec<Card>)>,
-        round: &mut Round,
+        round: &mut RequestRound,
     ) {
         let now = round.now;
         self.relays.retain(|key, relay| {
@@ -427,10 +427,10 @@ impl Agents {
             self.relays.remove(&host.key);
         }
         for (host, _) in former {
-            let is_free = self.is_free(&host.key, round);
+            let is_free = self.can_send_to_node(&host.key, round);
             let Some(relay) = self.relays.get_mut(&host.key) else { continue };
-            if is_free && relay.is_due(MAIL_FETCHED_SELDOM, now) {
-                let request = relay.fetch(relay.cards.keys().map(PublicKey::raw).collect(), now);
+            if is_free && relay.is_fetch_due(MAIL_SLOW_FETCH_INTERVAL, now) {
+                let request = relay.start_fetch(relay.cards.keys().map(PublicKey::raw).collect(), now);
                 round.errands.push(Errand { host, request, rows: Vec::new() });
             }
         }
@@ -452,10 +452,10 @@ impl Agents {
         self.retries.forget(&host);
         match &errand.request {
             Request::Card(card) => {
-                let verdict: Verdict = read(answer, &errand.request)?;
+                let verdict: Verdict = decode_response(answer, &errand.request)?;
                 let Ok(card) = Card::admit(&card.0) else { return Ok(()) };
                 if !self.own.contains_key(&card.agent()) {
-                    self.note_introduced(host, &card, &verdict, now);
+                    self.on_card_verdict(host, &card, &verdict, now);
                 } else if verdict != Verdict::Later {
                     // A node that refuses it is asked again with the next card.
                     let relay = self.relays.entry(host).or_default();
@@ -464,7 +464,7 @@ impl Agents {
                 }
             }
             Request::CardOf(agent) => {
-                let cards: Vec<Rdata> = read(answer, &errand.request)?;
+                let cards: Vec<Rdata> = decode_response(answer, &errand.request)?;
                 let agent = PublicKey::admit(*agent).map_err(|refusal| refusal.to_string())?;
                 self.card_pauses.insert((host, agent), now + MAIL_FULL_PAUSE);
                 if let Some(card) = cards.first() {
@@ -478,67 +478,67 @@ impl Agents {
                 }
             }
             Request::Deliver(_) => {
-                let verdicts: Vec<Verdict> = read(answer, &errand.request)?;
+                let verdicts: Vec<Verdict> = decode_response(answer, &errand.request)?;
                 if verdicts.len() != errand.rows.len() {
                     return Err(
                         "the peer's response covers the wrong number of messages".to_owned()
                     );
                 }
                 for (id, verdict) in errand.rows.iter().zip(verdicts) {
-                    self.note_verdict(id, &host, verdict, now);
+                    self.on_delivery_verdict(id, &host, verdict, now);
                 }
             }
             Request::Fetch(FetchOf { done, .. }) => {
-                let Messages { unknown, messages, more } = read(answer, &errand.request)?;
-                self.take_fetched(&host, done, &unknown, &messages, more, now);
+                let Messages { unknown, messages, more } = decode_response(answer, &errand.request)?;
+                self.accept_fetched_messages(&host, done, &unknown, &messages, more, now);
             }
         }
         Ok(())
     }
 
-    fn note_verdict(&mut self, id: &Id, host: &PublicKey, verdict: Verdict, now: Timestamp) {
+    fn on_delivery_verdict(&mut self, id: &Id, host: &PublicKey, verdict: Verdict, now: Timestamp) {
         let Some(row) = self.outgoing.get(id).cloned() else {
-            return self.note_passed(id, *host, &verdict, now);
+            return self.on_handover_verdict(id, *host, &verdict, now);
         };
         let agent = PublicKey::from_prevalidated(row.to.agent);
         let is_home = self.cards.get(&agent).is_some_and(|known| known.card.home().key == *host);
         match verdict {
             Verdict::Taken if is_home => self.drop_outgoing(id),
-            Verdict::Taken => self.note_kept(id, host),
+            Verdict::Taken => self.record_storing_node(id, host),
             Verdict::Later => {
                 self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE);
             }
             Verdict::Refused(why) => {
-                self.note_card_lost(*host, agent);
+                self.on_card_lost(*host, agent);
                 self.pauses.insert((*host, agent), now + MAIL_FULL_PAUSE);
                 // With a newer card the agent may be able to read it. The protocol has no code for this reason, only its text.
                 let is_final = why != MessageRefusal::Sealed.to_string() || !row.refusal.is_empty();
                 if is_home && is_final && matches!(row.body, Body::Task(_)) {
                     // Another agent may do it.
                     self.drop_outgoing(id);
-                    self.note_refused(id, &why);
+                    self.on_task_refused(id, &why);
                 } else if is_home {
                     // It may have a new key, of which this node does not know yet.
                     let end = why.floor_char_boundary(REPORT_WORDS_BYTES_MAX);
                     let refusal = why[..end].to_owned();
                     let row = Outgoing { sealed: None, refusal, ..Outgoing::clone(&row) };
-                    self.store(Row::Outgoing, *id, &row);
-                    self.put_outgoing(*id, row);
+                    self.store_row(Row::Outgoing, *id, &row);
+                    self.store_outgoing(*id, row);
                 }
             }
         }
     }
 
-    fn note_kept(&mut self, id: &Id, host: &PublicKey) {
+    fn record_storing_node(&mut self, id: &Id, host: &PublicKey) {
         let Some(row) = self.outgoing.get(id) else { return };
         let mut row = Outgoing::clone(row);
         row.kept_by.push(host.raw());
-        self.store(Row::Outgoing, *id, &row);
-        self.put_outgoing(*id, row);
+        self.store_row(Row::Outgoing, *id, &row);
+        self.store_outgoing(*id, row);
     }
 
     /// Accepts messages that a node has kept, and remembers which messages it can delete.
-    fn take_fetched(
+    fn accept_fetched_messages(
         &mut self,
         host: &PublicKey,
         done: &[Id],
@@ -555,7 +555,7 @@ impl Agents {
             let Ok(sealed) = SealedMessage::decode(&bytes.0, now.0) else { continue };
             let Some(agent) = PublicKey::admit(sealed.to).ok() else { continue };
             last = sealed.id();
-            match self.open(&agent, &sealed, Source::Local, now) {
+            match self.decrypt_and_accept(&agent, &sealed, Source::Local, now) {
                 Verdict::Later => is_full = true,
                 _ => arrived.push(last),
             }
@@ -604,28 +604,28 @@ impl Agents {
 }
 
 /// Ids of arrived messages in one request: as many as fit next to the agents.
-const MESSAGES_DONE_MAX: usize = (REQUEST_BYTES_MAX - AGENTS_MAX * 40 - 64) / 34;
+const ACKNOWLEDGED_IDS_MAX: usize = (REQUEST_BYTES_MAX - AGENTS_MAX * 40 - 64) / 34;
 
-fn read<T: Serialize + DeserializeOwned>(answer: &[u8], request: &Request) -> Result<T, String> {
+fn decode_response<T: Serialize + DeserializeOwned>(answer: &[u8], request: &Request) -> Result<T, String> {
     codec::decode(answer, request.answer_bytes_max()).map_err(|refusal| refusal.to_string())
 }
 
-impl Relay {
+impl RelayState {
     /// Whether the pause since the last fetch is over, or that fetch has to be repeated.
-    fn is_due(&self, pause: Duration, now: Timestamp) -> bool {
+    fn is_fetch_due(&self, pause: Duration, now: Timestamp) -> bool {
         now >= self.fetched + pause || (1..MAIL_FETCH_ATTEMPTS).contains(&self.unanswered)
     }
 
     /// The request for the messages of these agents.
-    fn fetch(&mut self, agents: Vec<RawKey>, now: Timestamp) -> Request {
+    fn start_fetch(&mut self, agents: Vec<RawKey>, now: Timestamp) -> Request {
         self.fetched = now;
         self.unanswered = self.unanswered.saturating_add(1);
-        let done = self.done.iter().take(MESSAGES_DONE_MAX).copied().collect();
+        let done = self.done.iter().take(ACKNOWLEDGED_IDS_MAX).copied().collect();
         Request::Fetch(FetchOf { agents, done, after: self.after })
     }
 }
 
-impl Round<'_> {
+impl RequestRound<'_> {
     /// Adds a message to the request for this node, while it fits.
     fn add_message(&mut self, host: &NodeContact, id: Id, message: Rdata) {
         let bytes = message.0.len() + 8;

@@ -8,7 +8,7 @@ use zeroize::{Zeroize, ZeroizeOnDrop};
 use super::{
     card::{Capability, Card, CardBody, CardRefusal, NodeContact},
     home_proof,
-    limits::{CAPABILITIES_MAX, CARD_LIFE, CARD_NODES_MAX, MAIL_KEY_LIFE, MESSAGE_LIFE},
+    limits::{CAPABILITIES_MAX, CARD_LIFETIME, CARD_NODES_MAX, MAIL_KEY_LIFE, MESSAGE_LIFE},
     message::mail_key,
 };
 use crate::{
@@ -129,7 +129,7 @@ impl OwnAgent {
         // A key is in use until the next key replaces it, which takes longer while the node is off.
         let mut replaced = Timestamp(u64::MAX);
         self.mail_keys.retain(|key| {
-            let used_until = replaced.clamp(key.since + life, key.since + CARD_LIFE);
+            let used_until = replaced.clamp(key.since + life, key.since + CARD_LIFETIME);
             replaced = key.since;
             now < used_until + MESSAGE_LIFE
         });
@@ -144,7 +144,7 @@ impl OwnAgent {
             has_changed = true;
         }
         self.nodes = nodes;
-        has_changed |= self.issue(now)?;
+        has_changed |= self.issue_card(now)?;
         Ok(has_changed)
     }
 
@@ -162,16 +162,16 @@ impl OwnAgent {
         let is_other = |place: &NodeContact| new.iter().all(|new| new.key != place.key);
         let others = self.correspondents.iter().filter(|place| is_other(place));
         self.correspondents = new.iter().chain(others).take(CARD_NODES_MAX).cloned().collect();
-        self.issue(Timestamp(now))
+        self.issue_card(Timestamp(now))
     }
 
     /// Signs a new card, if it would differ from the last one.
-    pub(super) fn issue(&mut self, now: Timestamp) -> Result<bool, CardRefusal> {
-        self.issue_with(self.card.as_ref().and_then(home_proof::signature_in), now)
+    pub(super) fn issue_card(&mut self, now: Timestamp) -> Result<bool, CardRefusal> {
+        self.issue_card_with_home_proof(self.card.as_ref().and_then(home_proof::extract_signature), now)
     }
 
-    /// [`OwnAgent::issue`] with this signature of its node (A8), if the card has space for it.
-    pub(super) fn issue_with(
+    /// [`OwnAgent::issue_card`] with this signature of its node (A8), if the card has space for it.
+    pub(super) fn issue_card_with_home_proof(
         &mut self,
         proof: Option<Signature>,
         now: Timestamp,
@@ -189,12 +189,12 @@ impl OwnAgent {
             }
         }
         // A card of a clock that was ahead counts nowhere, so the next one need not be later.
-        let last = self.card.as_ref().filter(|card| !card.is_ahead(now)).map(Card::body);
+        let last = self.card.as_ref().filter(|card| !card.is_future_dated(now)).map(Card::body);
         let body = CardBody {
             agent: self.public(),
             mail_key: mail_key(&newest.seed.0),
             issued: last.map_or(now.0, |last| now.0.max(last.issued + 1)),
-            until: (newest.since + CARD_LIFE).0,
+            until: (newest.since + CARD_LIFETIME).0,
             nodes,
             capabilities,
         };

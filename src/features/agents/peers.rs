@@ -32,7 +32,7 @@ impl PeersService {
         /// The agents that one search asks for (choice: two screens).
         const CARDS_MAX: usize = 64;
         /// How long a search waits (choice: a handshake and a request).
-        const PATIENCE: Duration = Duration::from_secs(2);
+        const SEARCH_TIMEOUT: Duration = Duration::from_secs(2);
 
         let connected = self.shared.peers_supporting(RequestFamily::Agents);
         let mut requests = JoinSet::new();
@@ -44,7 +44,7 @@ impl PeersService {
             for place in hints.into_iter().take(3) {
                 let card = self.shared.clone().fetch_card(place, agent);
                 requests
-                    .spawn_on(async { timeout(PATIENCE, card).await.ok()? }, &self.shared.runtime);
+                    .spawn_on(async { timeout(SEARCH_TIMEOUT, card).await.ok()? }, &self.shared.runtime);
             }
         }
 
@@ -63,7 +63,7 @@ impl PeersService {
 
 impl PeersContext {
     /// Sends due requests for as long as the node runs. A slow node does not delay others.
-    pub(crate) async fn exchange_mail(self: Arc<Self>) {
+    pub(crate) async fn run_mail_exchange(self: Arc<Self>) {
         let mut tasks = HostTasks::new(MAIL_HOSTS_AT_ONCE);
         let mut online_at = self.node.timestamp();
         loop {
@@ -78,20 +78,20 @@ impl PeersContext {
                 online_at = checked;
             }
 
-            let due = spawn_blocking(move || looking.mail_due(&busy, is_back));
+            let due = spawn_blocking(move || looking.due_mail_requests(&busy, is_back));
             let due = due.await.unwrap_or_default();
             let mut by_host: BTreeMap<PublicKey, Vec<Errand>> = BTreeMap::new();
             for errand in due {
                 by_host.entry(errand.host.key).or_default().push(errand);
             }
             for (host, errands) in by_host {
-                tasks.spawn_unless_running(host, self.clone().send_errands(host, errands));
+                tasks.spawn_unless_running(host, self.clone().send_mail_requests(host, errands));
             }
             // Many changes at once are one look.
             tokio::time::sleep(MAIL_LOOKED_LEAST).await;
             let node = self.node.clone();
             // The agents stay locked while their changes are written.
-            let pause = spawn_blocking(move || node.mail_pause(checked)).await;
+            let pause = spawn_blocking(move || node.time_until_mail_due(checked)).await;
             let Ok(pause) = pause else { return };
             let woken = timeout(pause, self.node.agent_state().mail.notified());
             tokio::select! {
@@ -122,7 +122,7 @@ impl PeersContext {
     }
 
     /// The requests that are due. `is_back`: all fetches are.
-    fn mail_due(&self, busy: &[PublicKey], is_back: bool) -> Vec<Errand> {
+    fn due_mail_requests(&self, busy: &[PublicKey], is_back: bool) -> Vec<Errand> {
         let node = &self.node;
         if !node.has_agents() {
             return Vec::new();
@@ -140,7 +140,7 @@ impl PeersContext {
     }
 
     /// Sends requests to one node in order, up to the first that gets no answer.
-    async fn send_errands(self: Arc<Self>, host: PublicKey, errands: Vec<Errand>) {
+    async fn send_mail_requests(self: Arc<Self>, host: PublicKey, errands: Vec<Errand>) {
         let beacon = errands.iter().find_map(|errand| errand.host.beacon.clone());
         if !self.clone().try_connect_in_background(host, beacon).await {
             return;
@@ -151,7 +151,7 @@ impl PeersContext {
             let answer = self.request_if_supported(&host, RequestFamily::Agents, bytes, most, MAIL_ANSWER_PATIENCE);
             let Some(answer) = answer.await else { return };
             let shared = self.clone();
-            let take = move || shared.take_mail_answer(&errand, &answer);
+            let take = move || shared.on_mail_response(&errand, &answer);
             if !spawn_blocking(take).await.unwrap_or(false) {
                 return;
             }
@@ -159,7 +159,7 @@ impl PeersContext {
     }
 
     /// Passes an answer on. Returns whether the node deserves further requests.
-    fn take_mail_answer(&self, errand: &Errand, answer: &[u8]) -> bool {
+    fn on_mail_response(&self, errand: &Errand, answer: &[u8]) -> bool {
         let now = self.node.now();
         let taken = self.node.with_agents(|agents| agents.answered(errand, Some(answer), now));
         match taken {
@@ -176,7 +176,7 @@ impl PeersContext {
     }
 
     /// Sends waiting messages at once, because their node has connected.
-    pub(crate) fn met_for_agents(&self, peer: &PublicKey) {
+    pub(crate) fn flush_mail_on_connect(&self, peer: &PublicKey) {
         if self.node.has_agents()
             && self.node.with_agents(|agents| agents.met(peer)).unwrap_or(false)
         {

@@ -5,7 +5,7 @@ use std::{path::PathBuf, sync::Arc};
 use super::{
     Agents,
     own::OwnAgent,
-    policy::{Policy, Sender, people_of},
+    policy::{Policy, Sender, find_node_owners},
     rows::{Change, Job, SenderRefusal},
 };
 use crate::{
@@ -27,7 +27,7 @@ impl Agents {
     }
 
     /// Lets the own agents of a page belong to its successor, whose participants then count (A8).
-    pub(crate) fn move_page(&mut self, old: &Id, new: Id) {
+    pub(crate) fn move_to_successor_page(&mut self, old: &Id, new: Id) {
         for (key, agent) in
             self.own.clone().into_iter().filter(|(_, agent)| agent.page == Some(*old))
         {
@@ -44,7 +44,7 @@ impl Agents {
     }
 
     /// Rejects the open tasks whose senders may not give them. `pages` returns the stored pages.
-    pub(crate) fn reject_other_senders(
+    pub(crate) fn reject_unauthorized_tasks(
         &mut self,
         pages: &dyn Fn() -> Vec<Governance>,
         now: Timestamp,
@@ -54,7 +54,7 @@ impl Agents {
             let agent = self.own_agent(&PublicKey::from_prevalidated(job.agent))?;
             let senders = &self.policies.get(&job.agent)?.only_from;
             let mut admits = |sender: &Sender| {
-                self.admits(agent, *sender, job.from, stored.get_or_insert_with(pages))
+                self.is_sender_allowed(agent, *sender, job.from, stored.get_or_insert_with(pages))
             };
             match &senders[..] {
                 all if all.is_empty() || all.iter().any(&mut admits) => None,
@@ -66,13 +66,13 @@ impl Agents {
         let refused: Vec<(Id, SenderRefusal)> =
             open.filter_map(|(id, job)| Some((*id, refusal(job)?))).collect();
         for (id, why) in refused {
-            self.reject_sender(&id, &why.to_string(), now);
+            self.reject_unauthorized_job(&id, &why.to_string(), now);
         }
     }
 
-    fn admits(&self, agent: &OwnAgent, sender: Sender, from: RawKey, pages: &[Governance]) -> bool {
+    fn is_sender_allowed(&self, agent: &OwnAgent, sender: Sender, from: RawKey, pages: &[Governance]) -> bool {
         let from = PublicKey::from_prevalidated(from);
-        let home = self.home_of(&from);
+        let home = self.sender_home_node(&from);
         match sender {
             Sender::Participants => {
                 let page = pages.iter().find(|page| Some(page.page().id()) == agent.page);
@@ -84,7 +84,7 @@ impl Agents {
                 let key = PublicKey::from_prevalidated(key);
                 from == key
                     || home
-                        .is_some_and(|home| home == key || people_of(&home, pages).contains(&key))
+                        .is_some_and(|home| home == key || find_node_owners(&home, pages).contains(&key))
             }
         }
     }

@@ -37,13 +37,13 @@ pub enum Sender {
 
 impl Policy {
     /// The policy of an agent from before there were policies: all files but djdns's own.
-    pub(crate) fn of_older_agent() -> Policy {
+    pub(crate) fn for_legacy_agent() -> Policy {
         Policy { write: vec!["/".into()], ..Policy::default() }
     }
 }
 
 /// The people who have named a node in these pages. The keys of a demonstration are public, and prove nothing.
-pub(crate) fn people_of(node: &PublicKey, pages: &[Governance]) -> Vec<PublicKey> {
+pub(crate) fn find_node_owners(node: &PublicKey, pages: &[Governance]) -> Vec<PublicKey> {
     let mut people: Vec<PublicKey> = Vec::new();
     for page in pages.iter().filter(|page| !page.page().is_demonstration()) {
         if page.is_named(node) {

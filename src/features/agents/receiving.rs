@@ -7,7 +7,7 @@ use super::{
     exchange::Verdict,
     limits::{MAIL_PLACES_MAX, MESSAGE_AHEAD_MAX, MESSAGE_LIFE, SEEN_MESSAGES_MAX},
     message::{Body, Message, SealedMessage},
-    rows::{Change, Outgoing, Received, Row, places},
+    rows::{Change, Outgoing, Received, Row, bytes_to_quota_units},
 };
 use crate::{
     id::Id,
@@ -21,16 +21,16 @@ use crate::{
 };
 
 /// The reason that the sender of a message to a removed agent gets.
-const GONE: &str = "the agent was removed";
+const AGENT_REMOVED_REASON: &str = "the agent was removed";
 
 /// The name of a message here: two senders may choose the same id.
-pub(super) fn known_as(from: &PublicKey, id: &Id) -> Id {
+pub(super) fn local_message_id(from: &PublicKey, id: &Id) -> Id {
     Id::hash(&[b"djdns/1/received/", from.as_bytes(), id.as_bytes()])
 }
 
 impl Agents {
     /// Opens a sealed message for an own agent, and accepts it.
-    pub(super) fn open(
+    pub(super) fn decrypt_and_accept(
         &mut self,
         agent: &PublicKey,
         sealed: &SealedMessage,
@@ -39,13 +39,13 @@ impl Agents {
     ) -> Verdict {
         let Some(own) = self.own.get(agent) else { return Verdict::Later };
         match sealed.open(agent, own.mail_seeds()) {
-            Ok(message) => self.accept(message, source, now),
+            Ok(message) => self.accept_message(message, source, now),
             Err(refusal) => Verdict::Refused(refusal.to_string()),
         }
     }
 
     /// Accepts a message for an own agent. A repeated one changes nothing.
-    pub(super) fn accept(&mut self, message: Message, source: Source, now: Timestamp) -> Verdict {
+    pub(super) fn accept_message(&mut self, message: Message, source: Source, now: Timestamp) -> Verdict {
         let from = message.from;
         let created = Timestamp(message.created);
         let until = created + MESSAGE_LIFE;
@@ -56,38 +56,38 @@ impl Agents {
             );
         }
         if self.own.get(&message.to).is_none_or(|own| own.removed.is_some()) {
-            return Verdict::Refused(GONE.to_owned());
+            return Verdict::Refused(AGENT_REMOVED_REASON.to_owned());
         }
-        let known = known_as(&from, &message.id);
+        let known = local_message_id(&from, &message.id);
         if self.seen.contains_key(&known) {
             return Verdict::Taken;
         }
         self.learn_card(&message.card, now);
         let verdict = match &message.body {
-            Body::Text(text) => self.receive(known, &message, text, source, now),
-            Body::Task(order) => self.take_job(known, &message, order, now),
+            Body::Text(text) => self.add_to_inbox(known, &message, text, source, now),
+            Body::Task(order) => self.accept_or_reject_job(known, &message, order, now),
             Body::Report(report) => {
-                self.hear(&from, report, now);
+                self.on_task_report(&from, report, now);
                 Verdict::Taken
             }
             Body::Cancel(task) => {
-                let task = known_as(&from, task);
+                let task = local_message_id(&from, task);
                 // The task may still be on its way.
-                self.note_seen(task, until);
+                self.record_seen_message(task, until);
                 self.cancel_job(&task, now);
                 Verdict::Taken
             }
         };
         if verdict == Verdict::Taken {
-            self.note_seen(known, until);
+            self.record_seen_message(known, until);
             if matches!(message.body, Body::Text(_) | Body::Task(_)) {
-                self.note_home(&message.card);
+                self.record_home_node(&message.card);
             }
         }
         verdict
     }
 
-    fn note_seen(&mut self, known: Id, until: Timestamp) {
+    fn record_seen_message(&mut self, known: Id, until: Timestamp) {
         if self.seen.len() >= SEEN_MESSAGES_MAX {
             // A text that comes again is shown again. Tasks are known by their own rows.
             let mut oldest: Vec<(Timestamp, Id)> =
@@ -98,11 +98,11 @@ impl Agents {
                 self.changes.push(Change::Remove(Row::Seen, id));
             }
         }
-        self.store(Row::Seen, known, &until);
+        self.store_row(Row::Seen, known, &until);
         self.seen.insert(known, until);
     }
 
-    fn receive(
+    fn add_to_inbox(
         &mut self,
         known: Id,
         message: &Message,
@@ -123,17 +123,17 @@ impl Agents {
             is_returned: false,
             source: Rdata(source.octets().into()),
         };
-        let wanted = places(row.text.len());
+        let wanted = bytes_to_quota_units(row.text.len());
         if self.inbox_places + wanted > MAIL_PLACES_MAX {
-            self.drop_read(MAIL_PLACES_MAX / 16);
+            self.drop_oldest_read_messages(MAIL_PLACES_MAX / 16);
         }
         let free = MAIL_PLACES_MAX.saturating_sub(self.inbox_places);
         let shares = Shares::of_free(free);
         if wanted > free || self.inbox_from.check(shares, &message.from, source).is_err() {
             return Verdict::Later;
         }
-        self.store(Row::Received, known, &row);
-        self.put_received(known, row);
+        self.store_row(Row::Received, known, &row);
+        self.store_received_message(known, row);
         Verdict::Taken
     }
 
@@ -147,7 +147,7 @@ impl Agents {
         let Outgoing { id, created, number, answers, .. } = *row;
         let is_read = false;
         let is_returned = true;
-        let known = known_as(&PublicKey::from_prevalidated(from), &id);
+        let known = local_message_id(&PublicKey::from_prevalidated(from), &id);
         let row = Received {
             id,
             from,
@@ -161,31 +161,31 @@ impl Agents {
             is_returned,
             source,
         };
-        self.store(Row::Received, known, &row);
-        self.put_received(known, row);
+        self.store_row(Row::Received, known, &row);
+        self.store_received_message(known, row);
     }
 
     /// Drops the oldest messages that were read.
-    fn drop_read(&mut self, count: usize) {
+    fn drop_oldest_read_messages(&mut self, count: usize) {
         let read = self.inbox.iter().filter(|(_, row)| row.is_read);
         let mut read: Vec<(u64, Id)> = read.map(|(id, row)| (row.received, *id)).collect();
         read.order();
-        read.iter().take(count).for_each(|(_, id)| self.drop_received(id));
+        read.iter().take(count).for_each(|(_, id)| self.drop_received_message(id));
     }
 
-    pub(super) fn put_received(&mut self, known: Id, row: Received) {
-        self.inbox_places += places(row.text.len());
+    pub(super) fn store_received_message(&mut self, known: Id, row: Received) {
+        self.inbox_places += bytes_to_quota_units(row.text.len());
         let source = Source::read(&row.source.0).unwrap_or(Source::Local);
-        let taken = places(row.text.len());
+        let taken = bytes_to_quota_units(row.text.len());
         self.inbox_from.add(&PublicKey::from_prevalidated(row.from), source, taken);
         self.inbox.insert(known, Arc::new(row));
     }
 
-    pub(super) fn drop_received(&mut self, known: &Id) {
+    pub(super) fn drop_received_message(&mut self, known: &Id) {
         let Some(row) = self.inbox.remove(known) else { return };
-        self.inbox_places -= places(row.text.len());
+        self.inbox_places -= bytes_to_quota_units(row.text.len());
         let source = Source::read(&row.source.0).unwrap_or(Source::Local);
-        let taken = places(row.text.len());
+        let taken = bytes_to_quota_units(row.text.len());
         self.inbox_from.remove(&PublicKey::from_prevalidated(row.from), source, taken);
         self.changes.push(Change::Remove(Row::Received, *known));
     }
@@ -206,9 +206,9 @@ impl Agents {
     /// Notes that these messages were read.
     pub fn note_read(&mut self, rows: &[Arc<Received>]) {
         for row in rows.iter().filter(|row| !row.is_read) {
-            let known = known_as(&PublicKey::from_prevalidated(row.from), &row.id);
+            let known = local_message_id(&PublicKey::from_prevalidated(row.from), &row.id);
             let row = Received { is_read: true, ..Received::clone(row) };
-            self.store(Row::Received, known, &row);
+            self.store_row(Row::Received, known, &row);
             self.inbox.insert(known, Arc::new(row));
         }
     }
@@ -218,7 +218,7 @@ impl Agents {
         let raw = agent.raw();
         let read = self.inbox.iter().filter(|(_, row)| row.to == raw && row.is_read);
         let read: Vec<Id> = read.map(|(id, _)| *id).collect();
-        read.iter().for_each(|id| self.drop_received(id));
+        read.iter().for_each(|id| self.drop_received_message(id));
         self.changes.push(Change::Erase);
         read.len()
     }

@@ -96,28 +96,28 @@ impl Row {
 }
 
 /// The places that so many bytes take.
-pub(super) fn places(bytes: usize) -> usize {
+pub(super) fn bytes_to_quota_units(bytes: usize) -> usize {
     bytes.div_ceil(MAIL_PLACE_BYTES).max(1)
 }
 
 /// The id of an agent's rows.
-pub(super) fn id_of(agent: &PublicKey) -> Id {
+pub(super) fn agent_row_id(agent: &PublicKey) -> Id {
     Id::from_bytes(*agent.as_bytes())
 }
 
 /// Encodes a row for this node's disk.
-pub(super) fn encode<T: Serialize>(row: &T) -> Vec<u8> {
+pub(super) fn encode_row<T: Serialize>(row: &T) -> Vec<u8> {
     // Plain data encodes into memory.
     codec::encode(row)
 }
 
-pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+pub(super) fn decode_row<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     codec::reader::from_slice(bytes).map_err(|error| error.to_string())
 }
 
 /// The card of an agent of another node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct KnownCard {
+pub(crate) struct RemoteAgentCard {
     pub card: Card,
     /// Whether this node keeps messages for the agent. Else the card is here to write to it.
     pub is_kept: bool,
@@ -165,7 +165,7 @@ pub struct Outgoing {
     pub(super) number: u64,
     pub answers: Option<Id>,
     pub body: Body,
-    pub(super) sealed: Option<Sealed>,
+    pub(super) sealed: Option<EncryptedCopy>,
     /// Nodes that keep it for the receiver.
     pub kept_by: Vec<RawKey>,
     /// Why the receiver's node has refused it; empty if it has not.
@@ -173,14 +173,14 @@ pub struct Outgoing {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Sealed {
+pub(super) struct EncryptedCopy {
     pub(super) mail_key: Rdata,
     pub(super) message: Rdata,
 }
 
 /// The state of the exchange with a node that keeps messages for this node's agents.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Relay {
+pub(crate) struct RelayState {
     /// When the card of each agent was issued that it got last, and whether it keeps it.
     pub(super) cards: BTreeMap<PublicKey, (Timestamp, bool)>,
     /// When messages were fetched last. The default makes that due.
@@ -199,7 +199,7 @@ pub(crate) struct Relay {
 
 /// The hosts of pages, and what they have accepted. It is not stored: after a restart the hosts get everything again.
 #[derive(Clone, Default)]
-pub(crate) struct Handover {
+pub(crate) struct HostHandoverState {
     /// The hosts of each agent's page, most power first.
     pub(super) hosts: Arc<BTreeMap<PublicKey, Vec<NodeContact>>>,
     /// The hosts that have accepted a card, each with the card's agent.
@@ -210,7 +210,7 @@ pub(crate) struct Handover {
 
 impl Outgoing {
     /// Whether a node keeps the message as it is sealed to this card.
-    pub(super) fn is_kept_by(&self, host: &PublicKey, card: &Card) -> bool {
+    pub(super) fn is_stored_by(&self, host: &PublicKey, card: &Card) -> bool {
         let is_current =
             self.sealed.as_ref().is_some_and(|sealed| *sealed.mail_key.0 == card.body().mail_key);
         is_current && self.kept_by.contains(&host.raw())
@@ -292,7 +292,7 @@ impl Asked {
     }
 
     /// Whether the next agent should get it. `others`: whether there is one.
-    pub(super) fn is_due(&self, others: bool, is_away: bool, now: Timestamp) -> bool {
+    pub(super) fn is_next_attempt_due(&self, others: bool, is_away: bool, now: Timestamp) -> bool {
         let Some(last) = self.attempts.last() else { return true };
         let since = Timestamp(last.since);
         match last.state {

@@ -7,7 +7,7 @@ use super::{
     card::Card,
     home_proof,
     own::OwnAgent,
-    rows::{AgentRefusal, Change, Row, id_of},
+    rows::{AgentRefusal, Change, Row, agent_row_id},
 };
 use crate::{
     id::Id,
@@ -21,14 +21,14 @@ impl Agents {
     ///
     /// # Errors
     /// [`AgentRefusal::Card`].
-    pub(crate) fn confirm_own(
+    pub(crate) fn add_home_proofs_to_cards(
         &mut self,
         node: &SecretKey,
         now: Timestamp,
     ) -> Result<(), AgentRefusal> {
         for (key, agent) in self.own.clone() {
             let mut confirmed = OwnAgent::clone(&agent);
-            if confirmed.issue_with(Some(home_proof::sign(node, &key)), now)? {
+            if confirmed.issue_card_with_home_proof(Some(home_proof::sign_agent_key(node, &key)), now)? {
                 self.own.insert(key, Arc::new(confirmed));
                 self.changes.push(Change::Own);
             }
@@ -37,22 +37,22 @@ impl Agents {
     }
 
     /// The node that has confirmed the sender of a message or task as its own.
-    pub(crate) fn home_of(&self, sender: &PublicKey) -> Option<PublicKey> {
-        self.homes.get(&id_of(sender)).copied().map(PublicKey::from_prevalidated)
+    pub(crate) fn sender_home_node(&self, sender: &PublicKey) -> Option<PublicKey> {
+        self.homes.get(&agent_row_id(sender)).copied().map(PublicKey::from_prevalidated)
     }
 
     /// Remembers the node in a sender's card, if the node has confirmed it.
-    pub(super) fn note_home(&mut self, card: &Card) {
-        if self.home_of(&card.agent()) != Some(card.home().key)
-            && let Some(node) = home_proof::proven_home(card)
+    pub(super) fn record_home_node(&mut self, card: &Card) {
+        if self.sender_home_node(&card.agent()) != Some(card.home().key)
+            && let Some(node) = home_proof::verified_home_node(card)
         {
-            self.store(Row::Home, id_of(&card.agent()), &node.raw());
-            self.homes.insert(id_of(&card.agent()), node.raw());
+            self.store_row(Row::Home, agent_row_id(&card.agent()), &node.raw());
+            self.homes.insert(agent_row_id(&card.agent()), node.raw());
         }
     }
 
     /// Forgets the senders that have no message and no task here.
-    pub(super) fn expire_homes(&mut self) {
+    pub(super) fn expire_home_nodes(&mut self) {
         if self.homes.is_empty() {
             return;
         }
@@ -75,7 +75,7 @@ mod tests {
             Attachment, Body, Capability, Message, NodeContact, TaskState,
             own::Program,
             policy::{Policy, Sender},
-            rows::decode,
+            rows::decode_row,
             task::Order,
         },
         page::entry::Rdata,
@@ -95,7 +95,7 @@ mod tests {
         let nodes = vec![NodeContact { key: key(home).public(), beacon: None }];
         agent.refresh(nodes, &mut || [seed; 32], NOW).unwrap();
         agent
-            .issue_with(Some(home_proof::sign(&key(signer), &agent.public())), Timestamp(NOW))
+            .issue_card_with_home_proof(Some(home_proof::sign_agent_key(&key(signer), &agent.public())), Timestamp(NOW))
             .unwrap();
         agent
     }
@@ -113,7 +113,7 @@ mod tests {
     }
 
     fn give(agents: &mut Agents, from: &OwnAgent) -> TaskState {
-        let id = id_of(&from.public());
+        let id = agent_row_id(&from.public());
         let input = Attachment::Inline(Rdata(Box::default()));
         let message = Message {
             id,
@@ -125,8 +125,8 @@ mod tests {
             card: from.card().unwrap().clone(),
             body: Body::Task(Order { id, capability: "x".to_owned(), input, deadline: NOW + 9 }),
         };
-        agents.accept(message, Source::Local, Timestamp(NOW));
-        agents.reject_other_senders(&Vec::new, Timestamp(NOW));
+        agents.accept_message(message, Source::Local, Timestamp(NOW));
+        agents.reject_unauthorized_tasks(&Vec::new, Timestamp(NOW));
         agents.jobs.values().find(|job| job.task == id).unwrap().state
     }
 
@@ -139,11 +139,11 @@ mod tests {
         assert_eq!(give(&mut agents, &sender), TaskState::Submitted);
         let mut reopened = Agents::default();
         agents.rows().for_each(|(row, id, bytes)| reopened.restore(row, id, &bytes).unwrap());
-        reopened.expire_homes();
-        assert_eq!(reopened.home_of(&sender.public()), Some(key(4).public()));
+        reopened.expire_home_nodes();
+        assert_eq!(reopened.sender_home_node(&sender.public()), Some(key(4).public()));
         reopened.drop_job(&reopened.jobs()[0].0);
-        reopened.expire_homes();
-        assert_eq!(reopened.home_of(&sender.public()), None);
+        reopened.expire_home_nodes();
+        assert_eq!(reopened.sender_home_node(&sender.public()), None);
     }
 
     /// A8 refuses: an agent of another node, and a card that names the chosen node without its signature for that agent.
@@ -154,10 +154,10 @@ mod tests {
         assert_eq!(give(&mut agents, &agent(7, 4, 6)), TaskState::Rejected);
         let mut copier = agent(8, 4, 6);
         copier
-            .issue_with(home_proof::signature_in(agent(3, 4, 4).card().unwrap()), Timestamp(NOW))
+            .issue_card_with_home_proof(home_proof::extract_signature(agent(3, 4, 4).card().unwrap()), Timestamp(NOW))
             .unwrap();
         assert_eq!(give(&mut agents, &copier), TaskState::Rejected);
-        assert_eq!(agents.home_of(&copier.public()), None);
+        assert_eq!(agents.sender_home_node(&copier.public()), None);
     }
 
     #[test]
@@ -165,7 +165,7 @@ mod tests {
         let agents = receiver(key(4).public());
         let own = key(1).public();
         let stored = agents.encode_own();
-        let as_before: Vec<OwnAgent> = decode(&stored).unwrap();
+        let as_before: Vec<OwnAgent> = decode_row(&stored).unwrap();
         let mut reopened = Agents::default();
         reopened.restore_own(&stored).unwrap();
         assert_eq!(reopened.policy(&own), agents.policy(&own));

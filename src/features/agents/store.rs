@@ -27,7 +27,7 @@ files! {
 }
 
 /// Bytes of the log that may be out of date before it is rewritten, besides as many as it had then (choice).
-const SPARE_BYTES: u64 = 4 << 20;
+const COMPACTION_SLACK_BYTES: u64 = 4 << 20;
 
 /// The open log of messages and tasks.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ pub struct MailLog {
 }
 
 /// The page id in the head of the log.
-fn mail_id() -> Id {
+fn mail_log_id() -> Id {
     Id::hash(&[b"djdns/1/mail"])
 }
 
@@ -65,10 +65,10 @@ impl Store {
         if !self.has_mail()? {
             return self.rewrite_mail(nonce, std::iter::empty());
         }
-        let mut scan = LogScanner::open(&*self.disk, &path, &mail_id(), SEQUENTIAL_READ_BYTES)?;
+        let mut scan = LogScanner::open(&*self.disk, &path, &mail_log_id(), SEQUENTIAL_READ_BYTES)?;
         read_records(&mut scan, |_, record| visit(record))?;
         let (log, opened) =
-            WriteAheadLog::open(&*self.disk, &path, &mail_id(), None, VerifiedPrefix::default(), &mut |_| {})?;
+            WriteAheadLog::open(&*self.disk, &path, &mail_log_id(), None, VerifiedPrefix::default(), &mut |_| {})?;
         if opened.torn_bytes > 0 {
             read_only::ignore_read_only_error(log.truncate_to_end(&*self.disk))?;
         }
@@ -76,8 +76,8 @@ impl Store {
     }
 
     /// Reads the log of messages, and checks every byte. Returns the length without a change that is being written.
-    pub(crate) fn verify_mail(&self) -> Result<u64, StoreError> {
-        let mut scan = LogScanner::open(&*self.disk, &self.mail_path(), &mail_id(), SEQUENTIAL_READ_BYTES)?;
+    pub(crate) fn verify_mail_log(&self) -> Result<u64, StoreError> {
+        let mut scan = LogScanner::open(&*self.disk, &self.mail_path(), &mail_log_id(), SEQUENTIAL_READ_BYTES)?;
         read_records(&mut scan, |_, _| {})?;
         Ok(scan.position().offset)
     }
@@ -102,7 +102,7 @@ impl Store {
         let _one_at_a_time = lock(&self.require_writer()?.structure);
         let path = self.mail_path();
         let new = temp_path(&self.dir);
-        let head = FileHead { page: mail_id(), nonce };
+        let head = FileHead { page: mail_log_id(), nonce };
         let written = WriteAheadLog::create(&*self.disk, &new, head, records).and_then(|(log, _)| {
             self.disk.rename(&new, &path).map_err(io_error_context("replace", &path))?;
             Ok(log)
@@ -136,7 +136,7 @@ impl Store {
 impl MailLog {
     /// Whether it should be rewritten.
     pub fn is_mostly_old(&self) -> bool {
-        self.log.end().offset > 2 * self.compact_bytes + SPARE_BYTES
+        self.log.end().offset > 2 * self.compact_bytes + COMPACTION_SLACK_BYTES
     }
 }
 

@@ -72,7 +72,7 @@ impl TaskState {
     }
 
     /// The state with this [`TaskState::word`].
-    pub(crate) fn of_word(word: &str) -> Option<TaskState> {
+    pub(crate) fn from_word(word: &str) -> Option<TaskState> {
         TaskState::ALL.into_iter().find(|state| state.word() == word)
     }
 

@@ -10,7 +10,7 @@ use super::{
 use crate::text::{hooks::FileLossConsequences, shell_word::shell_quote};
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: FileLossConsequences = &[
+pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["agents"], "No agent runs. Without their keys, create the agents again with `djdns agent new`"),
     (&["mail"], "Messages and tasks that were not delivered or not read are gone"),
     (&["tasks/**"], "The task fails"),

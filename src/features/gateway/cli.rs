@@ -6,8 +6,8 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::public::{Finding, SetupError, Verdict},
-    text::public::{caddyfile, records},
+    api::public::{SetupCheckResult, SetupError, SetupCheckSeverity},
+    text::public::{format_caddyfile, format_dns_records},
 };
 use crate::{
     cli::{context::CommandContext, output},
@@ -26,25 +26,25 @@ use crate::{
     after_help = "EXAMPLE\n  djdns gateway\n  djdns gateway --caddyfile",
     args_conflicts_with_subcommands = true
 )]
-pub(crate) struct Gateway {
+pub(crate) struct GatewayCommand {
     /// Print only the Caddyfile, and check nothing
     #[arg(long)]
     caddyfile: bool,
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<GatewaySubcommand>,
 }
 
 #[derive(Subcommand)]
-enum Action {
-    Pass(pass::Pass),
+enum GatewaySubcommand {
+    Pass(pass::PassCommand),
 }
 
 /// The JSON output.
 #[derive(Serialize)]
-struct Setup {
+struct SetupReportJson {
     url: String,
     works: bool,
-    steps: Vec<Step>,
+    steps: Vec<CheckStepJson>,
     /// The URLs of the sites, and of the services.
     sites: Vec<String>,
     services: Vec<String>,
@@ -55,75 +55,75 @@ struct Setup {
 }
 
 #[derive(Serialize)]
-struct Step {
+struct CheckStepJson {
     step: &'static str,
-    result: Verdict,
+    result: SetupCheckSeverity,
     message: String,
 }
 
-impl Step {
-    fn line(&self) -> String {
+impl CheckStepJson {
+    fn to_line(&self) -> String {
         let result = match self.result {
-            Verdict::Ok => "ok",
-            Verdict::Warning => "warning",
-            Verdict::Failed => "failed",
+            SetupCheckSeverity::Ok => "ok",
+            SetupCheckSeverity::Warning => "warning",
+            SetupCheckSeverity::Failed => "failed",
         };
         let message = self.message.replace('\n', &format!("\n{:22}", ""));
         format!("{result:9}{:13}{message}\n", self.step)
     }
 }
 
-impl Gateway {
+impl GatewayCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        if let Some(Action::Pass(pass)) = self.action {
+        if let Some(GatewaySubcommand::Pass(pass)) = self.action {
             return pass.run(context);
         }
-        let report = context.public_gateway()?;
+        let report = context.public_gateway_report()?;
         let settings = &report.settings;
         if self.caddyfile {
-            return output::print(&caddyfile(settings));
+            return output::print(&format_caddyfile(settings));
         }
-        let address = context.internet_address();
+        let address = context.find_public_ip();
         let is_json = context.json;
         let mut steps = Vec::new();
-        context.check_gateway(&report, &mut |finding: Finding| {
-            let step = Step {
-                step: finding.step(),
-                result: finding.verdict(),
+        context.check_gateway(&report, &mut |finding: SetupCheckResult| {
+            let step = CheckStepJson {
+                step: finding.step_name(),
+                result: finding.severity(),
                 message: finding.to_string(),
             };
             if !is_json {
                 // A failure of the output shows again below.
-                let _ = output::print(&step.line());
+                let _ = output::print(&step.to_line());
             }
             steps.push(step);
         })?;
         let pages = || report.pages.iter();
-        let setup = Setup {
-            url: settings.start_url(),
-            works: steps.iter().all(|step| step.result != Verdict::Failed),
+        let setup = SetupReportJson {
+            url: settings.start_page_url(),
+            works: steps.iter().all(|step| step.result != SetupCheckSeverity::Failed),
             steps,
-            sites: pages().flat_map(|page| &page.sites).map(|name| settings.url(name)).collect(),
+            sites: pages().flat_map(|page| &page.sites).map(|name| settings.url_for_name(name)).collect(),
             services: pages()
                 .flat_map(|page| &page.services)
-                .map(|name| settings.url(name))
+                .map(|name| settings.url_for_name(name))
                 .collect(),
-            records: records(settings, address),
-            caddyfile: caddyfile(settings),
+            records: format_dns_records(settings, address),
+            caddyfile: format_caddyfile(settings),
             gateway: AdmittedGateway { domain: settings.domain.clone(), node: report.node }
                 .to_string(),
         };
         if is_json {
             output::print_json(&setup)?;
         } else {
-            output::print(&setup.text())?;
+            output::print(&setup.to_text())?;
         }
         if setup.works { Ok(()) } else { Err(ClientError::refused(SetupError::Incomplete)) }
     }
 }
 
-impl Setup {
-    fn text(&self) -> String {
+impl SetupReportJson {
+    fn to_text(&self) -> String {
         let urls = [&self.url].into_iter().chain(&self.sites).chain(&self.services);
         let sections = [
             ("Addresses", urls.map(String::as_str).collect::<Vec<_>>().join("\n")),

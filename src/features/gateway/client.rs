@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use super::{
     api::{WebLink, https::HttpsReport},
-    notice::OpenError,
+    notice::OpenNameError,
 };
 use crate::{
     client::{
@@ -28,7 +28,7 @@ impl Client {
         let is_introduction = name.to_host() == "djdns";
         let report =
             self.call_daemon(super::calls::gateway((!is_introduction).then(|| name.clone())))?;
-        let address = report.address.ok_or_else(|| ClientError::refused(OpenError::NoPort))?;
+        let address = report.address.ok_or_else(|| ClientError::refused(OpenNameError::NoPort))?;
         if is_introduction {
             return Ok(host::introduction_url(address.port()));
         }

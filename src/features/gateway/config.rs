@@ -11,36 +11,36 @@ use serde::Deserialize;
 use crate::config::{SettingRow, door::HttpListen};
 
 /// The name of the setting.
-pub(crate) const NAME: &str = "web";
+pub(crate) const SETTING_NAME: &str = "web";
 
 /// The default addresses. Browsers try both for a name below `localhost`.
-const DEFAULT: [SocketAddr; 2] = [
+const DEFAULT_ADDRESSES: [SocketAddr; 2] = [
     SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8055),
     SocketAddr::new(IpAddr::V6(Ipv6Addr::LOCALHOST), 8055),
 ];
 
 /// The addresses for a setting. Without one, `http = "off"` turns the gateway's port off, too.
-pub(crate) fn addresses(web: Option<HttpListen>, http: HttpListen) -> Vec<SocketAddr> {
+pub(crate) fn listen_addresses(web: Option<HttpListen>, http: HttpListen) -> Vec<SocketAddr> {
     match (web, http) {
         (Some(web), _) => web.address().into_iter().collect(),
         (None, HttpListen::Off) => Vec::new(),
-        (None, HttpListen::At(_)) => DEFAULT.to_vec(),
+        (None, HttpListen::At(_)) => DEFAULT_ADDRESSES.to_vec(),
     }
 }
 
 /// The row for `djdns config show`.
-pub(crate) fn row(web: Option<HttpListen>, http: HttpListen) -> SettingRow {
-    let addresses: Vec<String> = addresses(web, http).iter().map(ToString::to_string).collect();
+pub(crate) fn setting_row(web: Option<HttpListen>, http: HttpListen) -> SettingRow {
+    let addresses: Vec<String> = listen_addresses(web, http).iter().map(ToString::to_string).collect();
     let value = if addresses.is_empty() { vec![HttpListen::Off.to_string()] } else { addresses };
-    SettingRow { name: NAME.to_owned(), value, is_set: web.is_some() }
+    SettingRow { name: SETTING_NAME.to_owned(), value, is_set: web.is_some() }
 }
 
-pub(crate) fn parse(text: &str) -> Result<Option<HttpListen>, toml::de::Error> {
+pub(crate) fn parse_web_setting(text: &str) -> Result<Option<HttpListen>, toml::de::Error> {
     #[derive(Deserialize)]
-    struct File {
+    struct WebSettingToml {
         web: Option<HttpListen>,
     }
-    Ok(toml::from_str::<File>(text)?.web)
+    Ok(toml::from_str::<WebSettingToml>(text)?.web)
 }
 
 #[cfg(test)]
@@ -52,7 +52,7 @@ mod tests {
     fn http_off_turns_only_the_default_off() {
         let check = |text: &str, expect: &[&str]| {
             let http = Config::parse(text).unwrap().http.unwrap_or_default();
-            let found = addresses(parse(text).unwrap(), http);
+            let found = listen_addresses(parse_web_setting(text).unwrap(), http);
             assert_eq!(found.iter().map(ToString::to_string).collect::<Vec<_>>(), expect);
         };
         check("", &["127.0.0.1:8055", "[::1]:8055"]);

@@ -15,7 +15,7 @@ use crate::{
         markup::{StatusTone, badge, sanitize, build_url, render_untrusted_text},
         ui::{self, Icon, equivalent_command, icon},
     },
-    features::{sites::console::versions_link, web::host},
+    features::{sites::console::render_versions_link, web::host},
     page::{name::Name, record::RecordType},
 };
 
@@ -23,31 +23,31 @@ pub(crate) mod passes;
 pub(crate) mod server;
 
 /// The sites and services in sight (choice: waiting votes still begin on the first screen of a phone).
-const LINKS_SHOWN: usize = 6;
+const VISIBLE_LINKS_MAX: usize = 6;
 /// The sites and services in the fold below them (choice: a few screens).
-const LINKS_FOLDED: usize = 60;
+const COLLAPSED_LINKS_MAX: usize = 60;
 
 /// The buttons of names. It is made once for a view.
-pub(crate) struct OpenButtons {
+pub(crate) struct OpenSiteButtons {
     gateway_port: Option<u16>,
 }
 
-impl OpenButtons {
-    pub(crate) fn new(console: &mut Console<'_>) -> OpenButtons {
-        OpenButtons { gateway_port: gateway_port(console) }
+impl OpenSiteButtons {
+    pub(crate) fn new(console: &mut Console<'_>) -> OpenSiteButtons {
+        OpenSiteButtons { gateway_port: gateway_port(console) }
     }
 }
 
-impl NameButtons for OpenButtons {
+impl NameButtons for OpenSiteButtons {
     fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
         let opens = has(RecordType::SITE) || has(RecordType::SERVICE);
-        html! { @if opens { (open_link(name, self.gateway_port)) } }
+        html! { @if opens { (render_open_link(name, self.gateway_port)) } }
     }
 
     fn render_all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
         html! {
             (self.main(name, has))
-            @if has(RecordType::SITE) { (versions_link(&name.to_host())) }
+            @if has(RecordType::SITE) { (render_versions_link(&name.to_host())) }
         }
     }
 }
@@ -61,7 +61,7 @@ fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
 }
 
 /// The link that opens a site or an app in a new tab.
-fn open_link(name: &Name, port: Option<u16>) -> Markup {
+fn render_open_link(name: &Name, port: Option<u16>) -> Markup {
     html! {
         @if let Some(url) = port.and_then(|port| host::name_url(name, port)) {
             a .button .quiet .small href=(url) target="_blank" rel="noopener noreferrer" {
@@ -72,7 +72,7 @@ fn open_link(name: &Name, port: Option<u16>) -> Markup {
 }
 
 /// Why a service does not open. `None` for a site, and if no reason is known.
-fn service_trouble(console: &mut Console<'_>, link: &WebLink) -> Option<String> {
+fn describe_service_problem(console: &mut Console<'_>, link: &WebLink) -> Option<String> {
     if !link.is_service {
         return None;
     }
@@ -82,13 +82,13 @@ fn service_trouble(console: &mut Console<'_>, link: &WebLink) -> Option<String> 
     }
 }
 
-fn tiles(console: &mut Console<'_>, links: &[&WebLink]) -> Markup {
-    html! { ul .launch { @for link in links.iter().take(LINKS_FOLDED) { (web_row(console, link)) } } }
+fn render_link_tiles(console: &mut Console<'_>, links: &[&WebLink]) -> Markup {
+    html! { ul .launch { @for link in links.iter().take(COLLAPSED_LINKS_MAX) { (render_link_row(console, link)) } } }
 }
 
 /// A site or a service, with its link if this browser can open it.
-fn web_row(console: &mut Console<'_>, link: &WebLink) -> Markup {
-    let trouble = service_trouble(console, link);
+fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Markup {
+    let trouble = describe_service_problem(console, link);
     let label = link.host.rsplit('.').next().unwrap_or_default();
     let has_https = console
         .machine
@@ -114,23 +114,23 @@ fn web_row(console: &mut Console<'_>, link: &WebLink) -> Markup {
         ui::icon_tile(symbol, if trouble.is_some() { StatusTone::Notice } else { StatusTone::Good }),
         title,
         html! { (kind) @if let Some(trouble) = &trouble { ": " (render_untrusted_text(trouble)) } },
-        html! { @if !link.is_service { (versions_link(&link.host)) } },
+        html! { @if !link.is_service { (render_versions_link(&link.host)) } },
     )
 }
 
 /// The section of the home view, and the first site of the first club.
-pub(crate) fn home_section(
+pub(crate) fn render_home_section(
     console: &mut Console<'_>,
     clubs: &[(&PageSummary, Vec<OwnKey>)],
 ) -> (Markup, Option<String>) {
     let Some((club, _)) = clubs.first() else { return (html! {}, None) };
     let links = console.load_or_default(Client::web_links);
     let first = links.iter().find(|link| link.page == club.page_id && !link.is_service);
-    (sites(console, clubs, &links), first.map(|link| link.host.clone()))
+    (render_club_sites(console, clubs, &links), first.map(|link| link.host.clone()))
 }
 
 /// The sites and services of all clubs, club by club. Sites come before services.
-fn sites(
+fn render_club_sites(
     console: &mut Console<'_>,
     clubs: &[(&PageSummary, Vec<OwnKey>)],
     links: &[WebLink],
@@ -141,10 +141,10 @@ fn sites(
         let (services, sites): (Vec<_>, Vec<_>) = own.partition(|link| link.is_service);
         all.extend(sites.into_iter().chain(services));
     }
-    let (first, more) = all.split_at(all.len().min(LINKS_SHOWN));
+    let (first, more) = all.split_at(all.len().min(VISIBLE_LINKS_MAX));
     // With several clubs, each club has its own button.
     let add = match clubs {
-        [(club, seats)] => add_site(club, seats),
+        [(club, seats)] => render_add_site_button(club, seats),
         _ => html! {},
     };
     html! {
@@ -154,26 +154,26 @@ fn sites(
                 ul .card .rows {
                     (ui::row(ui::icon_tile(Icon::Globe, StatusTone::Dim), html! { "No site yet" }, html! { "A folder with an index.html is enough." }, html! {}))
                 }
-            } @else { (tiles(console, first)) }
+            } @else { (render_link_tiles(console, first)) }
             @if !more.is_empty() {
                 (ui::collapsible(&format!("{} more", more.len()), html! {
-                    (tiles(console, more))
-                    @if more.len() > LINKS_FOLDED { p { a href="pages" { "Find the rest among the names of a club" } } }
+                    (render_link_tiles(console, more))
+                    @if more.len() > COLLAPSED_LINKS_MAX { p { a href="pages" { "Find the rest among the names of a club" } } }
                 }))
             }
-            (passes::link(console))
+            (passes::render_view_link(console))
         }
     }
 }
 
 /// The button that adds a site to a club, for its members.
-pub(crate) fn add_site(club: &PageSummary, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_add_site_button(club: &PageSummary, seats: &[OwnKey]) -> Markup {
     let href = build_url("page", &[("id", &club.page_id), ("show", "site")]);
     html! { @if !seats.is_empty() { a .button .secondary .small href=(href) { (icon(Icon::Plus)) "Add a site" } } }
 }
 
 /// Whether the site or the service of a name opens.
-pub(crate) fn web_card(console: &mut Console<'_>, name: &Name, web: &WebTarget) -> Markup {
+pub(crate) fn render_web_status_card(console: &mut Console<'_>, name: &Name, web: &WebTarget) -> Markup {
     let host = name.to_host();
     let is_site = matches!(web.kind, WebTargetKind::Site { .. });
     let state = match web.trouble() {
@@ -185,8 +185,8 @@ pub(crate) fn web_card(console: &mut Console<'_>, name: &Name, web: &WebTarget) 
         p { (render_untrusted_text(&web.summary(&host))) ". " (web.state()) }
         @if web.url.is_none() { p .dim { "It cannot be opened here, because this machine's daemon or its port for sites is off." } }
         div .buttons {
-            (open_link(name, port))
-            @if is_site { (versions_link(&host)) }
+            (render_open_link(name, port))
+            @if is_site { (render_versions_link(&host)) }
         }
         (equivalent_command(&["explain", &host]))
     };

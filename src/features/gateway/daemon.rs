@@ -14,9 +14,9 @@ use hyper::{Response, StatusCode};
 
 use super::{
     http::{
-        Backend, Body, Gateway, Owners, SiteFailure, SiteFiles, Stream, Via, Visitor, error_page,
+        GatewayBackend, Body, Gateway, HostOwners, SiteFailure, SiteFiles, AsyncStream, RequestRoute, Visitor, error_page,
     },
-    notice::Notice,
+    notice::GatewayNotice,
     store::VISITED,
 };
 use crate::{
@@ -25,11 +25,11 @@ use crate::{
     dns::{Access, Fetch, Lacking},
     features::{
         services::{
-            self, Caller, Target,
+            self, CallerKind, ServiceTarget,
             visitor_address::{address_at_gateway, visitor_address},
         },
-        sites::{File, Index, Part, api::SiteError, daemon::OpenSite, rules::Rules},
-        web::{Destination, Lookup, WebName},
+        sites::{SiteFile, SiteIndex, SitePart, api::SiteError, daemon::OpenSite, rules::SiteRules},
+        web::{WebDestination, WebLookupResult, WebName},
     },
     http::Serving,
     id::Id,
@@ -53,7 +53,7 @@ mod start_page;
 ///
 /// # Errors
 /// An address is reachable from other machines and no access list covers it.
-pub(crate) fn bind(
+pub(crate) fn bind_listeners(
     addresses: &[SocketAddr],
     access: &Access,
     problems: &mut Vec<Problem>,
@@ -87,26 +87,26 @@ pub(crate) fn bind(
 ///
 /// # Errors
 /// If a socket cannot be registered with the runtime.
-pub(crate) fn start(
+pub(crate) fn start_gateway(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
     listeners: Vec<TcpListener>,
     access: Arc<ArcSwap<Access>>,
 ) -> io::Result<(Gateway, Vec<Serving>)> {
     let backend = NodeBackend { node: node.clone(), daemon: daemon.clone() };
-    let gateway = Gateway::new(daemon.runtime(), Arc::new(backend), load_owners(node));
+    let gateway = Gateway::new(daemon.runtime(), Arc::new(backend), load_host_owners(node));
     let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
     if let Some(first) = listeners.first() {
         // There is one gateway.
-        daemon.set_web(first.local_addr()?);
+        daemon.set_web_address(first.local_addr()?);
     }
     let serving = listeners.into_iter().map(|listener| gateway.listen(listener, admits.clone()));
     let serving = serving.collect::<io::Result<_>>()?;
     Ok((gateway, serving))
 }
 
-fn load_owners(node: &Node) -> Owners {
-    Owners::decode(&node.store.load(VISITED))
+fn load_host_owners(node: &Node) -> HostOwners {
+    HostOwners::decode(&node.store.load(VISITED))
 }
 
 struct NodeBackend {
@@ -115,23 +115,23 @@ struct NodeBackend {
 }
 
 impl NodeBackend {
-    fn caller(&self, visitor: &Visitor) -> Caller {
+    fn visitor_to_caller(&self, visitor: &Visitor) -> CallerKind {
         match &visitor.via {
-            Via::Direct => services::daemon::caller(&self.node, visitor.peer, visitor.local),
-            Via::Proxy => Caller::Proxied,
-            Via::Internet { holder, .. } => Caller::Gateway { has_pass: holder.is_ok() },
+            RequestRoute::Direct => services::daemon::classify_caller(&self.node, visitor.peer, visitor.local),
+            RequestRoute::Proxy => CallerKind::Proxied,
+            RequestRoute::Internet { holder, .. } => CallerKind::Gateway { has_pass: holder.is_ok() },
         }
     }
 }
 
-fn target(record: &ServiceRecord, name: &WebName) -> Target {
-    Target { node: record.node, page: name.page, name: name.name.clone() }
+fn service_target(record: &ServiceRecord, name: &WebName) -> ServiceTarget {
+    ServiceTarget { node: record.node, page: name.page, name: name.name.clone() }
 }
 
 #[async_trait]
-impl Backend for NodeBackend {
-    fn look_up(&self, name: &Name) -> Lookup {
-        crate::features::web::dns::look_up(&self.node.view().load(), name)
+impl GatewayBackend for NodeBackend {
+    fn look_up_name(&self, name: &Name) -> WebLookupResult {
+        crate::features::web::dns::look_up_web_name(&self.node.view().load(), name)
     }
 
     async fn fetch_page(&self, page: Id, name: Name) -> bool {
@@ -140,22 +140,22 @@ impl Backend for NodeBackend {
         peers.is_worth_waiting(&missing) && peers.wait(missing).await
     }
 
-    fn is_enabled(&self, name: &Name) -> bool {
+    fn is_https_enabled(&self, name: &Name) -> bool {
         let view = self.node.view().load();
         view.gateway().is_some_and(|(_, labels)| labels.iter().any(|label| name.is_at_or_below(label)))
     }
 
-    fn list(&self) -> Vec<WebName> {
-        let mut names = super::dns::list(&self.node.view().load_full());
+    fn list_web_names(&self) -> Vec<WebName> {
+        let mut names = super::dns::list_web_names(&self.node.view().load_full());
         names.retain(|found| match &found.destination {
-            Destination::Site(record) => !self.node.hides_site(&found.page, record),
-            Destination::Service(_) | Destination::Origin(_) => true,
+            WebDestination::Site(record) => !self.node.is_site_hidden(&found.page, record),
+            WebDestination::Service(_) | WebDestination::Origin(_) => true,
         });
         names
     }
 
-    fn proposed(&self, label: &str) -> Option<SiteRecord> {
-        self.daemon.sites()?.proposed(label)
+    fn find_proposed_site(&self, label: &str) -> Option<SiteRecord> {
+        self.daemon.sites()?.find_by_preview_label(label)
     }
 
     fn allows_other_hosts(&self) -> bool {
@@ -167,10 +167,10 @@ impl Backend for NodeBackend {
             return Err(SiteFailure {
                 status: StatusCode::SERVICE_UNAVAILABLE,
                 reason: "djdns is still starting".to_owned(),
-                advice: Notice::Starting.to_string(),
+                advice: GatewayNotice::Starting.to_string(),
             });
         };
-        let site: Arc<dyn SiteFiles> = sites.open(record).await.map_err(failure)?;
+        let site: Arc<dyn SiteFiles> = sites.open_version(record).await.map_err(to_site_failure)?;
         Ok(site)
     }
 
@@ -179,23 +179,23 @@ impl Backend for NodeBackend {
         record: &ServiceRecord,
         name: &WebName,
         visitor: &Visitor,
-    ) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
-        let target = target(record, name);
-        let caller = self.caller(visitor);
+    ) -> Result<Box<dyn AsyncStream>, Box<Response<Body>>> {
+        let target = service_target(record, name);
+        let caller = self.visitor_to_caller(visitor);
         let node = self.node.clone();
         let daemon = self.daemon.clone();
         let shared = target.clone();
-        let find = move || services::handlers::machine::of(Api::new(&node, &daemon), &shared);
+        let find = move || services::handlers::machine::find_service_machine(Api::new(&node, &daemon), &shared);
         let machine = async { spawn_blocking(find).await.ok().flatten() };
-        match services::daemon::open(&self.node, &self.daemon, target, caller, machine).await {
+        match services::daemon::open_stream(&self.node, &self.daemon, target, caller, machine).await {
             Ok(stream) => Ok(Box::new(stream)),
-            Err(failure) if matches!(caller, Caller::Gateway { .. }) => {
-                Err(Box::new(public::refusal(&self.node, &name.name, failure.error, visitor)))
+            Err(failure) if matches!(caller, CallerKind::Gateway { .. }) => {
+                Err(Box::new(public::service_refusal_page(&self.node, &name.name, failure.error, visitor)))
             }
             Err(failure) => {
                 let status = StatusCode::from_u16(failure.error.http_status());
-                let (fact, cause) = failure.lines();
-                let text = format!("{}\n{cause}", super::http::sentence(&fact));
+                let (fact, cause) = failure.failure_and_advice();
+                let text = format!("{}\n{cause}", super::http::format_as_sentence(&fact));
                 let title = format!("{} cannot be opened", name.name.to_host());
                 Err(Box::new(error_page(status.unwrap_or(StatusCode::BAD_GATEWAY), &title, &text)))
             }
@@ -208,26 +208,26 @@ impl Backend for NodeBackend {
         name: &WebName,
         visitor: &Visitor,
     ) -> Vec<Name> {
-        let target = target(record, name);
-        let caller = self.caller(visitor);
-        let names = services::daemon::allowed_origins(&self.node, &self.daemon, target, caller);
+        let target = service_target(record, name);
+        let caller = self.visitor_to_caller(visitor);
+        let names = services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
         names.await.unwrap_or_default()
     }
 
-    async fn origins_for_passes(&self, record: &ServiceRecord, name: &WebName) -> Vec<Name> {
-        let caller = Caller::Gateway { has_pass: true };
-        let target = target(record, name);
-        let names = services::daemon::allowed_origins(&self.node, &self.daemon, target, caller);
+    async fn allowed_origins_for_members(&self, record: &ServiceRecord, name: &WebName) -> Vec<Name> {
+        let caller = CallerKind::Gateway { has_pass: true };
+        let target = service_target(record, name);
+        let names = services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
         names.await.unwrap_or_default()
     }
 
     fn visitor_address(&self, visitor: &Visitor) -> Ipv6Addr {
-        let Via::Internet { address, .. } = &visitor.via else {
+        let RequestRoute::Internet { address, .. } = &visitor.via else {
             return visitor_address(&self.node.key().raw());
         };
 
         // A mobile network gives one address to many phones, so a member is known by her key.
-        match visitor.member() {
+        match visitor.member_key() {
             Some(member) => address_at_gateway(&self.node.key, member.as_bytes()),
             None => address_at_gateway(&self.node.key, address.to_string().as_bytes()),
         }
@@ -237,7 +237,7 @@ impl Backend for NodeBackend {
         self.node.has_migrated(old, new)
     }
 
-    fn save_owners(&self, owners: &Owners) {
+    fn save_host_owners(&self, owners: &HostOwners) {
         let content = owners.encode();
         if let Err(error) = self.node.store.save(VISITED, &content) {
             // The file is a problem until it is saved.
@@ -249,32 +249,32 @@ impl Backend for NodeBackend {
 
 #[async_trait]
 impl SiteFiles for OpenSite {
-    fn index(&self) -> &Index {
+    fn index(&self) -> &SiteIndex {
         OpenSite::index(self)
     }
 
-    fn known_rules(&self) -> Option<&Rules> {
-        OpenSite::known_rules(self)
+    fn cached_rules(&self) -> Option<&SiteRules> {
+        OpenSite::cached_rules(self)
     }
 
-    async fn rules(&self) -> Result<&Rules, SiteFailure> {
-        OpenSite::rules(self).await.map_err(failure)
+    async fn load_rules(&self) -> Result<&SiteRules, SiteFailure> {
+        OpenSite::load_rules(self).await.map_err(to_site_failure)
     }
 
-    async fn stored_part(&self, part: Part) -> Option<std::fs::File> {
-        OpenSite::stored_part(self, part).await
+    async fn open_stored_part(&self, part: SitePart) -> Option<std::fs::File> {
+        OpenSite::open_stored_part(self, part).await
     }
 
-    fn fetched_parts(&self) -> usize {
-        OpenSite::fetched_parts(self)
+    fn fetched_part_count(&self) -> usize {
+        OpenSite::fetched_part_count(self)
     }
 
-    async fn read(&self, file: &File, offset: u64, max: usize) -> Result<Bytes, SiteFailure> {
-        OpenSite::read(self, file, offset, max).await.map_err(failure)
+    async fn read(&self, file: &SiteFile, offset: u64, max: usize) -> Result<Bytes, SiteFailure> {
+        OpenSite::read_file_range(self, file, offset, max).await.map_err(to_site_failure)
     }
 }
 
-fn failure(error: SiteError) -> SiteFailure {
+fn to_site_failure(error: SiteError) -> SiteFailure {
     let status = StatusCode::from_u16(error.http_status()).unwrap_or(StatusCode::BAD_GATEWAY);
     SiteFailure { status, reason: error.to_string(), advice: error.advice().to_owned() }
 }

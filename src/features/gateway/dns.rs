@@ -14,29 +14,29 @@ use crate::{
         view::{Authority, PageView},
     },
     features::web::{
-        Lookup, WebName,
-        dns::{HTTPS_PORT, look_up_path},
+        WebLookupResult, WebName,
+        dns::{HTTPS_TLSA_PREFIX, look_up_query_name},
     },
     page::{apex, name::Name, record::RecordType},
     util::sort::Order as _,
 };
 
 /// The web names of the stored pages, sorted by their labels from the right. Aliases and wildcards are left out.
-pub(crate) fn list(view: &View) -> Vec<WebName> {
-    list_of(view, view.pages().collect())
+pub(crate) fn list_web_names(view: &View) -> Vec<WebName> {
+    list_web_names_in_pages(view, view.pages().collect())
 }
 
-fn list_of(view: &View, mut pages: Vec<&PageView>) -> Vec<WebName> {
+fn list_web_names_in_pages(view: &View, mut pages: Vec<&PageView>) -> Vec<WebName> {
     // Small pages come first, so that a large page cannot use up the limits for them.
     pages.order_by_key(|page| (page.name_count(), page.meta().id));
     let nodes = pages.into_iter().flat_map(|page| page.nodes().map(move |node| (page, node)));
     let mut names = Vec::new();
     let candidates = nodes.take(WEB_NAMES_SEARCHED_MAX).filter_map(|(page, node)| {
-        QueryName::read(&[opted_in(node)?, page.meta().name.wire()].concat())
+        QueryName::read(&[web_name_candidate(node)?, page.meta().name.wire()].concat())
     });
     for name in candidates.take(WEB_NAMES_LISTED_MAX) {
-        match look_up_path(view, &name) {
-            Lookup::Found(found) if found.name.wire() == name.wire() => names.push(found),
+        match look_up_query_name(view, &name) {
+            WebLookupResult::Found(found) if found.name.wire() == name.wire() => names.push(found),
             _ => {}
         }
     }
@@ -46,8 +46,8 @@ fn list_of(view: &View, mut pages: Vec<&PageView>) -> Vec<WebName> {
 }
 
 /// The owner that the records of this name may make a web name.
-fn opted_in(node: PackedName<'_>) -> Option<&[u8]> {
-    let owner = match node.owner().strip_prefix(HTTPS_PORT) {
+fn web_name_candidate(node: PackedName<'_>) -> Option<&[u8]> {
+    let owner = match node.owner().strip_prefix(HTTPS_TLSA_PREFIX) {
         Some(owner) => owner,
         None => {
             node.get(RecordType::SITE).or(node.get(RecordType::SERVICE)).map(|_| node.owner())?
@@ -58,17 +58,17 @@ fn opted_in(node: PackedName<'_>) -> Option<&[u8]> {
 
 /// Whether the answer to this query may be the gateway's, so that the fast path has to leave it to [`gateway_answer`].
 #[inline]
-pub(crate) fn may_lead_to_gateway(
+pub(crate) fn may_need_gateway_answer(
     view: &View,
     name: &QueryName,
     qtype: RecordType,
     client: IpAddr,
 ) -> bool {
-    view.gateway().is_some_and(|(_, labels)| is_enabled(labels, name, qtype, client))
+    view.gateway().is_some_and(|(_, labels)| is_local_https_address_query(labels, name, qtype, client))
 }
 
 #[inline(never)]
-fn is_enabled(labels: &[Name], name: &QueryName, qtype: RecordType, client: IpAddr) -> bool {
+fn is_local_https_address_query(labels: &[Name], name: &QueryName, qtype: RecordType, client: IpAddr) -> bool {
     matches!(qtype, RecordType::A | RecordType::AAAA | RecordType::HTTPS)
         && client.to_canonical().is_loopback()
         && labels.iter().any(|label| name.cut_at(label.wire()).is_some())
@@ -85,13 +85,13 @@ pub(crate) fn gateway_answer(
     let question = query.question.as_ref().filter(|_| query.fault.is_none())?;
     let name = &question.path;
     let qtype = question.qtype;
-    if !question.includes_class_in() || !is_enabled(labels, name, qtype, client) {
+    if !question.includes_class_in() || !is_local_https_address_query(labels, name, qtype, client) {
         return None;
     }
-    match look_up_path(view, name) {
-        Lookup::Found(_) if view.keeps_web_addresses() && has_address(view, name) => return None,
-        Lookup::Found(_) => {}
-        Lookup::PageMissing { page, name } if view.is_light_copy(&page) => {
+    match look_up_query_name(view, name) {
+        WebLookupResult::Found(_) if view.keeps_web_addresses() && has_address(view, name) => return None,
+        WebLookupResult::Found(_) => {}
+        WebLookupResult::PageMissing { page, name } if view.is_light_copy(&page) => {
             return Some(Answer::for_missing_bucket(page, name));
         }
         _ => return None,

@@ -6,7 +6,7 @@ pub(super) mod votes;
 
 use super::{
     api::{GatewayReport, WebLink},
-    notice::OpenError,
+    notice::OpenNameError,
 };
 use crate::{
     api::{
@@ -15,64 +15,64 @@ use crate::{
     },
     daemon::handlers::Api,
     features::{
-        services::{self, Target},
-        sites::{self, Part},
-        web::{Destination, Lookup, WebName, host},
+        services::{self, ServiceTarget},
+        sites::{self, SitePart},
+        web::{WebDestination, WebLookupResult, WebName, host},
     },
     page::name::Name,
 };
 
 /// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
-pub(crate) fn report(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport, Failure> {
+pub(crate) fn report_gateway_address(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport, Failure> {
     if let Some(name) = name {
-        match crate::features::web::dns::look_up(&api.node.view().load(), name) {
-            Lookup::Found(_) | Lookup::PageMissing { .. } => {}
-            Lookup::NoSuchName => {
-                return Err(Failure::not_found(OpenError::NoSuchName(name.clone())));
+        match crate::features::web::dns::look_up_web_name(&api.node.view().load(), name) {
+            WebLookupResult::Found(_) | WebLookupResult::PageMissing { .. } => {}
+            WebLookupResult::NoSuchName => {
+                return Err(Failure::not_found(OpenNameError::NoSuchName(name.clone())));
             }
-            Lookup::NotAWebName => {
-                return Err(Failure::not_found(OpenError::NotAWebName(name.clone())));
+            WebLookupResult::NotAWebName => {
+                return Err(Failure::not_found(OpenNameError::NotAWebName(name.clone())));
             }
         }
     }
-    Ok(GatewayReport { address: api.daemon.and_then(crate::daemon::handle::DaemonHandle::web) })
+    Ok(GatewayReport { address: api.daemon.and_then(crate::daemon::handle::DaemonHandle::web_address) })
 }
 
 /// The sites and services of the stored pages. A long list is cut.
-pub(crate) fn links(api: Api<'_>) -> Vec<WebLink> {
-    let address = api.daemon.and_then(crate::daemon::handle::DaemonHandle::web);
+pub(crate) fn list_web_links(api: Api<'_>) -> Vec<WebLink> {
+    let address = api.daemon.and_then(crate::daemon::handle::DaemonHandle::web_address);
     let link = |found: WebName| {
         let is_service = match found.destination {
-            Destination::Site(_) => false,
-            Destination::Service(_) => true,
-            Destination::Origin(_) => return None,
+            WebDestination::Site(_) => false,
+            WebDestination::Service(_) => true,
+            WebDestination::Origin(_) => return None,
         };
         let url = address.and_then(|address| host::name_url(&found.name, address.port()));
         Some(WebLink { host: found.name.to_host(), page: found.page.to_string(), is_service, url })
     };
-    super::dns::list(&api.node.view().load_full()).into_iter().filter_map(link).collect()
+    super::dns::list_web_names(&api.node.view().load_full()).into_iter().filter_map(link).collect()
 }
 
 /// The site or the service that a name leads to.
-pub(crate) fn web_of(api: Api<'_>, name: &Name) -> Option<WebTarget> {
-    let Lookup::Found(found) = crate::features::web::dns::look_up(&api.node.view().load(), name)
+pub(crate) fn look_up_site_or_service(api: Api<'_>, name: &Name) -> Option<WebTarget> {
+    let WebLookupResult::Found(found) = crate::features::web::dns::look_up_web_name(&api.node.view().load(), name)
     else {
         return None;
     };
     let kind = match found.destination {
-        Destination::Site(record) => WebTargetKind::Site {
+        WebDestination::Site(record) => WebTargetKind::Site {
             files: record.files,
             bytes: record.bytes,
-            is_complete: sites::handlers::versions::is_complete(api.node, &record),
-            is_invalid: Part::manifest(&record).is_err()
-                || api.daemon.and_then(|daemon| daemon.sites()?.refusal(&record)).is_some(),
+            is_complete: sites::handlers::versions::has_all_parts(api.node, &record),
+            is_invalid: SitePart::for_manifest(&record).is_err()
+                || api.daemon.and_then(|daemon| daemon.sites()?.cached_refusal(&record)).is_some(),
         },
-        Destination::Service(record) => {
-            let target = Target { node: record.node, page: found.page, name: found.name };
-            WebTargetKind::Service(services::handlers::machine::of(api, &target)?)
+        WebDestination::Service(record) => {
+            let target = ServiceTarget { node: record.node, page: found.page, name: found.name };
+            WebTargetKind::Service(services::handlers::machine::find_service_machine(api, &target)?)
         }
-        Destination::Origin(_) => return None,
+        WebDestination::Origin(_) => return None,
     };
-    let url = api.daemon.and_then(|daemon| host::name_url(name, daemon.web()?.port()));
+    let url = api.daemon.and_then(|daemon| host::name_url(name, daemon.web_address()?.port()));
     Some(WebTarget { url, kind })
 }

@@ -27,11 +27,11 @@ mod send_file;
 mod shared_cookies;
 mod visitor;
 
-pub(crate) use crate::features::web::http::{Stream, body::Body};
-pub(crate) use backend::{Backend, SiteFailure, SiteFiles};
+pub(crate) use crate::features::web::http::{AsyncStream, body::Body};
+pub(crate) use backend::{GatewayBackend, SiteFailure, SiteFiles};
 pub(crate) use gateway::{Gateway, bind};
-pub(crate) use isolation::is_foreign;
-pub(crate) use owners::Owners;
-pub(crate) use pages::{error_page, paragraph, sentence};
+pub(crate) use isolation::is_cross_origin;
+pub(crate) use owners::HostOwners;
+pub(crate) use pages::{error_page, render_paragraph, format_as_sentence};
 pub(crate) use public::PublicBackend;
-pub(crate) use visitor::{Holder, Scheme, Via, Visitor};
+pub(crate) use visitor::{PassHolder, Scheme, RequestRoute, Visitor};

@@ -14,17 +14,17 @@ pub(crate) const WEB_CONNECTIONS_MAX: usize = 512;
 /// Connections that wait in the kernel until the gateway accepts them (choice: a burst of all public connections fits).
 pub(crate) const WEB_BACKLOG: i32 = public::PUBLIC_CONNECTIONS_MAX as i32;
 /// The longest wait for the head of a request, also between the requests of a connection (choice).
-pub(crate) const WEB_HEAD_TIME: Duration = Duration::from_secs(30);
+pub(crate) const WEB_REQUEST_HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest time for which a client may read nothing of a response (choice: nginx's `send_timeout`).
-pub(crate) const WEB_STALL_TIME: Duration = Duration::from_secs(60);
+pub(crate) const WEB_STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest time for which the rest of a request is read and discarded after the last response (choice: nginx's
 /// `lingering_time`).
 pub(crate) const WEB_LINGER_TIME: Duration = Duration::from_secs(30);
 /// How often the gateway checks that the visitor of a server is still there (choice: two checks and the sharing node's
 /// `SERVICE_LINGER` take less than 30 s).
-pub(crate) const WEB_VISITOR_CHECK: Duration = Duration::from_secs(4);
+pub(crate) const WEB_VISITOR_CHECK_INTERVAL: Duration = Duration::from_secs(4);
 /// The longest wait for a site's index, and for a file while no part of its site arrives (choice: a visitor should see an explanation by then).
-pub(crate) const WEB_FETCH_TIME: Duration = Duration::from_secs(15);
+pub(crate) const WEB_FETCH_TIMEOUT: Duration = Duration::from_secs(15);
 /// Verified parts of files that are kept in memory (choice: the files of a large site, on a machine with 512 MB).
 pub(crate) const WEB_CACHE_BYTES: usize = 64 * 1024 * KIB;
 /// Longer responses are sent from their files (choice: about here, copying begins to cost more than opening a file).
@@ -38,7 +38,7 @@ pub(crate) const WEB_HOSTS_REMEMBERED_MAX: usize = 2048;
 pub(crate) const WEB_BROWSERS_REMEMBERED_MAX: usize = 16;
 /// Bytes of the `Set-Cookie` lines that expire shared cookies, in one response (choice: about 200 lines, which fit into a
 /// browser's limit for headers).
-pub(crate) const WEB_EXPIRY_BYTES_MAX: usize = 16 * KIB;
+pub(crate) const WEB_COOKIE_EXPIRY_BYTES_MAX: usize = 16 * KIB;
 /// The same behind a reverse proxy (choice: nginx answers 502 to a head above 4 KiB, and the other headers need a part).
 pub(crate) const WEB_PROXIED_EXPIRY_BYTES_MAX: usize = 2 * KIB;
 /// The longest path for which shared cookies are expired (choice: a line stays short).

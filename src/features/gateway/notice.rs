@@ -7,7 +7,7 @@ use crate::{features::services::ServiceError, page::name::Name};
 
 /// Why a name has no address for a browser.
 #[derive(Debug)]
-pub(crate) enum OpenError {
+pub(crate) enum OpenNameError {
     NoSuchName(Name),
     NotAWebName(Name),
     NoPort,
@@ -15,7 +15,7 @@ pub(crate) enum OpenError {
 
 /// Paragraphs of the gateway's own pages, one on each line.
 #[derive(Debug)]
-pub(crate) enum Notice<'a> {
+pub(crate) enum GatewayNotice<'a> {
     FirstSteps,
     NoSuchName,
     NotAWebName(&'a Name),

@@ -12,8 +12,8 @@ use sha2::Sha256;
 use zeroize::Zeroizing;
 
 use super::{
-    limits::passes::{PASS_AHEAD_MAX, PASS_LIFETIME, PASS_MEMBERS_MAX, PASSES_TRIED_MAX},
-    public::{PASS_COOKIE, start_url},
+    limits::passes::{PASS_CLOCK_SKEW_MAX, PASS_LIFETIME, PASS_MEMBERS_MAX, PASSES_TRIED_MAX},
+    public::{PASS_COOKIE, start_page_url},
 };
 use crate::{
     id::Id,
@@ -28,7 +28,7 @@ pub(crate) mod fuzz;
 
 /// What a public gateway serves.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Scope {
+pub struct GatewayScope {
     pub(crate) domain: Name,
     pub(crate) pages: Vec<Id>,
 }
@@ -43,7 +43,7 @@ pub(crate) struct Pass {
 
 /// A member with a valid pass.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Bearer {
+pub(crate) struct PassBearer {
     pub key: PublicKey,
     pub issued: Timestamp,
     /// The served pages in which the key takes part. Never empty.
@@ -73,21 +73,21 @@ pub(crate) enum PassRefusal {
 const ROW_BYTES: usize = 32 + 8;
 const PASS_BYTES: usize = ROW_BYTES + 64;
 
-fn write_row(key: &RawKey, issued: Timestamp) -> Vec<u8> {
+fn encode_key_and_date(key: &RawKey, issued: Timestamp) -> Vec<u8> {
     [&key.0[..], &issued.0.to_be_bytes()].concat()
 }
 
-fn read_row(row: &[u8]) -> Option<(RawKey, Timestamp)> {
+fn decode_key_and_date(row: &[u8]) -> Option<(RawKey, Timestamp)> {
     let (key, issued) = row.split_first_chunk()?;
     Some((RawKey(*key), Timestamp(u64::from_be_bytes(issued.try_into().ok()?))))
 }
 
 fn signed_body(key: &RawKey, issued: Timestamp, domain: &Name) -> Vec<u8> {
-    [&write_row(key, issued), domain.wire()].concat()
+    [&encode_key_and_date(key, issued), domain.wire()].concat()
 }
 
 /// The first second at which a pass of this date is refused.
-pub(crate) fn expiry(issued: Timestamp) -> Timestamp {
+pub(crate) fn expiry_time(issued: Timestamp) -> Timestamp {
     issued + PASS_LIFETIME
 }
 
@@ -108,21 +108,21 @@ impl Pass {
         }
         let bytes = BASE32_NOPAD.decode(&text.to_ascii_uppercase()).ok()?;
         let (row, signature) = bytes.split_last_chunk()?;
-        let (key, issued) = read_row(row)?;
+        let (key, issued) = decode_key_and_date(row)?;
         Some(Pass { key, issued, signature: Signature(*signature) })
     }
 
     /// The link that gives the pass to a browser. Browsers send a fragment to no server, and in no `Referer`.
-    pub(crate) fn link(&self, domain: &Name) -> String {
-        format!("{}#{self}", start_url(domain))
+    pub(crate) fn to_link(&self, domain: &Name) -> String {
+        format!("{}#{self}", start_page_url(domain))
     }
 
     /// The header line with which an app sends the pass.
-    pub(crate) fn header(&self) -> String {
+    pub(crate) fn to_header_line(&self) -> String {
         format!("Cookie: {PASS_COOKIE}={self}")
     }
 
-    pub(crate) fn has_key_of(&self, other: &Pass) -> bool {
+    pub(crate) fn has_same_key(&self, other: &Pass) -> bool {
         self.key == other.key
     }
 
@@ -136,13 +136,13 @@ impl Pass {
 
 impl fmt::Display for Pass {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let bytes = [&write_row(&self.key, self.issued)[..], &self.signature.0].concat();
+        let bytes = [&encode_key_and_date(&self.key, self.issued)[..], &self.signature.0].concat();
         f.write_str(&BASE32_NOPAD.encode(&bytes))
     }
 }
 
 /// The read-only password of a pass for music players: 100 bits that only the gateway's node can compute.
-pub(crate) fn password(node: &SecretKey, domain: &Name, key: &RawKey, issued: Timestamp) -> String {
+pub(crate) fn derive_player_password(node: &SecretKey, domain: &Name, key: &RawKey, issued: Timestamp) -> String {
     let mac = Hmac::<Sha256>::new_from_slice(&*Zeroizing::new(node.seed()));
     let mac = mac.expect("HMAC takes keys of any length").chain_update(b"djdns/1/pass-password/");
     let digest = mac.chain_update(signed_body(key, issued, domain)).finalize().into_bytes();
@@ -151,18 +151,18 @@ pub(crate) fn password(node: &SecretKey, domain: &Name, key: &RawKey, issued: Ti
 
 /// The date of the newest pass that each member has used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Register(BTreeMap<RawKey, Timestamp>);
+pub(crate) struct UsedPassRegister(BTreeMap<RawKey, Timestamp>);
 
 /// The served pages in which a key takes part.
-pub(crate) type PagesOf<'a> = &'a dyn Fn(&PublicKey) -> Vec<Id>;
+pub(crate) type MemberPagesLookup<'a> = &'a dyn Fn(&PublicKey) -> Vec<Id>;
 
-impl Register {
-    pub(crate) fn decode(bytes: &[u8]) -> Register {
-        Register(bytes.chunks(ROW_BYTES).filter_map(read_row).collect_tree())
+impl UsedPassRegister {
+    pub(crate) fn decode(bytes: &[u8]) -> UsedPassRegister {
+        UsedPassRegister(bytes.chunks(ROW_BYTES).filter_map(decode_key_and_date).collect_tree())
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        self.rows().flat_map(|(key, issued)| write_row(&key, issued)).collect()
+        self.rows().flat_map(|(key, issued)| encode_key_and_date(&key, issued)).collect()
     }
 
     pub(crate) fn rows(&self) -> impl Iterator<Item = (RawKey, Timestamp)> {
@@ -170,20 +170,20 @@ impl Register {
     }
 
     /// Decides on the passes of one request. A site can put its own cookies before the member's pass, so each pass is tried.
-    pub(crate) fn admit(
+    pub(crate) fn admit_passes(
         &self,
         passes: &[Pass],
         domain: &Name,
-        pages_of: PagesOf<'_>,
+        pages_of: MemberPagesLookup<'_>,
         now: Timestamp,
-    ) -> Result<Bearer, PassRefusal> {
+    ) -> Result<PassBearer, PassRefusal> {
         if passes.len() > PASSES_TRIED_MAX {
             return Err(PassRefusal::TooManyPasses);
         }
         let mut bearers = Vec::new();
         let mut refusal = PassRefusal::Absent;
         for pass in passes {
-            match pass.verify(domain).and_then(|key| self.check(key, pass.issued, pages_of, now)) {
+            match pass.verify(domain).and_then(|key| self.check_verified_pass(key, pass.issued, pages_of, now)) {
                 Ok(bearer) => bearers.push(bearer),
                 Err(reason) => refusal = refusal.max(reason),
             }
@@ -195,17 +195,17 @@ impl Register {
     }
 
     /// Decides on a pass whose signature is verified.
-    pub(crate) fn check(
+    pub(crate) fn check_verified_pass(
         &self,
         key: PublicKey,
         issued: Timestamp,
-        pages_of: PagesOf<'_>,
+        pages_of: MemberPagesLookup<'_>,
         now: Timestamp,
-    ) -> Result<Bearer, PassRefusal> {
-        if issued > now + PASS_AHEAD_MAX {
+    ) -> Result<PassBearer, PassRefusal> {
+        if issued > now + PASS_CLOCK_SKEW_MAX {
             return Err(PassRefusal::Ahead);
         }
-        if now >= expiry(issued) {
+        if now >= expiry_time(issued) {
             return Err(PassRefusal::Expired);
         }
         let pages = pages_of(&key);
@@ -215,16 +215,16 @@ impl Register {
         if self.0.get(&key.raw()).is_some_and(|newest| *newest > issued) {
             return Err(PassRefusal::Replaced);
         }
-        Ok(Bearer { key, issued, pages })
+        Ok(PassBearer { key, issued, pages })
     }
 
     /// Notes the use of a pass, which ends the member's older passes. Returns whether the register has changed.
-    pub(crate) fn note(&mut self, bearer: &Bearer, now: Timestamp) -> Result<bool, PassRefusal> {
+    pub(crate) fn record_use(&mut self, bearer: &PassBearer, now: Timestamp) -> Result<bool, PassRefusal> {
         match self.0.get(&bearer.key.raw()) {
             Some(newest) if *newest >= bearer.issued => return Ok(false),
             // Rows go only at the limit, so that a clock that has jumped ahead revives no pass.
             None if self.0.len() >= PASS_MEMBERS_MAX => {
-                self.0.retain(|_, issued| now < expiry(*issued));
+                self.0.retain(|_, issued| now < expiry_time(*issued));
                 if self.0.len() >= PASS_MEMBERS_MAX {
                     return Err(PassRefusal::TooManyMembers);
                 }

@@ -10,10 +10,10 @@ use crate::{features::web::host::is_certifiable, page::name::Name};
 pub(crate) const PASS_COOKIE: &str = "__Secure-djdns-pass";
 
 /// The path at the bare domain that returns the gateway's node key, so that a check recognises its own machine.
-pub(crate) const NODE_PATH: &str = "/.well-known/djdns-gateway";
+pub(crate) const NODE_KEY_PATH: &str = "/.well-known/djdns-gateway";
 
 /// The path at which the reverse proxy asks whether it may get a certificate.
-pub(crate) const CERTIFICATE_PATH: &str = "/certificate";
+pub(crate) const CERTIFICATE_APPROVAL_PATH: &str = "/certificate";
 
 /// The header of a response that the reverse proxy should compress.
 pub(crate) const COMPRESS_HEADER: &str = "djdns-compress";
@@ -39,7 +39,7 @@ pub(crate) enum PublicHost {
 
 impl PublicSettings {
     /// The meaning of a host in lower case. `None` for every foreign host.
-    pub(crate) fn read_host(&self, host: &str) -> Option<PublicHost> {
+    pub(crate) fn parse_host(&self, host: &str) -> Option<PublicHost> {
         let before = host.strip_suffix(&self.domain.to_host())?;
         if before.is_empty() {
             return Some(PublicHost::Domain);
@@ -49,7 +49,7 @@ impl PublicSettings {
     }
 
     /// The host of a name at this gateway.
-    pub(crate) fn host(&self, name: &Name) -> String {
+    pub(crate) fn host_for_name(&self, name: &Name) -> String {
         format!("{}.{}", name.to_host(), self.domain.to_host())
     }
 
@@ -58,22 +58,22 @@ impl PublicSettings {
         if is_certifiable(name) && is_certifiable(&self.domain) {
             return None;
         }
-        Some(self.host(name))
+        Some(self.host_for_name(name))
     }
 
     /// The URL of a site or a service.
-    pub(crate) fn url(&self, name: &Name) -> String {
-        format!("https://{}/", self.host(name))
+    pub(crate) fn url_for_name(&self, name: &Name) -> String {
+        format!("https://{}/", self.host_for_name(name))
     }
 
     /// The URL of the club's start page.
-    pub(crate) fn start_url(&self) -> String {
-        start_url(&self.domain)
+    pub(crate) fn start_page_url(&self) -> String {
+        start_page_url(&self.domain)
     }
 }
 
 /// The URL of the start page at a domain.
-pub(crate) fn start_url(domain: &Name) -> String {
+pub(crate) fn start_page_url(domain: &Name) -> String {
     format!("https://{}/", domain.to_host())
 }
 
@@ -90,9 +90,9 @@ pub(crate) mod tests {
     #[test]
     fn a_name_has_a_host_below_the_domain() {
         let www = Name::parse("www.ourclub").unwrap();
-        assert_eq!(settings().url(&www), "https://www.ourclub.club.example/");
-        assert_eq!(settings().read_host("www.ourclub.club.example"), Some(PublicHost::Name(www)));
-        assert_eq!(settings().read_host("club.example"), Some(PublicHost::Domain));
+        assert_eq!(settings().url_for_name(&www), "https://www.ourclub.club.example/");
+        assert_eq!(settings().parse_host("www.ourclub.club.example"), Some(PublicHost::Name(www)));
+        assert_eq!(settings().parse_host("club.example"), Some(PublicHost::Domain));
     }
 
     /// W6 refuses: other pages, other domains, and the hosts of this machine's own gateway.
@@ -102,7 +102,7 @@ pub(crate) mod tests {
                      ourclubclub.example .club.example *.ourclub.club.example djdns.club.example \
                      www.ourclub.djdns.alt.club.example www.ourclub.club.example.evil.example";
         for host in hosts.split(' ') {
-            assert_eq!(settings().read_host(host), None, "{host}");
+            assert_eq!(settings().parse_host(host), None, "{host}");
         }
     }
 }

@@ -10,7 +10,7 @@ use std::{
 
 use super::{
     api::https::{HttpsProblem, HttpsReport},
-    notice::{Notice, OpenError},
+    notice::{GatewayNotice, OpenNameError},
 };
 use crate::{
     features::{services::ServiceError, web::host::introduction_url},
@@ -23,7 +23,7 @@ use crate::{
 };
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: FileLossConsequences = &[
+pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["passes"], "The public gateway refuses all passes. After a reset, a replaced pass works again until a newer pass is used"),
     (&["visited"], "A page that has taken a visited name gets the data that browsers stored for the previous page"),
 ];
@@ -37,7 +37,7 @@ pub(crate) fn https_command(words: &str) -> String {
 }
 
 /// The cause of [`HttpsProblem::PortsUnavailable`] if the daemon listens, but connections do not arrive.
-pub(crate) fn gateway_unreachable(destination: SocketAddr) -> String {
+pub(crate) fn describe_unreachable_gateway(destination: SocketAddr) -> String {
     format!(
         "connections to {destination} do not reach djdns\n\
          Its address or its nftables rule is missing, or a firewall is in the way\n\
@@ -80,22 +80,22 @@ impl HttpsProblem {
     }
 }
 
-impl Display for OpenError {
+impl Display for OpenNameError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            OpenError::NoSuchName(name) => write!(
+            OpenNameError::NoSuchName(name) => write!(
                 f,
                 "no page has the name {}\n\
                  If it is new, its proposal may still need votes. `djdns site list` and `djdns share list` show the state of each name",
                 name.to_host()
             ),
-            OpenError::NotAWebName(name) => write!(
+            OpenNameError::NotAWebName(name) => write!(
                 f,
                 "{0} does not lead to a site or a service\n\
                  A participant of its page can run `djdns site publish FOLDER {0}`",
                 name.to_host()
             ),
-            OpenError::NoPort => f.write_str(
+            OpenNameError::NoPort => f.write_str(
                 "the daemon has no port for sites\n\
                  It runs with `--web off` or `--http off`, or its port is taken: see `djdns status`\n\
                  Restart it with a free address, as in `djdns serve --web 127.0.0.1:8065`",
@@ -104,9 +104,9 @@ impl Display for OpenError {
     }
 }
 
-impl Display for Notice<'_> {
+impl Display for GatewayNotice<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        use Notice::*;
+        use GatewayNotice::*;
         match self {
             FirstSteps => write!(
                 f,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    details::{self, Details, Tag},
+    details::{self, TrackDetails, TagPair},
     limits::MUSIC_ENTRY_COPIES_BYTES_MAX,
 };
 use crate::{
@@ -18,16 +18,16 @@ use crate::{
 };
 
 /// The key that names the first entry of an album that has several entries.
-pub(super) const FIRST_ENTRY: &str = "first";
+pub(super) const FIRST_ENTRY_TAG: &str = "first";
 /// The key of a title that differs from the title in the TRACK record.
-pub(super) const TITLE: &str = "title";
+pub(super) const TITLE_TAG: &str = "title";
 
 /// A track in an album.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Item {
+pub(crate) struct AlbumTrack {
     pub track: Track,
     /// `None` if the track was listed without a TAGS record.
-    pub details: Option<Details>,
+    pub details: Option<TrackDetails>,
 }
 
 /// An album, joined from all of its entries.
@@ -39,35 +39,35 @@ pub(crate) struct ListedAlbum {
     pub artist: String,
     pub date: String,
     pub cover: Option<Track>,
-    pub items: Vec<Item>,
+    pub items: Vec<AlbumTrack>,
     /// The title that its id is made of.
     pub id_title: String,
 }
 
 impl ListedAlbum {
     /// The title that its files have, if the album's title was corrected since.
-    pub(crate) fn first_title(&self) -> Option<&str> {
+    pub(crate) fn original_title(&self) -> Option<&str> {
         let mut tags = self.items.iter().filter_map(|item| item.details.as_ref());
         tags.find_map(|tags| tags.id_title.strip_prefix('='))
     }
 
     /// The titles by which added files may name it.
     pub(crate) fn titles(&self) -> impl Iterator<Item = &str> {
-        [self.title.as_str()].into_iter().chain(self.first_title())
+        [self.title.as_str()].into_iter().chain(self.original_title())
     }
 }
 
 /// The tracks that an entry records.
-pub(super) fn tracks(sets: &[RecordSet]) -> Vec<Track> {
+pub(super) fn decode_tracks(sets: &[RecordSet]) -> Vec<Track> {
     rdata_for_type(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
 }
 
-/// An entry with its records, and its [`tracks`].
-pub(super) type Decoded<'e> = (&'e Owner, &'e [RecordSet], Vec<Track>);
+/// An entry with its records, and its [`decode_tracks`].
+pub(super) type DecodedEntry<'e> = (&'e Owner, &'e [RecordSet], Vec<Track>);
 
 /// Reads the albums of one page. `elsewhere` finds a track whose record is not in its album's entry.
-pub(super) fn read<'e, 's>(
-    entries: impl Iterator<Item = Decoded<'e>>,
+pub(super) fn read_albums<'e, 's>(
+    entries: impl Iterator<Item = DecodedEntry<'e>>,
     elsewhere: &dyn Fn(&Id) -> Option<&'s Track>,
 ) -> Vec<ListedAlbum> {
     let mut albums = Vec::new();
@@ -77,19 +77,19 @@ pub(super) fn read<'e, 's>(
         let tracks: BTreeMap<Id, &Track> =
             tracks.iter().map(|track| (track.content, track)).collect_tree();
         let find = |content: &Id| tracks.get(content).copied().or_else(|| elsewhere(content));
-        let mut reader = Reader::new(sets);
+        let mut reader = AlbumEntryReader::new(sets);
         let first = reader.first_entry();
         for record in rdata_for_type(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
             let mut items = Vec::with_capacity(record.tracks.len());
-            for (content, subject) in record.tracks.iter().zip(details::subjects(&record.tracks)) {
+            for (content, subject) in record.tracks.iter().zip(details::track_subjects(&record.tracks)) {
                 if let Some(track) = find(content) {
-                    items.push(reader.item(track, &subject));
+                    items.push(reader.read_album_track(track, &subject));
                 }
             }
             let mut album = ListedAlbum {
                 owners: vec![owner.clone()],
                 items,
-                cover: record.cover.as_ref().and_then(find).map(|cover| reader.copy(cover)),
+                cover: record.cover.as_ref().and_then(find).map(|cover| reader.copy_track_within_budget(cover)),
                 id_title: record.title.clone(),
                 title: record.title.clone(),
                 artist: record.artist,
@@ -98,7 +98,7 @@ pub(super) fn read<'e, 's>(
             // With TAGS records, only an entry that names a first entry is a part.
             let has_details = album.items.iter().any(|item| item.details.is_some());
             let Some((title, number)) =
-                part(&record.title).filter(|_| first.is_some() || !has_details)
+                parse_part_title(&record.title).filter(|_| first.is_some() || !has_details)
             else {
                 albums.push(album);
                 continue;
@@ -111,10 +111,10 @@ pub(super) fn read<'e, 's>(
             long.entry(key).or_default().push((number, album));
         }
     }
-    albums.extend(long.into_values().filter_map(join));
+    albums.extend(long.into_values().filter_map(join_album_parts));
 
     for album in &mut albums {
-        if let Some(title) = album.first_title().map(str::to_owned) {
+        if let Some(title) = album.original_title().map(str::to_owned) {
             album.id_title = title;
         }
     }
@@ -123,31 +123,31 @@ pub(super) fn read<'e, 's>(
 
 /// Copies tracks and tags into the albums of one entry. An ALBUM record can name one large TRACK record a thousand times, and
 /// every track gets the shared tags, so the copies have a budget.
-struct Reader<'e> {
+struct AlbumEntryReader<'e> {
     /// The length and the tags of each TAGS record, by subject.
-    records: BTreeMap<&'e str, (usize, Vec<Tag<'e>>)>,
+    records: BTreeMap<&'e str, (usize, Vec<TagPair<'e>>)>,
     /// Bytes that have been asked for.
     spent: usize,
 }
 
-impl<'e> Reader<'e> {
-    fn new(sets: &'e [RecordSet]) -> Reader<'e> {
+impl<'e> AlbumEntryReader<'e> {
+    fn new(sets: &'e [RecordSet]) -> AlbumEntryReader<'e> {
         let mut records = BTreeMap::new();
         for rdata in rdata_for_type(sets, RecordType::TAGS) {
             if let Some(TagsRecord { subject, tags }) = TagsRecord::from_rdata(rdata) {
                 records.insert(subject, (rdata.len(), tags));
             }
         }
-        Reader { records, spent: 0 }
+        AlbumEntryReader { records, spent: 0 }
     }
 
     fn first_entry(&self) -> Option<String> {
         let (_, shared) = self.records.get("")?;
-        details::values(shared, FIRST_ENTRY).next().map(str::to_owned)
+        details::tag_values(shared, FIRST_ENTRY_TAG).next().map(str::to_owned)
     }
 
     /// Beyond the budget, the texts are cut to what `track add` writes.
-    fn copy(&mut self, track: &Track) -> Track {
+    fn copy_track_within_budget(&mut self, track: &Track) -> Track {
         let texts = [&track.title, &track.artist, &track.album, &track.media_type];
         self.spent = self.spent.saturating_add(texts.iter().map(|text| text.len()).sum::<usize>());
         if self.spent <= MUSIC_ENTRY_COPIES_BYTES_MAX {
@@ -159,8 +159,8 @@ impl<'e> Reader<'e> {
     }
 
     /// Beyond the budget, a track has no tags.
-    fn item(&mut self, track: &Track, subject: &str) -> Item {
-        let mut item = Item { track: self.copy(track), details: None };
+    fn read_album_track(&mut self, track: &Track, subject: &str) -> AlbumTrack {
+        let mut item = AlbumTrack { track: self.copy_track_within_budget(track), details: None };
         let Some((own_bytes, own)) = self.records.get(subject) else { return item };
         let (shared_bytes, shared) = match self.records.get("") {
             Some((bytes, tags)) => (*bytes, tags.as_slice()),
@@ -168,16 +168,16 @@ impl<'e> Reader<'e> {
         };
         self.spent = self.spent.saturating_add(*own_bytes + shared_bytes);
         if self.spent <= MUSIC_ENTRY_COPIES_BYTES_MAX {
-            if let Some(title) = details::values(own, TITLE).next() {
+            if let Some(title) = details::tag_values(own, TITLE_TAG).next() {
                 title.clone_into(&mut item.track.title);
             }
-            item.details = Some(Details::read(own, shared));
+            item.details = Some(TrackDetails::from_tags(own, shared));
         }
         item
     }
 }
 
-fn join(mut parts: Vec<(u32, ListedAlbum)>) -> Option<ListedAlbum> {
+fn join_album_parts(mut parts: Vec<(u32, ListedAlbum)>) -> Option<ListedAlbum> {
     parts.order_by_key(|(number, _)| *number);
     parts.into_iter().map(|(_, part)| part).reduce(|mut album, next| {
         album.items.extend(next.items);
@@ -187,7 +187,7 @@ fn join(mut parts: Vec<(u32, ListedAlbum)>) -> Option<ListedAlbum> {
 }
 
 /// The title and the number of `Title (2 of 3)`.
-pub(super) fn part(title: &str) -> Option<(&str, u32)> {
+pub(super) fn parse_part_title(title: &str) -> Option<(&str, u32)> {
     let (title, part) = title.strip_suffix(')')?.rsplit_once(" (")?;
     let (number, count) = part.split_once(" of ")?;
     count.parse::<u32>().ok()?;

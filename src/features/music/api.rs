@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::error::{MusicError, MusicNote};
 pub use self::problem::MusicProblem;
-use super::details::Place;
+use super::details::TrackPosition;
 
 use crate::{
     id::Id,
@@ -158,11 +158,11 @@ pub struct SongDetails {
 
 impl AlbumDetails {
     /// The place of each track as people write it: `3`, `2-03` or `B1`.
-    pub(crate) fn places(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn position_labels(&self) -> impl Iterator<Item = String> {
         let has_discs = self.songs.iter().any(|song| song.disc != 1);
         self.songs.iter().map(move |song| {
-            let place = Place { disc: song.disc, side: 0, number: song.number };
-            song.side.clone().unwrap_or_else(|| place.label(has_discs, 0))
+            let place = TrackPosition { disc: song.disc, side: 0, number: song.number };
+            song.side.clone().unwrap_or_else(|| place.format_label(has_discs, 0))
         })
     }
 }

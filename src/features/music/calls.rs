@@ -1,7 +1,7 @@
 //! The calls about stored content: music, and the attachments of tasks.
 
 use super::api::{
-    copies::{CopiesAnswer, CopiesRequest, Forgotten, KeepResult, LastCopies},
+    copies::{CopiesAnswer, CopiesRequest, ForgetResult, KeepResult, LastCopyPolicy},
     *,
 };
 use crate::{
@@ -45,9 +45,9 @@ declare_calls! {
 
 declare_calls! {
     internal;
-    forget_all(contents: Vec<Id>, last: LastCopies) -> Forgotten = InternalRequest::Copies(CopiesRequest::Forget { contents, last }),
+    forget_all(contents: Vec<Id>, last: LastCopyPolicy) -> ForgetResult = InternalRequest::Copies(CopiesRequest::Forget { contents, last }),
         InternalAnswer::Copies(CopiesAnswer::Forgotten(forgotten)) => forgotten;
-    choose_copies(page: &str, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopies) -> KeepResult
+    choose_copies(page: &str, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopyPolicy) -> KeepResult
         = InternalRequest::Copies(CopiesRequest::Keep { page: page.into(), copies, bytes_max, last }),
         InternalAnswer::Copies(CopiesAnswer::Kept(result)) => result;
     missing() -> Vec<(Name, usize)> = InternalRequest::Copies(CopiesRequest::Missing),

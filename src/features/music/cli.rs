@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::{
     api::{
         Player,
-        copies::{KeepResult, LastCopies},
+        copies::{KeepResult, LastCopyPolicy},
     },
     client::{AddOptions, PlayerLogin, Verification},
 };
@@ -25,7 +25,7 @@ use crate::{
     },
     client::{Client, ClientError, QuestionKind, Result},
     daemon::certificate::machine_addresses,
-    features::music::correction::Correction,
+    features::music::correction::AlbumCorrection,
     hooks::Features,
     util::plural::{agree, size},
 };
@@ -34,7 +34,7 @@ mod get;
 mod list;
 
 /// The advice for albums that did not fit.
-const AGAIN: &str =
+const RUN_AGAIN_ADVICE: &str =
     "run this again when the other albums are final, or after a vote for more slots";
 
 /// Share and play the music that pages list.
@@ -43,13 +43,13 @@ const AGAIN: &str =
 /// them, and each piece is verified. `djdns track player` shows how to connect a music player.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns track list music.ct")]
-pub(crate) struct Track {
+pub(crate) struct TrackCommand {
     #[command(subcommand)]
-    what: Action,
+    what: TrackSubcommand,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum TrackSubcommand {
     /// Store an album or a file, and propose to list it in a page.
     ///
     /// Titles, artists, order and pictures come from the tags of the files: MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE,
@@ -91,7 +91,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns track get \"Blue Train\" -o BlueTrain.wav")]
     Get {
         #[command(flatten)]
-        which: Which,
+        which: TrackOrAlbumArg,
         /// Also write it to this file, or its files into this folder. No file in a folder is replaced
         #[arg(short, long, value_name = "FILE")]
         output: Option<PathBuf>,
@@ -112,7 +112,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns track forget \"Blue Train\"")]
     Forget {
         #[command(flatten)]
-        which: Which,
+        which: TrackOrAlbumArg,
         /// Do not ask before deleting a last copy
         #[arg(long)]
         yes: bool,
@@ -121,7 +121,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns track pin \"Blue Train\"")]
     Pin {
         #[command(flatten)]
-        which: Which,
+        which: TrackOrAlbumArg,
         /// Allow its deletion when disk space is needed
         #[arg(long)]
         off: bool,
@@ -155,7 +155,7 @@ enum Action {
     #[command(after_help = "EXAMPLE\n  djdns track unlist Album --as alice")]
     Unlist {
         #[command(flatten)]
-        which: Which,
+        which: TrackOrAlbumArg,
         #[command(flatten)]
         casting: ProposerArgs,
     },
@@ -187,43 +187,43 @@ enum Action {
 
 /// A track or an album.
 #[derive(Args)]
-struct Which {
+struct TrackOrAlbumArg {
     /// Title of a track or album, optionally with its artist, or the first digits of a hash
     #[arg(value_name = "NAME|HASH")]
     name: String,
 }
 
-impl Track {
+impl TrackCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.what {
-            Action::Add { paths, page, no_propose, dry_run, yes, casting } => {
+            TrackSubcommand::Add { paths, page, no_propose, dry_run, yes, casting } => {
                 if no_propose && (page.is_some() || casting.has_any_option()) {
                     context.show_note("note: --page, --as, --no-vote and --reason have no effect with --no-propose");
                 }
                 if no_propose {
-                    return store(context, &paths);
+                    return store_and_print_records(context, &paths);
                 }
 
                 let page = context.resolve_club(page).map_err(|_| {
                     ClientError::invalid("the page is missing\nName it with --page, or only store the files with --no-propose")
                 })?;
-                add(
+                add_music(
                     context,
                     &page,
                     &paths,
                     &AddOptions { propose: casting.options(), dry_run, yes },
                 )
             }
-            Action::List { page } => list::run(context, page.as_deref()),
-            Action::Get { which, output, yes } => get::run(context, &which.name, output, yes),
-            Action::Verify { name } => verify(context, name.as_deref()),
-            Action::Forget { which, yes } => {
-                let tracks = context.forget_music_asking(&which.name, yes)?;
-                show_changed(context, &tracks, "is removed from this machine")
+            TrackSubcommand::List { page } => list::run(context, page.as_deref()),
+            TrackSubcommand::Get { which, output, yes } => get::run(context, &which.name, output, yes),
+            TrackSubcommand::Verify { name } => verify_tracks(context, name.as_deref()),
+            TrackSubcommand::Forget { which, yes } => {
+                let tracks = context.forget_music_with_prompt(&which.name, yes)?;
+                print_changed_tracks(context, &tracks, "is removed from this machine")
             }
-            Action::Pin { which, off } => {
+            TrackSubcommand::Pin { which, off } => {
                 let tracks = context.pin_music(&which.name, !off)?;
-                show_changed(
+                print_changed_tracks(
                     context,
                     &tracks,
                     if off {
@@ -233,8 +233,8 @@ impl Track {
                     },
                 )
             }
-            Action::Edit { album, title, remove, order, renumber, casting } => {
-                let correction = Correction { title, remove, order, renumber };
+            TrackSubcommand::Edit { album, title, remove, order, renumber, casting } => {
+                let correction = AlbumCorrection { title, remove, order, renumber };
                 let proposed = context.correct_album(&album, &correction, &casting.options())?;
                 if proposed.changes.is_empty() && !context.json {
                     context.show_note("the album is like that already. Nothing to propose");
@@ -242,32 +242,32 @@ impl Track {
                 }
                 batch::show(context, &proposed, false)
             }
-            Action::Unlist { which, casting } => {
+            TrackSubcommand::Unlist { which, casting } => {
                 let proposed = context.unlist_music(&which.name, &casting.options())?;
                 batch::show(context, &proposed, false)
             }
-            Action::Keep { page, copies, max_size, yes } => {
-                keep(context, page, copies, max_size, yes)
+            TrackSubcommand::Keep { page, copies, max_size, yes } => {
+                configure_copies(context, page, copies, max_size, yes)
             }
-            Action::Player => player(context),
+            TrackSubcommand::Player => print_player_login(context),
         }
     }
 }
 
-fn add(context: &mut CommandContext, page: &str, paths: &[PathBuf], options: &AddOptions) -> Result<()> {
+fn add_music(context: &mut CommandContext, page: &str, paths: &[PathBuf], options: &AddOptions) -> Result<()> {
     let Some(proposed) = context.add_music(page, paths, options)? else { return Ok(()) };
     batch::show(context, &proposed, options.dry_run)?;
     match proposed.groups_left_out {
         left if left == 0 || options.dry_run => Ok(()),
         left => Err(ClientError::refused(format!(
-            "{left} {} not proposed, because you have no free slots\nThe files are stored; {AGAIN}",
+            "{left} {} not proposed, because you have no free slots\nThe files are stored; {RUN_AGAIN_ADVICE}",
             agree(left, "album is", "albums are")
         ))),
     }
 }
 
 /// Stores files, and prints their records.
-fn store(context: &mut CommandContext, paths: &[PathBuf]) -> Result<()> {
+fn store_and_print_records(context: &mut CommandContext, paths: &[PathBuf]) -> Result<()> {
     let lines = context.store_music(paths)?;
     match context.json {
         true => output::print_json(&lines),
@@ -276,25 +276,25 @@ fn store(context: &mut CommandContext, paths: &[PathBuf]) -> Result<()> {
 }
 
 /// Says what happened to each track.
-fn show_changed(context: &CommandContext, tracks: &[super::client::Track], how: &str) -> Result<()> {
+fn print_changed_tracks(context: &CommandContext, tracks: &[super::client::Track], how: &str) -> Result<()> {
     tracks.iter().for_each(|track| context.show_note(format!("{} {how}", track.title)));
-    if context.json { output::print_json(&hashes(tracks)) } else { Ok(()) }
+    if context.json { output::print_json(&content_hashes(tracks)) } else { Ok(()) }
 }
 
-fn hashes(tracks: &[super::client::Track]) -> Vec<String> {
+fn content_hashes(tracks: &[super::client::Track]) -> Vec<String> {
     tracks.iter().map(|track| track.hash.to_string()).collect()
 }
 
 /// The result of `track verify` for programs.
 #[derive(Serialize)]
-struct Checked {
+struct VerifyJson {
     correct: Vec<String>,
     damaged: Vec<String>,
 }
 
-fn verify(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
+fn verify_tracks(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
     let Verification { correct, damaged } = context.verify_music(name)?;
-    let checked = Checked { correct: hashes(&correct), damaged: hashes(&damaged) };
+    let checked = VerifyJson { correct: content_hashes(&correct), damaged: content_hashes(&damaged) };
     let titles = damaged.iter().zip(&checked.damaged);
     let titles: Vec<String> =
         titles.map(|(track, hash)| format!("{} ({})", track.title, &hash[..12])).collect();
@@ -314,7 +314,7 @@ fn verify(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
     output::print(&format!("{} {are} correct\n", checked.correct.len()))
 }
 
-fn keep(
+fn configure_copies(
     context: &mut CommandContext,
     page: PageSelector,
     copies: Option<usize>,
@@ -322,12 +322,12 @@ fn keep(
     yes: bool,
 ) -> Result<()> {
     let policy = match context.may_ask(QuestionKind::Consent) {
-        _ if yes => LastCopies::Delete,
-        true => LastCopies::Stop,
-        false => LastCopies::Leave,
+        _ if yes => LastCopyPolicy::Delete,
+        true => LastCopyPolicy::Stop,
+        false => LastCopyPolicy::Leave,
     };
     let KeepResult { copies, bytes_max, freed, .. } =
-        context.choose_copies(&page, copies, max_size, policy)?;
+        context.keep_music_with_prompt(&page, copies, max_size, policy)?;
     if context.json {
         let kept = serde_json::json!({ "page": page, "copies": copies, "max_size": bytes_max });
         return output::print_json(&kept);
@@ -366,11 +366,11 @@ pub(crate) trait PlayerHooks {
     fn public_server(client: &mut Client) -> Result<Option<String>>;
 }
 
-fn player(context: &mut CommandContext) -> Result<()> {
+fn print_player_login(context: &mut CommandContext) -> Result<()> {
     let gateway = if context.daemon_runs()? { Features::public_server(context)? } else { None };
     let PlayerLogin { address, user, password } = context.music_player()?;
     let url = |address: SocketAddr| format!("http://{address}");
-    let servers: Vec<String> = address.into_iter().flat_map(for_other_devices).map(url).collect();
+    let servers: Vec<String> = address.into_iter().flat_map(addresses_for_other_devices).map(url).collect();
     if context.json {
         let login = Player { address: address.map(|address| address.to_string()), user, password };
         return output::print_json(&PlayerJson { login, servers, gateway });
@@ -382,7 +382,7 @@ fn player(context: &mut CommandContext) -> Result<()> {
         ));
     }
     let mut lines = Vec::new();
-    if let Some(server) = servers.first().cloned().or(address.map(on_this_machine).map(url)) {
+    if let Some(server) = servers.first().cloned().or(address.map(address_for_this_machine).map(url)) {
         lines.push(format!("Subsonic players: server {server}, user {user}, password {password}"));
         lines.push(format!("other players open a playlist: {server}/playlist/PAGE.m3u8"));
     }
@@ -407,7 +407,7 @@ fn player(context: &mut CommandContext) -> Result<()> {
 }
 
 /// The addresses at which other devices reach a listener.
-fn for_other_devices(listener: SocketAddr) -> Vec<SocketAddr> {
+fn addresses_for_other_devices(listener: SocketAddr) -> Vec<SocketAddr> {
     let addresses = match listener.ip() {
         all if all.is_unspecified() => machine_addresses(all),
         own if own.to_canonical().is_loopback() => Vec::new(),
@@ -417,7 +417,7 @@ fn for_other_devices(listener: SocketAddr) -> Vec<SocketAddr> {
 }
 
 /// The address at which this machine reaches a listener.
-fn on_this_machine(mut listener: SocketAddr) -> SocketAddr {
+fn address_for_this_machine(mut listener: SocketAddr) -> SocketAddr {
     match listener.ip() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) => listener.set_ip(Ipv4Addr::LOCALHOST.into()),
         IpAddr::V6(Ipv6Addr::UNSPECIFIED) => listener.set_ip(Ipv6Addr::LOCALHOST.into()),

@@ -114,7 +114,7 @@ impl Client {
         };
         tracks.retain(|track| !matches!(track.state, TrackState::Absent | TrackState::Fetching));
         if let Some(name) = name.filter(|_| tracks.is_empty()) {
-            return Err(absent(name));
+            return Err(not_stored_error(name));
         }
         let mut verification = Verification::default();
         let mut damaged = BTreeSet::new();
@@ -135,11 +135,11 @@ impl Client {
     /// # Errors
     /// As [`Client::find_music`], or if it is not on this machine.
     pub fn pin_music(&mut self, name: &str, pin: bool) -> Result<Vec<Track>> {
-        self.for_stored_tracks(name, |content| super::calls::pin(content, pin))
+        self.call_for_each_stored_track(name, |content| super::calls::pin(content, pin))
     }
 
     /// Sends a call for each named track that is on this machine.
-    fn for_stored_tracks(
+    fn call_for_each_stored_track(
         &mut self,
         name: &str,
         call: impl Fn(Id) -> TypedCall<()>,
@@ -147,7 +147,7 @@ impl Client {
         let mut tracks = self.find_music(name)?.tracks;
         tracks.retain(|track| track.state != TrackState::Absent);
         if tracks.is_empty() {
-            return Err(absent(name));
+            return Err(not_stored_error(name));
         }
         tracks.iter().try_for_each(|track| self.call(call(track.hash)))?;
         Ok(tracks)
@@ -164,6 +164,6 @@ impl Client {
     }
 }
 
-fn absent(name: &str) -> ClientError {
+fn not_stored_error(name: &str) -> ClientError {
     ClientError::not_found(format!("`{name}` is not on this machine"))
 }

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     api::{AlbumDetails, AlbumRow, TrackRow, review::ProposedAlbum},
     client::catalog,
-    search::Query,
+    search::SearchQuery,
 };
 use crate::{
     client::{Result, pages::lookup},
@@ -15,28 +15,28 @@ use crate::{
         ui::{Icon, back_link, equivalent_command, empty_state, collapsible, icon, notice, page_header},
     },
 };
-use player::{Song, clock, cover};
+use player::{PlayerSong, format_duration, render_cover};
 
 pub(crate) mod player;
 pub(crate) mod server;
 
 /// Albums in one view (choice: some screens of covers).
-const ALBUMS_SHOWN: usize = 60;
+const ALBUMS_PER_VIEW: usize = 60;
 
 pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "music", navigation: NavigationPlacement::Entry("Music", Icon::Music), show: view };
+    FeatureView { path: "music", navigation: NavigationPlacement::Entry("Music", Icon::Music), show: render_view };
 pub(crate) const STYLE: &str = include_str!("console/music.css");
 pub(crate) const SCRIPT: &str = include_str!("console/music.js");
 
-fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
-    let albums = library(console)?;
-    let base = console.media();
+fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
+    let albums = fetch_albums(console)?;
+    let base = console.content_server_url();
     let base = base.as_deref();
     let chosen = query.get("album");
     if let Some((album, details)) = albums.iter().find(|(album, _)| album.id == chosen) {
-        return Ok(ConsoleView::new(&*album.title, songs(album, details, base)));
+        return Ok(ConsoleView::new(&*album.title, render_album_songs(album, details, base)));
     }
-    let add = add_button(console);
+    let add = render_add_button(console);
     let songs: usize = albums.iter().map(|(album, _)| album.tracks.len()).sum();
     let main = html! {
         @if albums.is_empty() {
@@ -45,25 +45,25 @@ fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
         } @else {
             (page_header("Music", html! { (format_count(albums.len(), "album")) ", " (format_count(songs, "song")) }, add))
             @if !chosen.is_empty() { (notice(StatusTone::Dim, "That album is no longer listed", html! {})) }
-            (unplayable(base))
-            (shelf(&albums, query, base))
+            (render_unplayable_notice(base))
+            (render_album_grid(&albums, query, base))
         }
         (equivalent_command(&["track", "list"]))
     };
     Ok(ConsoleView::new("Music", main))
 }
 
-fn library(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>> {
-    let (albums, details) = catalog::albums(console.client, None)?;
+fn fetch_albums(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>> {
+    let (albums, details) = catalog::fetch_albums(console.client, None)?;
     Ok(albums.albums.into_iter().zip(details).collect())
 }
 
 /// Leads to the form of each page in which the user votes.
-fn add_button(console: &mut Console<'_>) -> Markup {
+fn render_add_button(console: &mut Console<'_>) -> Markup {
     let (true, Ok(pages)) = (console.keys.is_some(), lookup::list_current_pages(console.client)) else {
         return html! {};
     };
-    let own = pages.iter().filter(|page| !page.demonstration).take(PAGES_ASKED);
+    let own = pages.iter().filter(|page| !page.demonstration).take(KEY_LOOKUP_PAGES_MAX);
     let own: Vec<_> = own.filter(|page| !console.own_participant_keys(&page.page_id).is_empty()).collect();
     let form = |id: &str| build_url("page", &[("id", id), ("show", "music")]);
     html! {
@@ -78,9 +78,9 @@ fn add_button(console: &mut Console<'_>) -> Markup {
 }
 
 /// The most pages in which the user's keys are looked up (choice: each costs requests).
-const PAGES_ASKED: usize = 16;
+const KEY_LOOKUP_PAGES_MAX: usize = 16;
 
-fn unplayable(base: Option<&str>) -> Markup {
+fn render_unplayable_notice(base: Option<&str>) -> Markup {
     let why = html! {
         p { "The daemon's content server is off, or does not listen on this address. Start the daemon with " code { "--content" } "." }
     };
@@ -88,7 +88,7 @@ fn unplayable(base: Option<&str>) -> Markup {
 }
 
 /// Whether the words of a search occur in the album, or in the album and one of its songs.
-fn matches(album: &AlbumRow, details: &AlbumDetails, search: &Query) -> bool {
+fn album_matches_query(album: &AlbumRow, details: &AlbumDetails, search: &SearchQuery) -> bool {
     search.is_empty()
         || search.matches(&[&album.title, &album.artist, &album.page, &details.genres.join(" ")])
         || album.tracks.iter().any(|track| {
@@ -96,20 +96,20 @@ fn matches(album: &AlbumRow, details: &AlbumDetails, search: &Query) -> bool {
         })
 }
 
-fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &FormFields, base: Option<&str>) -> Markup {
+fn render_album_grid(albums: &[(AlbumRow, AlbumDetails)], query: &FormFields, base: Option<&str>) -> Markup {
     let find = query.get("find");
-    let search = Query::new(find);
+    let search = SearchQuery::new(find);
     let found: Vec<&AlbumRow> = albums
         .iter()
-        .filter(|(album, details)| matches(album, details, &search))
+        .filter(|(album, details)| album_matches_query(album, details, &search))
         .map(|(album, _)| album)
         .collect();
     let from = query.get("from").parse().ok().filter(|from| *from < found.len()).unwrap_or(0);
-    let next = from + ALBUMS_SHOWN;
+    let next = from + ALBUMS_PER_VIEW;
     let starting = |from: usize| build_url("music", &[("find", find), ("from", &from.to_string())]);
     html! {
         // Each update reads the whole library.
-        form .find role="search" data-live=[(albums.len() > ALBUMS_SHOWN).then_some(30_000)] {
+        form .find role="search" data-live=[(albums.len() > ALBUMS_PER_VIEW).then_some(30_000)] {
             input type="search" name="find" value=(find) aria-label="Find music" placeholder="Album, artist or song";
             button .secondary { (icon(Icon::Search)) "Find" }
         }
@@ -117,10 +117,10 @@ fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &FormFields, base: Option<&
             (empty_state(Icon::Search, "No music matches", "Try fewer words.", html! { a .button .secondary href="music" { "Show all albums" } }))
         } @else {
             ul .albums {
-                @for album in found.iter().skip(from).take(ALBUMS_SHOWN) {
+                @for album in found.iter().skip(from).take(ALBUMS_PER_VIEW) {
                     li id={ "album-" (album.id) } {
                         a href=(build_url("music", &[("album", &album.id)])) {
-                            (cover(base, album.cover.as_deref(), &album.title))
+                            (render_cover(base, album.cover.as_deref(), &album.title))
                             strong { (render_untrusted_text(&album.title)) }
                             span .dim .small { (render_untrusted_text(&album.artist)) }
                         }
@@ -128,9 +128,9 @@ fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &FormFields, base: Option<&
                 }
             }
         }
-        @if found.len() > ALBUMS_SHOWN {
+        @if found.len() > ALBUMS_PER_VIEW {
             nav .buttons aria-label="More albums" {
-                @if from > 0 { a .button .secondary href=(starting(from.saturating_sub(ALBUMS_SHOWN))) { (icon(Icon::Back)) "Previous" } }
+                @if from > 0 { a .button .secondary href=(starting(from.saturating_sub(ALBUMS_PER_VIEW))) { (icon(Icon::Back)) "Previous" } }
                 @if next < found.len() { a .button .secondary href=(starting(next)) { "Next" (icon(Icon::Forward)) } }
                 span .dim { (from + 1) " to " (next.min(found.len())) " of " (format_count(found.len(), "album")) }
             }
@@ -138,8 +138,8 @@ fn shelf(albums: &[(AlbumRow, AlbumDetails)], query: &FormFields, base: Option<&
     }
 }
 
-fn song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> Song<'a> {
-    Song {
+fn to_player_song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> PlayerSong<'a> {
+    PlayerSong {
         content: &track.content,
         title: &track.title,
         artist: if track.artist.is_empty() { &album.artist } else { &track.artist },
@@ -148,8 +148,8 @@ fn song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> Song<'a> {
     }
 }
 
-fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup {
-    let all: Vec<Song<'_>> = album.tracks.iter().map(|track| song(album, track)).collect();
+fn render_album_songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup {
+    let all: Vec<PlayerSong<'_>> = album.tracks.iter().map(|track| to_player_song(album, track)).collect();
     let seconds = all.iter().fold(0u32, |sum, song| sum.saturating_add(song.seconds));
     let is_away = |track: &&TrackRow| !["here", "pinned", "copy"].contains(&&*track.state);
     let away = album.tracks.iter().filter(is_away).count();
@@ -159,23 +159,23 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
     html! {
         (back_link("music", "All albums"))
         header .album-header {
-            (cover(base, album.cover.as_deref(), &album.title))
+            (render_cover(base, album.cover.as_deref(), &album.title))
             div {
                 h1 { (render_untrusted_text(&album.title)) }
                 @if !album.artist.is_empty() { p { a href=(build_url("music", &[("find", &album.artist)])) { (render_untrusted_text(&album.artist)) } } }
                 p .dim .small {
                     @if !album.date.is_empty() { (render_untrusted_text(&album.date)) " · " }
                     @if !details.genres.is_empty() { (render_untrusted_text(&details.genres.join(", "))) " · " }
-                    (format_count(all.len(), "song")) " · " (clock(seconds)) " · on " (render_untrusted_text(page))
+                    (format_count(all.len(), "song")) " · " (format_duration(seconds)) " · on " (render_untrusted_text(page))
                 }
                 @if let Some(base) = base {
                     div .buttons .needs-script {
-                        button type="button" data-play=(player::playlist(base, &all)) { (player::play_label("Play")) }
+                        button type="button" data-play=(player::encode_playlist(base, &all)) { (player::render_play_label("Play")) }
                     }
                 }
             }
         }
-        (unplayable(base))
+        (render_unplayable_notice(base))
         div .card .songs data-queue {
             @for disc in &discs {
                 @let number = disc[0].0.disc;
@@ -185,7 +185,7 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
                 }
                 ol {
                     @for (place, song) in *disc {
-                        (row(&place.side.clone().unwrap_or_else(|| place.number.to_string()), song, &album.artist, base))
+                        (render_song_row(&place.side.clone().unwrap_or_else(|| place.number.to_string()), song, &album.artist, base))
                     }
                 }
             }
@@ -197,14 +197,14 @@ fn songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup
     }
 }
 
-fn row(place: &str, song: &Song<'_>, album_artist: &str, base: Option<&str>) -> Markup {
+fn render_song_row(place: &str, song: &PlayerSong<'_>, album_artist: &str, base: Option<&str>) -> Markup {
     html! {
         li .song {
             span .place { (place) }
             @if let Some(base) = base {
-                button .quiet .icon-only .needs-script type="button" data-play=(player::playlist(base, &[*song])) {
+                button .quiet .icon-only .needs-script type="button" data-play=(player::encode_playlist(base, &[*song])) {
                     span .place aria-hidden="true" { (place) }
-                    (player::play_label(""))
+                    (player::render_play_label(""))
                     span .visually-hidden { "Play " (render_untrusted_text(song.title)) }
                 }
             }
@@ -212,40 +212,40 @@ fn row(place: &str, song: &Song<'_>, album_artist: &str, base: Option<&str>) -> 
                 div .row-title { (render_untrusted_text(song.title)) }
                 @if song.artist != album_artist { div .row-details { (render_untrusted_text(song.artist)) } }
             }
-            @if song.seconds > 0 { span .number .dim .small { (clock(song.seconds)) } }
+            @if song.seconds > 0 { span .number .dim .small { (format_duration(song.seconds)) } }
             @if let Some(base) = base {
-                noscript { audio controls preload="none" src=(player::address(base, song.content)) {} }
+                noscript { audio controls preload="none" src=(player::content_url(base, song.content)) {} }
             }
         }
     }
 }
 
 /// The albums of a proposal.
-pub(crate) fn proposed_albums(albums: &[ProposedAlbum], media: Option<&str>) -> Markup {
-    html! { @if !albums.is_empty() { div .cards { @for album in albums { (proposed_album(album, media)) } } } }
+pub(crate) fn render_proposed_albums(albums: &[ProposedAlbum], media: Option<&str>) -> Markup {
+    html! { @if !albums.is_empty() { div .cards { @for album in albums { (render_proposed_album(album, media)) } } } }
 }
 
 /// A proposed album with its cover and songs. `media` is the address of the content server.
-fn proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
+fn render_proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
     let cover = album.cover.map(|cover| cover.to_string());
     let contents: Vec<String> = album.songs.iter().map(|song| song.content.to_string()).collect();
-    let songs = album.songs.iter().zip(&contents).map(|(song, content)| Song {
+    let songs = album.songs.iter().zip(&contents).map(|(song, content)| PlayerSong {
         content,
         title: &song.title,
         artist: &song.artist,
         cover: cover.as_deref(),
         seconds: song.seconds,
     });
-    let songs: Vec<Song<'_>> = songs.collect();
+    let songs: Vec<PlayerSong<'_>> = songs.collect();
     let list = html! {
         ol .proposed-songs {
             @for song in &songs {
                 li {
                     @match media {
-                        Some(base) => { a href=(player::address(base, song.content)) data-play=(player::playlist(base, std::slice::from_ref(song))) { (render_untrusted_text(song.title)) } }
+                        Some(base) => { a href=(player::content_url(base, song.content)) data-play=(player::encode_playlist(base, std::slice::from_ref(song))) { (render_untrusted_text(song.title)) } }
                         None => { (render_untrusted_text(song.title)) }
                     }
-                    " " span .dim { (clock(song.seconds)) }
+                    " " span .dim { (format_duration(song.seconds)) }
                 }
             }
         }
@@ -253,10 +253,10 @@ fn proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
     };
     html! {
         div .proposed-album {
-            (player::cover(media, cover.as_deref(), &album.title))
+            (player::render_cover(media, cover.as_deref(), &album.title))
             div .stack {
                 p { strong { (render_untrusted_text(&album.title)) } br; span .dim { (render_untrusted_text(&album.artist)) } }
-                (player::play_button(media, &songs, "Listen"))
+                (player::render_play_button(media, &songs, "Listen"))
                 (collapsible(&format_count(songs.len() + album.more, "song"), list))
             }
         }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    album::{Item, ListedAlbum},
-    details::{Details, Place},
+    album::{AlbumTrack, ListedAlbum},
+    details::{TrackDetails, TrackPosition},
     identity,
 };
 use crate::util::{collect::CollectTree as _, folding::fold};
@@ -14,7 +14,7 @@ const HASH_DIGITS_MIN: usize = 6;
 
 /// The changes of one album. A track is named by its number as lists show it, its title, or the first digits of its hash.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Correction {
+pub(crate) struct AlbumCorrection {
     pub title: Option<String>,
     pub remove: Vec<String>,
     /// The tracks that come first. The other tracks follow in their present order.
@@ -33,69 +33,69 @@ pub(crate) enum CorrectionError {
     Title,
 }
 
-impl Correction {
+impl AlbumCorrection {
     /// Corrects `old`, which has the open proposals. Tracks are looked for in `served` first, because lists show that album.
     pub(crate) fn apply(
         &self,
         old: &ListedAlbum,
-        served: &[Item],
+        served: &[AlbumTrack],
     ) -> Result<ListedAlbum, CorrectionError> {
-        let find_all = |names: &[String]| positions(names, &old.items, served);
+        let find_all = |names: &[String]| find_track_indices(names, &old.items, served);
         let mut skipped: BTreeSet<usize> = find_all(&self.remove)?.into_iter().collect_tree();
         let mut positions = find_all(&self.order)?;
         positions.extend(0..old.items.len());
         positions.retain(|at| skipped.insert(*at));
         // A track stays on its disc and side.
-        positions.sort_by_key(|at| Place { number: 0, ..place(&old.items[*at]) });
+        positions.sort_by_key(|at| TrackPosition { number: 0, ..track_position(&old.items[*at]) });
 
         let mut album = old.clone();
         album.items = positions.iter().map(|at| old.items[*at].clone()).collect();
         if self.renumber || !self.order.is_empty() {
-            renumber(&mut album.items);
+            renumber_tracks(&mut album.items);
         }
         if let Some(title) =
             self.title.as_deref().map(str::trim).filter(|title| *title != old.title)
         {
-            retitle(&mut album, title)?;
+            rename_album(&mut album, title)?;
         }
 
-        let keys = identity::keys(&old.items);
+        let keys = identity::assign_song_keys(&old.items);
         let earlier: Vec<_> = positions.iter().map(|at| Some(keys[*at].clone())).collect();
-        identity::preserve(&mut album.items, &earlier);
+        identity::preserve_song_keys(&mut album.items, &earlier);
         Ok(album)
     }
 }
 
-fn place(item: &Item) -> Place {
-    item.details.as_ref().map(|details| details.place).unwrap_or_default().normal()
+fn track_position(item: &AlbumTrack) -> TrackPosition {
+    item.details.as_ref().map(|details| details.place).unwrap_or_default().normalize()
 }
 
 /// The positions in `items` of the named tracks. A served track that is missing from `items` is left out.
-fn positions(
+fn find_track_indices(
     names: &[String],
-    items: &[Item],
-    served: &[Item],
+    items: &[AlbumTrack],
+    served: &[AlbumTrack],
 ) -> Result<Vec<usize>, CorrectionError> {
-    let keys = identity::keys(items);
-    let served_keys = identity::keys(served);
+    let keys = identity::assign_song_keys(items);
+    let served_keys = identity::assign_song_keys(served);
 
     let mut positions = Vec::new();
     for name in names {
-        match find(served, name) {
+        match find_track_index(served, name) {
             Ok(at) => positions.extend(keys.iter().position(|key| *key == served_keys[at])),
-            Err(CorrectionError::UnknownTrack(_)) => positions.push(find(items, name)?),
+            Err(CorrectionError::UnknownTrack(_)) => positions.push(find_track_index(items, name)?),
             Err(error) => return Err(error),
         }
     }
     Ok(positions)
 }
 
-fn find(items: &[Item], name: &str) -> Result<usize, CorrectionError> {
-    let has_discs = items.iter().any(|item| place(item).disc > 1);
+fn find_track_index(items: &[AlbumTrack], name: &str) -> Result<usize, CorrectionError> {
+    let has_discs = items.iter().any(|item| track_position(item).disc > 1);
     let rules: [&dyn Fn(usize) -> bool; 3] = [
         &|at| {
-            place(&items[at])
-                .label(has_discs, at as u32 + 1)
+            track_position(&items[at])
+                .format_label(has_discs, at as u32 + 1)
                 .eq_ignore_ascii_case(name.trim().trim_start_matches('0'))
         },
         &|at| fold(&items[at].track.title) == fold(name),
@@ -114,18 +114,18 @@ fn find(items: &[Item], name: &str) -> Result<usize, CorrectionError> {
     Err(CorrectionError::UnknownTrack(name.to_owned()))
 }
 
-fn renumber(items: &mut [Item]) {
-    let mut last = Place::default();
+fn renumber_tracks(items: &mut [AlbumTrack]) {
+    let mut last = TrackPosition::default();
     for item in items {
-        let is_same_side = (place(item).disc, place(item).side) == (last.disc, last.side);
-        let details = item.details.get_or_insert_with(Details::default);
+        let is_same_side = (track_position(item).disc, track_position(item).side) == (last.disc, last.side);
+        let details = item.details.get_or_insert_with(TrackDetails::default);
         details.place.number = if is_same_side { last.number + 1 } else { 1 };
         details.file.clear();
-        last = details.place.normal();
+        last = details.place.normalize();
     }
 }
 
-fn retitle(album: &mut ListedAlbum, title: &str) -> Result<(), CorrectionError> {
+fn rename_album(album: &mut ListedAlbum, title: &str) -> Result<(), CorrectionError> {
     if title.is_empty() || title.len() > usize::from(u8::MAX) || title.contains(char::is_control) {
         return Err(CorrectionError::Title);
     }
@@ -133,7 +133,7 @@ fn retitle(album: &mut ListedAlbum, title: &str) -> Result<(), CorrectionError> 
     title.clone_into(&mut album.title);
     for item in &mut album.items {
         title.clone_into(&mut item.track.album);
-        item.details.get_or_insert_with(Details::default).id_title = format!("={}", album.id_title);
+        item.details.get_or_insert_with(TrackDetails::default).id_title = format!("={}", album.id_title);
     }
     Ok(())
 }
@@ -147,16 +147,16 @@ mod tests {
 
     /// Six songs with three titles. Without a tag they are listed as by 0.5, and without details as by 0.2.
     fn album(tag: Option<&str>) -> ListedAlbum {
-        let item = |number: u8| Item {
+        let item = |number: u8| AlbumTrack {
             track: Track {
                 title: format!("Song {}", number % 3),
                 content: Id::hash(&[&[number]]),
                 ..Track::default()
             },
-            details: tag.map(|tag| Details {
-                place: Place { number: number.into(), ..Place::default() },
+            details: tag.map(|tag| TrackDetails {
+                place: TrackPosition { number: number.into(), ..TrackPosition::default() },
                 song: tag.to_owned(),
-                ..Details::default()
+                ..TrackDetails::default()
             }),
         };
         ListedAlbum { items: (1..=6).map(item).collect(), ..ListedAlbum::default() }
@@ -167,7 +167,7 @@ mod tests {
             .items
             .iter()
             .map(|item| item.track.content)
-            .zip(identity::keys(&album.items))
+            .zip(identity::assign_song_keys(&album.items))
             .collect()
     }
 
@@ -176,7 +176,7 @@ mod tests {
         let served = album(Some("title"));
         let remove = |album: &ListedAlbum, number: &str| {
             let remove = vec![number.to_owned()];
-            let correction = Correction { remove, renumber: true, ..Correction::default() };
+            let correction = AlbumCorrection { remove, renumber: true, ..AlbumCorrection::default() };
             correction.apply(album, &served.items).unwrap()
         };
 
@@ -192,7 +192,7 @@ mod tests {
             let before = songs(&album);
             for (removed, order) in steps {
                 let count = album.items.len();
-                album = Correction { title: Some(removed.clone()), remove: vec![removed], order, renumber: true }.apply(&album, &album.items).unwrap();
+                album = AlbumCorrection { title: Some(removed.clone()), remove: vec![removed], order, renumber: true }.apply(&album, &album.items).unwrap();
                 prop_assert_eq!(songs(&album).iter().filter(|song| before.contains(song)).count(), count - 1);
             }
         }

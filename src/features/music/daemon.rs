@@ -15,7 +15,7 @@ use super::{
     api::MusicProblem,
     http::{
         gateway::{Library, PeerRow, Peering, Reading, Source},
-        subsonic::{Host, read_only::ReadOnly},
+        subsonic::{SubsonicEnvironment, read_only::ReadOnlySubsonicApi},
     },
     library::{Listed, Shelf, is_audio},
     listening::PlayerFile,
@@ -39,21 +39,21 @@ use crate::{
 };
 
 /// How long a player waits for a machine that has a song (choice: enough to call a machine that is not connected).
-const SONG_PATIENCE: Duration = Duration::from_secs(8);
+const SONG_FETCH_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The content of a node, for players.
 struct NodeLibrary {
     node: Arc<Node>,
     daemon: Arc<DaemonHandle>,
     /// `None` for the music of all pages.
-    selection: Option<Selection>,
+    selection: Option<ServedPagesFn>,
 }
 
 /// Returns the pages whose music is served now. May block.
-pub(crate) type Selection = Box<dyn Fn() -> Vec<Id> + Send + Sync>;
+pub(crate) type ServedPagesFn = Box<dyn Fn() -> Vec<Id> + Send + Sync>;
 
 /// One content: from the disk, or else from peers.
-struct NodeSource {
+struct NodeContentSource {
     node: Arc<Node>,
     daemon: Arc<DaemonHandle>,
     track: Track,
@@ -63,9 +63,9 @@ struct NodeSource {
     arriving: OnceLock<DownloadHandle>,
 }
 
-impl NodeSource {
+impl NodeContentSource {
     /// Reads and proves a piece from the disk. `None`: it has to be fetched.
-    async fn stored(&self, piece: u32) -> Option<Bytes> {
+    async fn read_stored_piece(&self, piece: u32) -> Option<Bytes> {
         let known = lock(&self.piece).clone();
         if known.0 == piece && !known.1.is_empty() {
             return Some(known.1);
@@ -82,12 +82,12 @@ impl NodeSource {
     }
 }
 
-impl Source for NodeSource {
+impl Source for NodeContentSource {
     fn read(&self, at: u64, most: usize) -> Reading<'_> {
         Box::pin(async move {
             if self.arriving.get().is_none() {
                 let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
-                if let Some(bytes) = self.stored(piece).await {
+                if let Some(bytes) = self.read_stored_piece(piece).await {
                     let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
                     return Ok(bytes.slice(from..(from + most).min(bytes.len())));
                 }
@@ -95,7 +95,7 @@ impl Source for NodeSource {
             let peers = self.daemon.peers().ok_or("peers are off")?;
             let patience = match self.arriving.get() {
                 Some(_) => CONTENT_SOURCE_PATIENCE,
-                None if is_audio(&self.track.media_type) => SONG_PATIENCE,
+                None if is_audio(&self.track.media_type) => SONG_FETCH_TIMEOUT,
                 // A browser has six connections, and absent covers must not occupy them.
                 None => Duration::ZERO,
             };
@@ -107,12 +107,12 @@ impl Source for NodeSource {
 
 impl Library for NodeLibrary {
     fn shelf(&self) -> Arc<Shelf> {
-        let selected = |pages: &Selection| self.node.shelf_of(&pages());
+        let selected = |pages: &ServedPagesFn| self.node.shelf_for_pages(&pages());
         self.selection.as_ref().map_or_else(|| self.node.shelf(), selected)
     }
 
     fn proposed(&self, content: &Id) -> Option<Listed> {
-        self.node.proposed_music(content)
+        self.node.find_proposed_file(content)
     }
 
     fn me(&self) -> PeerRow {
@@ -158,7 +158,7 @@ impl Library for NodeLibrary {
             let arriving = Default::default();
             let node = self.node.clone();
             let daemon = self.daemon.clone();
-            Box::new(NodeSource { node, daemon, track: track.clone(), piece, arriving })
+            Box::new(NodeContentSource { node, daemon, track: track.clone(), piece, arriving })
                 as Box<dyn Source>
         })
     }
@@ -168,21 +168,21 @@ impl Library for NodeLibrary {
     }
 }
 
-impl Host for NodeLibrary {
-    fn milliseconds(&self) -> u64 {
+impl SubsonicEnvironment for NodeLibrary {
+    fn now_millis(&self) -> u64 {
         self.node.milliseconds()
     }
 
-    fn random(&self) -> [u8; 32] {
+    fn random_bytes(&self) -> [u8; 32] {
         random::bytes()
     }
 
-    fn read(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
-        Ok(Some(self.node.player_file(file)))
+    fn read_file(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
+        Ok(Some(self.node.read_player_file(file)))
     }
 
-    fn write(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {
-        self.node.set_player_file(file, content).map_err(|error| error.to_string())
+    fn write_file(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {
+        self.node.write_player_file(file, content).map_err(|error| error.to_string())
     }
 }
 
@@ -190,7 +190,7 @@ impl Host for NodeLibrary {
 ///
 /// # Errors
 /// If the default address fails. Whether that is a problem depends on the pages.
-pub(crate) fn bind(
+pub(crate) fn bind_player_socket(
     listen: Option<HttpListen>,
     access: &Access,
     problems: &mut Vec<Problem>,
@@ -208,22 +208,22 @@ pub(crate) fn bind(
 }
 
 /// The Subsonic API for the music of some pages, in which players can save nothing.
-pub(crate) fn read_only(
+pub(crate) fn read_only_subsonic_api(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
-    pages: Selection,
-) -> ReadOnly {
+    pages: ServedPagesFn,
+) -> ReadOnlySubsonicApi {
     let node = node.clone();
     let daemon = daemon.clone();
     let library = Arc::new(NodeLibrary { node, daemon, selection: Some(pages) });
-    ReadOnly::new(library.clone(), library)
+    ReadOnlySubsonicApi::new(library.clone(), library)
 }
 
 /// Serves players that may also query DNS, until the result is dropped.
 ///
 /// # Errors
 /// If the socket cannot be registered with the runtime.
-pub(crate) fn serve(
+pub(crate) fn serve_players(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
     http: Http,

@@ -19,7 +19,7 @@ const SUBJECT_DIGITS: usize = 16;
 
 /// Where a track is in its album. A part that is not known is 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Place {
+pub(crate) struct TrackPosition {
     pub disc: u32,
     /// The side of a record: 1 is A.
     pub side: u32,
@@ -27,19 +27,19 @@ pub(crate) struct Place {
     pub number: u32,
 }
 
-impl Place {
+impl TrackPosition {
     /// The form in which places are compared: a track without a disc is on disc 1.
-    pub(crate) fn normal(self) -> Place {
-        Place { disc: self.disc.max(1), ..self }
+    pub(crate) fn normalize(self) -> TrackPosition {
+        TrackPosition { disc: self.disc.max(1), ..self }
     }
 
     /// The place as people write it: `3`, `2-03` or `B1`. A track without a number shows its `position`.
-    pub(crate) fn label(self, has_discs: bool, position: u32) -> String {
+    pub(crate) fn format_label(self, has_discs: bool, position: u32) -> String {
         let number = if self.number == 0 { position } else { self.number };
         match self.side_letter() {
             Some(side) if self.number == 0 => side.to_string(),
             Some(side) => format!("{side}{number}"),
-            None if has_discs => format!("{}-{number:02}", self.normal().disc),
+            None if has_discs => format!("{}-{number:02}", self.normalize().disc),
             None => number.to_string(),
         }
     }
@@ -53,8 +53,8 @@ impl Place {
 /// The details of one track in TAGS records. Each track keeps what its own file says about the album, so that the album does not
 /// depend on the order in which the files were added.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Details {
-    pub place: Place,
+pub(crate) struct TrackDetails {
+    pub place: TrackPosition,
     /// For a track without a number: the name of its file, which takes the number's role.
     pub file: String,
     pub disc_title: String,
@@ -76,24 +76,24 @@ pub(crate) struct Details {
 }
 
 /// The values of each key.
-pub(super) type Tags = BTreeMap<String, Vec<String>>;
+pub(super) type TagMap = BTreeMap<String, Vec<String>>;
 
 /// A key and one of its values, as a record has them.
-pub(super) type Tag<'t> = (&'t str, &'t str);
+pub(super) type TagPair<'t> = (&'t str, &'t str);
 
-impl Details {
+impl TrackDetails {
     /// A key of the track's `own` tags overrides the `shared` key. Unknown keys and malformed numbers are ignored.
-    pub(super) fn read<'t>(own: &'t [Tag<'t>], shared: &'t [Tag<'t>]) -> Details {
+    pub(super) fn from_tags<'t>(own: &'t [TagPair<'t>], shared: &'t [TagPair<'t>]) -> TrackDetails {
         let found = |key: &'t str| {
             let is_own = own.iter().any(|(name, _)| *name == key);
-            values(if is_own { own } else { shared }, key)
+            tag_values(if is_own { own } else { shared }, key)
         };
         let all = |key: &'t str| found(key).map(str::to_owned).collect::<Vec<String>>();
         let one = |key: &'t str| found(key).next().unwrap_or_default().to_owned();
         let number =
             |key: &'t str| found(key).next().unwrap_or_default().parse::<u32>().unwrap_or(0);
-        Details {
-            place: Place { disc: number("disc"), side: number("side"), number: number("track") },
+        TrackDetails {
+            place: TrackPosition { disc: number("disc"), side: number("side"), number: number("track") },
             file: one("file"),
             disc_title: one("disctitle"),
             artists: all("artists"),
@@ -109,7 +109,7 @@ impl Details {
     }
 
     /// The tags that have a value, cut to what a record holds.
-    pub(super) fn tags(&self) -> Tags {
+    pub(super) fn to_tags(&self) -> TagMap {
         let number = |n: u32| Vec::from_iter((n > 0).then(|| n.to_string()));
         let text = |text: &String| vec![text.clone()];
         let tags = [
@@ -140,18 +140,18 @@ impl Details {
     }
 
     /// The details as they are read from their record.
-    pub(crate) fn as_stored(&self) -> Details {
-        Details::read(&pairs(&self.tags()), &[])
+    pub(crate) fn truncate_as_stored(&self) -> TrackDetails {
+        TrackDetails::from_tags(&to_tag_pairs(&self.to_tags()), &[])
     }
 }
 
 /// The values of a key that are not empty.
-pub(super) fn values<'t>(tags: &'t [Tag<'t>], key: &'t str) -> impl Iterator<Item = &'t str> {
+pub(super) fn tag_values<'t>(tags: &'t [TagPair<'t>], key: &'t str) -> impl Iterator<Item = &'t str> {
     let found = tags.iter().filter(move |(name, value)| *name == key && !value.is_empty());
     found.map(|(_, value)| *value).take(MUSIC_TAG_VALUES_MAX)
 }
 
-fn pairs(tags: &Tags) -> Vec<Tag<'_>> {
+fn to_tag_pairs(tags: &TagMap) -> Vec<TagPair<'_>> {
     let mut pairs = Vec::new();
     for (key, values) in tags {
         pairs.extend(values.iter().map(|value| (key.as_str(), value.as_str())));
@@ -160,12 +160,12 @@ fn pairs(tags: &Tags) -> Vec<Tag<'_>> {
 }
 
 /// The data of the record with these tags.
-pub(super) fn rdata(subject: &str, tags: &Tags) -> Vec<u8> {
-    TagsRecord { subject, tags: pairs(tags) }.to_rdata()
+pub(super) fn encode_tags_record(subject: &str, tags: &TagMap) -> Vec<u8> {
+    TagsRecord { subject, tags: to_tag_pairs(tags) }.to_rdata()
 }
 
 /// The subject of each track of an ALBUM record: the start of its hash, with `.2` for the second track with the same file.
-pub(super) fn subjects(tracks: &[Id]) -> Vec<String> {
+pub(super) fn track_subjects(tracks: &[Id]) -> Vec<String> {
     let mut seen: BTreeMap<&Id, u32> = BTreeMap::new();
     let mut subjects = Vec::new();
     for content in tracks {
@@ -178,13 +178,13 @@ pub(super) fn subjects(tracks: &[Id]) -> Vec<String> {
 }
 
 /// An album's artist, with one spelling for all ways to write "Various Artists".
-pub(crate) fn album_artist(name: &str) -> &str {
+pub(crate) fn normalize_album_artist(name: &str) -> &str {
     let spellings = ["various artists", "various artist", "various", "va", "v a"];
     if spellings.contains(&fold(name).as_str()) { VARIOUS_ARTISTS } else { name }
 }
 
 /// The texts without repeats in other spellings, in the order of their first occurrence.
-pub(super) fn distinct<'t>(texts: impl Iterator<Item = &'t String>) -> Vec<String> {
+pub(super) fn deduplicate_spellings<'t>(texts: impl Iterator<Item = &'t String>) -> Vec<String> {
     let mut texts: Vec<&String> = texts.collect();
     // Most tracks repeat the previous track's text, which need not be folded again.
     texts.dedup();

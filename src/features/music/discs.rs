@@ -22,11 +22,11 @@ pub(crate) struct DiscName<'n> {
 }
 
 /// Reads the name of a folder.
-pub(crate) fn of_folder(name: &str) -> Option<DiscName<'_>> {
+pub(crate) fn parse_folder_name(name: &str) -> Option<DiscName<'_>> {
     let starts_word = |at: &usize| name[..*at].chars().next_back().is_none_or(is_separator);
     let mut starts = name.char_indices().map(|(at, _)| at).filter(starts_word);
     starts.find_map(|at| {
-        let (disc, side, rest) = disc_at(&name[at..]).or_else(|| side_at(&name[at..]))?;
+        let (disc, side, rest) = parse_leading_disc(&name[at..]).or_else(|| parse_leading_side(&name[at..]))?;
         let album = name[..at].trim_end_matches(|c| is_separator(c) && !")]}.".contains(c));
         // `Mix CD 2 Go` is a title, and so is `The Dark Side A Live Tribute`.
         let is_set_off = !rest.trim_start().starts_with(char::is_alphanumeric);
@@ -34,23 +34,23 @@ pub(crate) fn of_folder(name: &str) -> Option<DiscName<'_>> {
             album,
             disc,
             side,
-            title: subtitle(rest),
+            title: extract_subtitle(rest),
         })
     })
 }
 
 /// Reads the title of an album. A title that is nothing but `CD 1` stays a title, and so does `The Marshall Mathers LP 2`.
-pub(crate) fn of_title(title: &str) -> Option<DiscName<'_>> {
-    of_folder(title).filter(|name| {
+pub(crate) fn parse_album_title(title: &str) -> Option<DiscName<'_>> {
+    parse_folder_name(title).filter(|name| {
         let word = title[name.album.len()..].trim_start_matches(is_separator);
-        let is_disc = ["cd", "dis"].iter().any(|start| after(word, start).is_some());
+        let is_disc = ["cd", "dis"].iter().any(|start| strip_prefix_ignore_case(word, start).is_some());
         !name.album.is_empty() && is_disc
     })
 }
 
 /// The title of an album without the name of a disc.
-pub(crate) fn album_title(title: &str) -> &str {
-    of_title(title).map_or(title, |name| name.album)
+pub(crate) fn strip_disc_name(title: &str) -> &str {
+    parse_album_title(title).map_or(title, |name| name.album)
 }
 
 fn is_separator(c: char) -> bool {
@@ -58,13 +58,13 @@ fn is_separator(c: char) -> bool {
 }
 
 /// The text after a prefix in any case.
-fn after<'t>(text: &'t str, prefix: &str) -> Option<&'t str> {
+fn strip_prefix_ignore_case<'t>(text: &'t str, prefix: &str) -> Option<&'t str> {
     let (head, rest) = text.split_at_checked(prefix.len())?;
     head.eq_ignore_ascii_case(prefix).then_some(rest)
 }
 
 /// The number at the start of a text, and the rest.
-fn number_at(text: &str) -> Option<(u32, &str)> {
+fn parse_leading_number(text: &str) -> Option<(u32, &str)> {
     let end = text.find(|c: char| !c.is_alphanumeric()).unwrap_or(text.len());
     let (word, rest) = text.split_at(end);
     let spelled = NUMBER_WORDS.iter().position(|known| word.eq_ignore_ascii_case(known));
@@ -72,18 +72,18 @@ fn number_at(text: &str) -> Option<(u32, &str)> {
     (1..1000).contains(&number).then_some((number, rest))
 }
 
-fn disc_at(text: &str) -> Option<(u32, u32, &str)> {
+fn parse_leading_disc(text: &str) -> Option<(u32, u32, &str)> {
     DISC_WORDS.iter().find_map(|word| {
-        let number = after(text, word)?.trim_start_matches([' ', '-', '_', '.', '#']);
-        let (disc, rest) = number_at(number)?;
-        let total = after(rest.trim_start(), "of").or_else(|| rest.strip_prefix('/'));
-        let total = total.and_then(|total| number_at(total.trim_start()));
+        let number = strip_prefix_ignore_case(text, word)?.trim_start_matches([' ', '-', '_', '.', '#']);
+        let (disc, rest) = parse_leading_number(number)?;
+        let total = strip_prefix_ignore_case(rest.trim_start(), "of").or_else(|| rest.strip_prefix('/'));
+        let total = total.and_then(|total| parse_leading_number(total.trim_start()));
         Some((disc, 0, total.map_or(rest, |(_, rest)| rest)))
     })
 }
 
-fn side_at(text: &str) -> Option<(u32, u32, &str)> {
-    let rest = after(text, "side")?.strip_prefix([' ', '-', '_'])?;
+fn parse_leading_side(text: &str) -> Option<(u32, u32, &str)> {
+    let rest = strip_prefix_ignore_case(text, "side")?.strip_prefix([' ', '-', '_'])?;
     let letter = rest.bytes().next().filter(u8::is_ascii_alphabetic)?;
     let rest = &rest[1..];
     let side = u32::from(letter.to_ascii_uppercase() - b'A') + 1;
@@ -91,7 +91,7 @@ fn side_at(text: &str) -> Option<(u32, u32, &str)> {
 }
 
 /// `Studio` of ` (Studio)`, and `Live (1970)` of ` - Live (1970)`.
-fn subtitle(rest: &str) -> &str {
+fn extract_subtitle(rest: &str) -> &str {
     let title = rest.trim_start_matches(is_separator).trim_end();
     let closes_more = |open, close| title.matches(close).count() > title.matches(open).count();
     match closes_more('(', ')') || closes_more('[', ']') {
@@ -119,7 +119,7 @@ mod tests {
             ("Größe (Disc 2: Später)", "Größe", 2, 0, "Später"),
             ("Side B", "", 0, 2, ""),
         ] {
-            assert_eq!(of_folder(name), Some(DiscName { album, disc, side, title }), "{name}");
+            assert_eq!(parse_folder_name(name), Some(DiscName { album, disc, side, title }), "{name}");
         }
     }
 
@@ -127,11 +127,11 @@ mod tests {
     fn other_names_are_no_discs() {
         for name in ["cdr", "Disco 2", "Disc 1999", "CD100Hits", "Mix CD 2 Go", "Side Effects", "é"]
         {
-            assert_eq!(of_folder(name), None, "{name}");
+            assert_eq!(parse_folder_name(name), None, "{name}");
         }
         for title in ["CD 1", "The Marshall Mathers LP 2", "Tape Side A"] {
-            assert_eq!(album_title(title), title);
+            assert_eq!(strip_disc_name(title), title);
         }
-        assert_eq!(album_title("The Wall (Disc 2)"), "The Wall");
+        assert_eq!(strip_disc_name("The Wall (Disc 2)"), "The Wall");
     }
 }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::{
-    album::{self, Item, ListedAlbum},
-    grouping::{File, Summary},
+    album::{self, AlbumTrack, ListedAlbum},
+    grouping::{AlbumFile, AlbumSummary},
     layout,
     library::is_audio,
-    merge::Merged,
+    merge::MergedAlbum,
 };
 use crate::{
     id::Id,
@@ -21,10 +21,10 @@ use crate::{
 };
 
 /// The records at each name of a page.
-pub(crate) type Entries = BTreeMap<Owner, Vec<RecordSet>>;
+pub(crate) type RecordsByName = BTreeMap<Owner, Vec<RecordSet>>;
 
 /// A name with one of these types gets no new album: it has music, or it allows no other records.
-const OCCUPYING: [RecordType; 6] = [
+const OCCUPYING_RECORD_TYPES: [RecordType; 6] = [
     RecordType::TRACK,
     RecordType::ALBUM,
     RecordType::CNAME,
@@ -35,13 +35,13 @@ const OCCUPYING: [RecordType; 6] = [
 
 /// The albums that can be written again without a loss. An entry with several ALBUM records, or with tracks that are recorded
 /// elsewhere, was written by hand and is left as it is.
-pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
+pub(crate) fn read_rewritable_albums(entries: &RecordsByName) -> Vec<ListedAlbum> {
     let mut unlisted: BTreeMap<&Owner, Vec<Track>> = BTreeMap::new();
     for (owner, sets) in entries {
         let records: Vec<&[u8]> = rdata_for_type(sets, RecordType::ALBUM).collect();
         let [record] = records[..] else { continue };
         let Some(album) = Album::from_rdata(record) else { continue };
-        let mut tracks = album::tracks(sets);
+        let mut tracks = album::decode_tracks(sets);
         let recorded: BTreeSet<Id> = tracks.iter().map(|track| track.content).collect_tree();
         let listed: BTreeSet<Id> = album.tracks.into_iter().collect_tree();
         if listed.is_subset(&recorded) {
@@ -50,42 +50,42 @@ pub(crate) fn albums(entries: &Entries) -> Vec<ListedAlbum> {
         }
     }
     let regular = entries.iter().filter(|(owner, _)| unlisted.contains_key(owner));
-    let decoded = regular.map(|(owner, sets)| (owner, &sets[..], album::tracks(sets)));
-    let mut albums = album::read(decoded, &|_| None);
+    let decoded = regular.map(|(owner, sets)| (owner, &sets[..], album::decode_tracks(sets)));
+    let mut albums = album::read_albums(decoded, &|_| None);
     for album in &mut albums {
         // Files are matched by the whole title, which the TRACK records have.
         let mut titles = album.items.iter().map(|item| &item.track.album);
-        let whole = titles.find(|title| layout::part_title(title) == album.title).cloned();
+        let whole = titles.find(|title| layout::truncate_part_title(title) == album.title).cloned();
         if let Some(title) = whole {
             album.title = title;
         }
         // Version 0.2 could leave a track out of the ALBUM record of its entry.
         let tracks = album.owners.iter().filter_map(|owner| unlisted.get(owner)).flatten();
-        album.items.extend(tracks.map(|track| Item { track: track.clone(), details: None }));
+        album.items.extend(tracks.map(|track| AlbumTrack { track: track.clone(), details: None }));
     }
     albums
 }
 
 /// For each merged album, the new records at each of its names. Names that it no longer needs lose their music.
-pub(crate) fn write(
-    entries: &Entries,
-    albums: &[Merged],
-    groups: &[Vec<File>],
+pub(crate) fn build_album_records(
+    entries: &RecordsByName,
+    albums: &[MergedAlbum],
+    groups: &[Vec<AlbumFile>],
 ) -> Vec<Vec<(Owner, Vec<RecordSet>)>> {
     let before = |owner: &Owner| entries.get(owner).map_or(&[][..], Vec::as_slice);
-    let write = |(merged, owners): (&Merged, Vec<Owner>)| {
+    let write = |(merged, owners): (&MergedAlbum, Vec<Owner>)| {
         let Some(first) = owners.first() else { return Vec::new() };
-        let mut records = layout::records(&merged.album, first).into_iter();
+        let mut records = layout::encode_album_records(&merged.album, first).into_iter();
         let entry = |owner: Owner| {
             let mut part = records.next().unwrap_or_default();
             let pictures = extra_pictures(before(&owner), &merged.album);
             part.extend(pictures.iter().map(|picture| (RecordType::TRACK, picture.to_rdata())));
-            let after = layout::entry(before(&owner), part);
+            let after = layout::replace_music_records(before(&owner), part);
             (owner, after)
         };
         owners.into_iter().map(entry).collect()
     };
-    albums.iter().zip(names(entries, albums, groups)).map(write).collect()
+    albums.iter().zip(assign_album_names(entries, albums, groups)).map(write).collect()
 }
 
 /// The files of an entry that are not audio, and that neither its ALBUM record nor the `new` album's cover names.
@@ -95,26 +95,26 @@ fn extra_pictures(sets: &[RecordSet], new: &ListedAlbum) -> Vec<Track> {
         named.extend(old.cover);
         named.extend(old.tracks);
     }
-    let mut files = album::tracks(sets);
+    let mut files = album::decode_tracks(sets);
     files.retain(|file| !is_audio(&file.media_type) && !named.contains(&file.content));
     files
 }
 
 /// The names of each album: the names that it has, and free names for further parts.
-pub(crate) fn names(entries: &Entries, albums: &[Merged], groups: &[Vec<File>]) -> Vec<Vec<Owner>> {
-    let mut names = Names { entries, taken: BTreeSet::new(), next: HashMap::new() };
-    let of_album = |merged: &Merged| {
+pub(crate) fn assign_album_names(entries: &RecordsByName, albums: &[MergedAlbum], groups: &[Vec<AlbumFile>]) -> Vec<Vec<Owner>> {
+    let mut names = AlbumNameAllocator { entries, taken: BTreeSet::new(), next: HashMap::new() };
+    let of_album = |merged: &MergedAlbum| {
         let mut owners = merged.album.owners.clone();
         // From the whole folder, so that the name does not depend on which file comes first.
         let files = merged.groups.first().map_or(&[][..], |group| &groups[*group][..]);
-        let Summary { title, artist, date, .. } = Summary::of_files(files);
+        let AlbumSummary { title, artist, date, .. } = AlbumSummary::from_files(files);
         let first = files.first().filter(|_| title.is_empty());
-        let label = layout::label(&artist, first.map_or(&title, |file| &file.track.title));
-        for part in owners.len()..layout::parts(&merged.album).len() {
+        let label = layout::album_dns_label(&artist, first.map_or(&title, |file| &file.track.title));
+        for part in owners.len()..layout::split_into_parts(&merged.album).len() {
             let year = date.get(..4).filter(|year| year.bytes().all(|byte| byte.is_ascii_digit()));
             owners.extend(match part {
-                0 => names.free(&label, year),
-                _ => names.free(&format!("{label}-part-{}", part + 1), None),
+                0 => names.take_free_name(&label, year),
+                _ => names.take_free_name(&format!("{label}-part-{}", part + 1), None),
             });
         }
         owners
@@ -122,16 +122,16 @@ pub(crate) fn names(entries: &Entries, albums: &[Merged], groups: &[Vec<File>]) 
     albums.iter().map(of_album).collect()
 }
 
-struct Names<'e> {
-    entries: &'e Entries,
+struct AlbumNameAllocator<'e> {
+    entries: &'e RecordsByName,
     taken: BTreeSet<Owner>,
     /// The number from which a free name is searched, for each label.
     next: HashMap<String, usize>,
 }
 
-impl Names<'_> {
+impl AlbumNameAllocator<'_> {
     /// Takes the first free name of `label`, `label-YEAR`, `label-2`, `label-3` and so on.
-    fn free(&mut self, label: &str, year: Option<&str>) -> Option<Owner> {
+    fn take_free_name(&mut self, label: &str, year: Option<&str>) -> Option<Owner> {
         let next = self.next.entry(label.to_owned()).or_insert(2);
         let numbered = (*next..).inspect(|number| *next = *number).map(|n| format!("{label}-{n}"));
         let plain =
@@ -140,7 +140,7 @@ impl Names<'_> {
             plain.chain(numbered).map_while(|name| Owner::parse(&name, &Name::root()).ok());
         owners.find(|owner| {
             let mut sets = self.entries.get(owner).into_iter().flatten();
-            !sets.any(|set| OCCUPYING.contains(&set.rtype)) && self.taken.insert(owner.clone())
+            !sets.any(|set| OCCUPYING_RECORD_TYPES.contains(&set.rtype)) && self.taken.insert(owner.clone())
         })
     }
 }

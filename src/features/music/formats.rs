@@ -23,11 +23,11 @@ const FORMATS: [(&str, &str); 18] = [
 ];
 
 /// The media type of a record, if it is one of sound or pictures that djdns knows.
-pub(crate) fn known(media_type: &str) -> Option<&'static str> {
+pub(crate) fn known_media_type(media_type: &str) -> Option<&'static str> {
     FORMATS.iter().map(|(known, _)| *known).find(|known| *known == media_type)
 }
 
 /// How names of files with this media type usually end.
-pub(crate) fn suffix(media_type: &str) -> &'static str {
+pub(crate) fn file_extension(media_type: &str) -> &'static str {
     FORMATS.iter().find(|(known, _)| *known == media_type).map_or("bin", |(_, suffix)| suffix)
 }

@@ -6,8 +6,8 @@ use std::{
 };
 
 use super::{
-    album::Item,
-    details::{self, Details, Place, VARIOUS_ARTISTS},
+    album::AlbumTrack,
+    details::{self, TrackDetails, TrackPosition, VARIOUS_ARTISTS},
     discs,
 };
 use crate::{
@@ -17,36 +17,36 @@ use crate::{
 
 /// A file in the folder of an album.
 #[derive(Clone, Debug)]
-pub(crate) struct File {
+pub(crate) struct AlbumFile {
     /// The caller's number of the file.
     pub source: usize,
     pub track: Track,
-    pub details: Details,
+    pub details: TrackDetails,
     /// `false` for a file that only lies in the same folder. It shows which album is meant, and is not listed.
     pub is_added: bool,
 }
 
-impl File {
-    pub(crate) fn item(&self) -> Item {
-        Item { track: self.track.clone(), details: Some(self.details.clone()) }
+impl AlbumFile {
+    pub(crate) fn to_album_track(&self) -> AlbumTrack {
+        AlbumTrack { track: self.track.clone(), details: Some(self.details.clone()) }
     }
 }
 
 /// The key that distinguishes two tracks of an album: the place, and the file's name if there is no number.
-pub(super) type Slot<'d> = (Place, &'d str);
+pub(super) type TrackSlotKey<'d> = (TrackPosition, &'d str);
 
-pub(super) fn slot(details: &Details) -> Slot<'_> {
-    (details.place.normal(), &details.file)
+pub(super) fn track_slot_key(details: &TrackDetails) -> TrackSlotKey<'_> {
+    (details.place.normalize(), &details.file)
 }
 
 /// The order of tracks. It depends on nothing but the tracks themselves.
-pub(super) fn order(track: &Track, details: &Details) -> (Place, String, String, [u8; 32]) {
+pub(super) fn track_sort_key(track: &Track, details: &TrackDetails) -> (TrackPosition, String, String, [u8; 32]) {
     let content = *track.content.as_bytes();
-    (details.place.normal(), natural(&details.file), track.title.clone(), content)
+    (details.place.normalize(), natural_sort_key(&details.file), track.title.clone(), content)
 }
 
 /// A sort key in which `part 2` comes before `part 10`.
-fn natural(name: &str) -> String {
+fn natural_sort_key(name: &str) -> String {
     let mut key = String::new();
     let mut digits = String::new();
     for c in name.to_lowercase().chars().chain(['\0']) {
@@ -63,23 +63,23 @@ fn natural(name: &str) -> String {
 }
 
 /// The form in which the titles of albums are compared.
-pub(crate) fn title_key(title: &str) -> String {
-    fold(discs::album_title(title))
+pub(crate) fn normalize_title(title: &str) -> String {
+    fold(discs::strip_disc_name(title))
 }
 
 /// Sorts the files of one album folder into albums, each in the order of its tracks.
-pub(crate) fn albums(files: Vec<File>) -> Vec<Vec<File>> {
-    let by_title = split(files, &|file| title_key(&file.track.album));
-    let by_artist = by_title.into_iter().flat_map(by_album_artist);
-    let mut albums: Vec<Vec<File>> = by_artist.flat_map(by_release).collect();
+pub(crate) fn group_into_albums(files: Vec<AlbumFile>) -> Vec<Vec<AlbumFile>> {
+    let by_title = split_by_key(files, &|file| normalize_title(&file.track.album));
+    let by_artist = by_title.into_iter().flat_map(split_by_album_artist);
+    let mut albums: Vec<Vec<AlbumFile>> = by_artist.flat_map(split_by_release).collect();
     for files in &mut albums {
-        files.sort_by_cached_key(|file| order(&file.track, &file.details));
+        files.sort_by_cached_key(|file| track_sort_key(&file.track, &file.details));
     }
     albums
 }
 
-fn split(files: Vec<File>, key: &dyn Fn(&File) -> String) -> Vec<Vec<File>> {
-    let mut parts: BTreeMap<String, Vec<File>> = BTreeMap::new();
+fn split_by_key(files: Vec<AlbumFile>, key: &dyn Fn(&AlbumFile) -> String) -> Vec<Vec<AlbumFile>> {
+    let mut parts: BTreeMap<String, Vec<AlbumFile>> = BTreeMap::new();
     for file in files {
         parts.entry(key(&file)).or_default().push(file);
     }
@@ -88,52 +88,52 @@ fn split(files: Vec<File>, key: &dyn Fn(&File) -> String) -> Vec<Vec<File>> {
 
 /// Separates the albums of different album artists. A file without an album artist joins the album of its own artist,
 /// or else the only album.
-fn by_album_artist(files: Vec<File>) -> Vec<Vec<File>> {
+fn split_by_album_artist(files: Vec<AlbumFile>) -> Vec<Vec<AlbumFile>> {
     let named = files.iter().map(|file| fold(&file.details.album_artist));
     let named: BTreeSet<String> = named.filter(|name| !name.is_empty()).collect_tree();
     if named.len() < 2 {
         return vec![files];
     }
-    split(files, &|file| match file.details.album_artist.is_empty() {
+    split_by_key(files, &|file| match file.details.album_artist.is_empty() {
         true => named.get(&fold(&file.track.artist)).cloned().unwrap_or_default(),
         false => fold(&file.details.album_artist),
     })
 }
 
 /// Separates namesakes: files that claim the same places, and form whole albums by release, date, artist or format.
-fn by_release(files: Vec<File>) -> Vec<Vec<File>> {
-    if is_without_rivals(files.iter()) {
+fn split_by_release(files: Vec<AlbumFile>) -> Vec<Vec<AlbumFile>> {
+    if has_unique_slots(files.iter()) {
         return vec![files];
     }
-    let keys: [&dyn Fn(&File) -> String; 5] = [
+    let keys: [&dyn Fn(&AlbumFile) -> String; 5] = [
         &|file| file.details.release.clone(),
         &|file| file.details.date.clone(),
         &|file| fold(&file.track.artist),
         &|file| file.track.media_type.clone(),
         &|file| format!("{} {}", file.details.date, fold(&file.track.artist)),
     ];
-    let separates = |key: &&dyn Fn(&File) -> String| {
-        let mut parts: BTreeMap<String, Vec<&File>> = BTreeMap::new();
+    let separates = |key: &&dyn Fn(&AlbumFile) -> String| {
+        let mut parts: BTreeMap<String, Vec<&AlbumFile>> = BTreeMap::new();
         files.iter().for_each(|file| parts.entry(key(file)).or_default().push(file));
         parts.values().all(|part| {
             let has_start = part.iter().any(|file| file.details.place.number <= 1);
-            has_start && is_without_rivals(part.iter().copied())
+            has_start && has_unique_slots(part.iter().copied())
         })
     };
     match keys.into_iter().find(separates) {
-        Some(key) => split(files, key),
+        Some(key) => split_by_key(files, key),
         None => vec![files],
     }
 }
 
-fn is_without_rivals<'f>(mut files: impl Iterator<Item = &'f File>) -> bool {
+fn has_unique_slots<'f>(mut files: impl Iterator<Item = &'f AlbumFile>) -> bool {
     let mut taken = BTreeSet::new();
-    files.all(|file| taken.insert(slot(&file.details)))
+    files.all(|file| taken.insert(track_slot_key(&file.details)))
 }
 
 /// The facts about an album that follow from its tracks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Summary {
+pub(crate) struct AlbumSummary {
     pub title: String,
     pub artist: String,
     /// Whether a track names the album's artist.
@@ -141,40 +141,40 @@ pub(crate) struct Summary {
     pub date: String,
 }
 
-impl Summary {
-    pub(crate) fn of_files(files: &[File]) -> Summary {
+impl AlbumSummary {
+    pub(crate) fn from_files(files: &[AlbumFile]) -> AlbumSummary {
         let tracks: Vec<_> = files.iter().map(|file| (&file.track, &file.details)).collect();
-        Summary::of(&tracks)
+        AlbumSummary::from_tracks(&tracks)
     }
 
     /// The order of the tracks does not matter.
-    pub(super) fn of(tracks: &[(&Track, &Details)]) -> Summary {
-        let tagged = commonest(tracks.iter().map(|(_, tags)| tags.album_artist.as_str()));
-        let artist = if tagged.is_empty() { shared_artist(tracks) } else { tagged };
-        Summary {
-            title: commonest(tracks.iter().map(|(track, _)| track.album.as_str())).to_owned(),
-            artist: details::album_artist(artist).to_owned(),
+    pub(super) fn from_tracks(tracks: &[(&Track, &TrackDetails)]) -> AlbumSummary {
+        let tagged = most_frequent(tracks.iter().map(|(_, tags)| tags.album_artist.as_str()));
+        let artist = if tagged.is_empty() { find_common_artist(tracks) } else { tagged };
+        AlbumSummary {
+            title: most_frequent(tracks.iter().map(|(track, _)| track.album.as_str())).to_owned(),
+            artist: details::normalize_album_artist(artist).to_owned(),
             is_artist_tagged: !tagged.is_empty(),
-            date: commonest(tracks.iter().map(|(_, tags)| tags.date.as_str())).to_owned(),
+            date: most_frequent(tracks.iter().map(|(_, tags)| tags.date.as_str())).to_owned(),
         }
     }
 }
 
 /// The most frequent text that is not empty; the last in the alphabet among equals, which is the later or fuller date.
-fn commonest<'t>(texts: impl Iterator<Item = &'t str>) -> &'t str {
+fn most_frequent<'t>(texts: impl Iterator<Item = &'t str>) -> &'t str {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     texts.filter(|text| !text.is_empty()).for_each(|text| *counts.entry(text).or_default() += 1);
     counts.into_iter().max_by_key(|(_, count)| *count).map_or("", |(text, _)| text)
 }
 
 /// The artist of an album without an album artist: the artist who leads every track, alone or with guests.
-fn shared_artist<'t>(tracks: &[(&'t Track, &'t Details)]) -> &'t str {
+fn find_common_artist<'t>(tracks: &[(&'t Track, &'t TrackDetails)]) -> &'t str {
     let named = || tracks.iter().filter(|(track, _)| !track.artist.is_empty());
     let whole: BTreeSet<String> = named().map(|(track, _)| fold(&track.artist)).collect_tree();
     if whole.len() < 2 {
-        return commonest(named().map(|(track, _)| track.artist.as_str()));
+        return most_frequent(named().map(|(track, _)| track.artist.as_str()));
     }
-    let leads: BTreeSet<&str> = named().map(|(track, tags)| lead(track, tags)).collect_tree();
+    let leads: BTreeSet<&str> = named().map(|(track, tags)| lead_artist(track, tags)).collect_tree();
     let is_one = leads.iter().map(|name| fold(name)).collect_tree::<BTreeSet<_>>().len() == 1;
     match leads.into_iter().max_by_key(|name| Reverse(*name)) {
         Some(lead) if is_one && !tracks.iter().any(|(_, tags)| tags.is_compilation) => lead,
@@ -183,7 +183,7 @@ fn shared_artist<'t>(tracks: &[(&'t Track, &'t Details)]) -> &'t str {
 }
 
 /// The first artist of a track: `Alice` of `Alice feat. Bob`.
-pub(super) fn lead<'t>(track: &'t Track, details: &'t Details) -> &'t str {
+pub(super) fn lead_artist<'t>(track: &'t Track, details: &'t TrackDetails) -> &'t str {
     let name = details.artists.first().unwrap_or(&track.artist);
     let lower = name.to_ascii_lowercase();
     let guests = [" feat. ", " feat ", " (feat", " ft. ", " featuring "];

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::{
     api::{
         AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, MusicError,
-        MusicProblem, Player, Stored, TrackRow, Unlisted, copies::LastCopies,
+        MusicProblem, Player, Stored, TrackRow, Unlisted, copies::LastCopyPolicy,
     },
     http::subsonic::USER,
-    library::{Listed, Release, is_audio},
+    library::{Listed, AlbumRelease, is_audio},
 };
 use crate::{
     api::{
@@ -25,7 +25,7 @@ use crate::{
     store::content::{ContentError, Pin},
     util::collect::CollectTree as _,
 };
-use import::Importing;
+use import::ImportSession;
 
 pub(crate) mod albums;
 pub(crate) mod copies;
@@ -39,7 +39,7 @@ pub(crate) mod review;
 /// A [`Failure`] with a sentence for the user.
 pub(crate) fn handle(
     api: Api<'_>,
-    importing: &mut Importing,
+    importing: &mut ImportSession,
     request: ContentRequest,
     progress: Progress,
 ) -> Result<ContentAnswer, Failure> {
@@ -47,21 +47,21 @@ pub(crate) fn handle(
     let store = node.content()?;
     let now = node.now();
     Ok(match request {
-        ContentRequest::Albums { page } => ContentAnswer::Albums(list(api, page)?.0),
+        ContentRequest::Albums { page } => ContentAnswer::Albums(list_albums(api, page)?.0),
         ContentRequest::AlbumDetails { page } => {
-            let (albums, details) = list(api, page)?;
+            let (albums, details) = list_albums(api, page)?;
             ContentAnswer::AlbumDetails(albums, details)
         }
         ContentRequest::Proposed { page, user, after } => {
             let page = api.select_or_fetch_page(&page)?;
-            ContentAnswer::Proposed(albums::proposed(&page, store, &user, after.as_ref()))
+            ContentAnswer::Proposed(albums::list_proposed_entries(&page, store, &user, after.as_ref()))
         }
         ContentRequest::Add => {
             importing.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
             ContentAnswer::Done
         }
         ContentRequest::Part(bytes) => {
-            let file = importing.incoming.as_mut().ok_or_else(no_file)?;
+            let file = importing.incoming.as_mut().ok_or_else(no_file_error)?;
             if let Err(error) = file.write(&bytes.0) {
                 importing.incoming = None;
                 return Err(Failure::refused(error));
@@ -69,7 +69,7 @@ pub(crate) fn handle(
             ContentAnswer::Done
         }
         ContentRequest::Finish => {
-            let file = importing.incoming.take().ok_or_else(no_file)?;
+            let file = importing.incoming.take().ok_or_else(no_file_error)?;
             let stored = store.finish(file, now).map_err(Failure::refused)?;
             let size = stored.tree.size();
             let root = stored.tree.root();
@@ -85,15 +85,15 @@ pub(crate) fn handle(
                 if pin == Pin::Person {
                     store.pin(&content, pin).map_err(Failure::refused)?;
                 }
-                copies::accept(api, &held.tree.root());
+                copies::undo_forget(api, &held.tree.root());
                 let size = held.tree.size();
                 let liars = Vec::new();
                 return Ok(ContentAnswer::Fetched(Fetched { size, liars }));
             }
-            let track = listed(node, &content)?.track;
-            let peers = peers(api)?;
-            let fetched = fetch(peers, &track, pin, progress)?;
-            copies::accept(api, &track.root);
+            let track = find_listed_content(node, &content)?.track;
+            let peers = require_peers(api)?;
+            let fetched = fetch_content(peers, &track, pin, progress)?;
+            copies::undo_forget(api, &track.root);
             // A player may have begun the download.
             if pin == Pin::Person {
                 store.pin(&content, pin).map_err(Failure::refused)?;
@@ -113,7 +113,7 @@ pub(crate) fn handle(
             let is_right = store.verify(&content, &mut on_progress).map_err(Failure::refused)?;
             if !is_right {
                 store.demote(&content).map_err(Failure::refused)?;
-                copies::check_copies(api);
+                copies::schedule_copy_check(api);
             }
             ContentAnswer::Verified(is_right)
         }
@@ -123,7 +123,7 @@ pub(crate) fn handle(
             if !is_stored && !is_coming && store.pin_before_damage(&content).is_none() {
                 return Err(Failure::refused(ContentError::Absent(content)));
             }
-            copies::forget(api, &[content])?;
+            copies::forget_contents(api, &[content])?;
             ContentAnswer::Done
         }
         ContentRequest::Pin { content, pin } => {
@@ -132,7 +132,7 @@ pub(crate) fn handle(
             ContentAnswer::Done
         }
         ContentRequest::Keep { page, copies, bytes_max } => {
-            copies::keep(api, &page, Some(copies), Some(bytes_max), LastCopies::Leave)?;
+            copies::configure_copies(api, &page, Some(copies), Some(bytes_max), LastCopyPolicy::Leave)?;
             ContentAnswer::Done
         }
         ContentRequest::Player => ContentAnswer::Player(Player {
@@ -144,15 +144,15 @@ pub(crate) fn handle(
 }
 
 /// The albums of a page, or of all pages.
-fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
+fn list_albums(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
     let node = api.node;
     let store = api.node.content()?;
     let name = page.map(|page| api.select_or_fetch_page(&page)).transpose()?;
     let shelf = node.shelf();
     let is_meant =
-        |album: &&Release| name.as_ref().is_none_or(|of| album.page == *of.page().name());
+        |album: &&AlbumRelease| name.as_ref().is_none_or(|of| album.page == *of.page().name());
     let albums = shelf.releases().iter().filter(is_meant);
-    let (albums, details) = albums.map(|album| (row(api, album), albums::details(album))).unzip();
+    let (albums, details) = albums.map(|album| (album_row(api, album), albums::album_details(album))).unzip();
     let (held_bytes, max_bytes) = store.room();
     let unlisted = store
         .all()
@@ -167,31 +167,31 @@ fn list(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>
 }
 
 /// Keeps copies of a successor's content in place of the old page's content.
-pub(crate) fn carry_keep(api: Api<'_>, old: &Id, new: &Id) -> Result<(), Failure> {
-    let Some(keep) = api.node.chosen_keep(old) else { return Ok(()) };
+pub(crate) fn move_copies_to_successor(api: Api<'_>, old: &Id, new: &Id) -> Result<(), Failure> {
+    let Some(keep) = api.node.configured_keep_policy(old) else { return Ok(()) };
 
-    if api.node.chosen_keep(new).is_none() {
-        api.node.set_keep(new, Some(keep))?;
+    if api.node.configured_keep_policy(new).is_none() {
+        api.node.set_keep_policy(new, Some(keep))?;
     }
-    api.node.set_keep(old, None)?;
+    api.node.set_keep_policy(old, None)?;
 
-    copies::check_copies(api);
+    copies::schedule_copy_check(api);
     Ok(())
 }
 
-fn no_file() -> Failure {
+fn no_file_error() -> Failure {
     Failure::refused(
         "the connection to the daemon was interrupted while a file was being stored\nRun the command again",
     )
 }
 
-fn peers(api: Api<'_>) -> Result<&PeersService, Failure> {
+fn require_peers(api: Api<'_>) -> Result<&PeersService, Failure> {
     let running = api.daemon.ok_or(MusicError::NoDaemon)?;
     running.peers().ok_or_else(|| Failure::unreachable(PEERS_OFF_MESSAGE))
 }
 
 /// The record of a content, from any page.
-fn listed(node: &Node, content: &Id) -> Result<Listed, Failure> {
+fn find_listed_content(node: &Node, content: &Id) -> Result<Listed, Failure> {
     node.shelf()
         .track(content)
         .cloned()
@@ -199,7 +199,7 @@ fn listed(node: &Node, content: &Id) -> Result<Listed, Failure> {
 }
 
 /// Fetches a content, and returns when it is here.
-fn fetch(peers: &PeersService, track: &Track, pin: Pin, progress: Progress) -> Result<Fetched, Failure> {
+fn fetch_content(peers: &PeersService, track: &Track, pin: Pin, progress: Progress) -> Result<Fetched, Failure> {
     let download = peers.start_or_join_download(track, pin);
     let ended = download.wait_blocking(CONTENT_SOURCE_PATIENCE, &mut |bytes, _| {
         if bytes > 0 {
@@ -220,7 +220,7 @@ fn fetch(peers: &PeersService, track: &Track, pin: Pin, progress: Progress) -> R
     Ok(Fetched { size: track.size, liars: liars.collect() })
 }
 
-fn row(api: Api<'_>, album: &Release) -> AlbumRow {
+fn album_row(api: Api<'_>, album: &AlbumRelease) -> AlbumRow {
     AlbumRow {
         id: album.id.to_string(),
         page: album.page.to_string(),
@@ -263,17 +263,17 @@ pub(crate) fn track_count(node: &Node) -> u64 {
 }
 
 /// The problems with the stored files and with the default address for players.
-pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
+pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
     // A command would have to read the whole directory of contents first.
     let Some(daemon) = api.daemon else { return Vec::new() };
     let files = match api.node.content() {
-        Ok(store) => lost_files(api.node, store.lost_pinned_contents()),
+        Ok(store) => lost_files_problem(api.node, store.lost_pinned_contents()),
         Err(failure) => Some(MusicProblem::StoreUnreadable { cause: failure.message }),
     };
     files.into_iter().chain(default_port_problem(api.node, daemon)).map(Problem::from).collect()
 }
 
-fn lost_files(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {
+fn lost_files_problem(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {
     lost.first()?;
     let listed: BTreeSet<Id> =
         node.shelf().all().iter().map(|listed| listed.track.content).collect_tree();
@@ -283,11 +283,11 @@ fn lost_files(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {
 
 /// Another program on the default address matters only where there is music. Another node there serves players itself.
 fn default_port_problem(node: &Node, daemon: &DaemonHandle) -> Option<MusicProblem> {
-    let DefaultAddressUnbound(failure) = daemon.features.cell().get()?;
+    let DefaultAddressBindError(failure) = daemon.features.cell().get()?;
     let is_node =
         matches!(&failure.reason, BindReason::Taken(Some(by)) if by.name.contains("djdns"));
     (!is_node && track_count(node) > 0).then(|| MusicProblem::NoPlayers(failure.clone()))
 }
 
 /// Why the default address for players is not bound.
-pub(crate) struct DefaultAddressUnbound(pub BindFailure);
+pub(crate) struct DefaultAddressBindError(pub BindFailure);

@@ -11,12 +11,12 @@ use std::{
 
 use unicode_normalization::UnicodeNormalization;
 
-use super::library::{Release, Shelf, Song};
+use super::library::{AlbumRelease, Shelf, Song};
 use crate::{id::Id, util::folding::fold};
 
 /// The item that an id names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Item {
+pub(crate) enum LibraryItem {
     Artist(usize),
     Album(usize),
     Song(usize),
@@ -33,7 +33,7 @@ pub(crate) struct Artist {
     pub songs: Vec<usize>,
 }
 
-/// The data that the index adds to a [`Release`].
+/// The data that the index adds to a [`AlbumRelease`].
 pub(crate) struct AlbumEntry {
     /// At least one.
     pub artists: Vec<usize>,
@@ -57,20 +57,20 @@ pub(crate) struct Genre {
 }
 
 /// The albums of one page, which players see as a playlist.
-pub(crate) struct PageList {
+pub(crate) struct PagePlaylist {
     pub id: Id,
     pub name: String,
     pub albums: Vec<usize>,
 }
 
 /// The folded title and artist of each album and song.
-pub(crate) struct Texts {
+pub(crate) struct SearchTexts {
     pub albums: Vec<[String; 2]>,
     pub songs: Vec<[String; 2]>,
 }
 
 #[derive(Default)]
-pub(crate) struct Index {
+pub(crate) struct LibraryIndex {
     pub shelf: Arc<Shelf>,
     /// When this shelf was first seen, in milliseconds since 1970. Each new index has a higher value.
     pub modified: u64,
@@ -80,28 +80,28 @@ pub(crate) struct Index {
     pub artists: Vec<Artist>,
     /// By folded name.
     pub genres: BTreeMap<String, Genre>,
-    pub pages: Vec<PageList>,
+    pub pages: Vec<PagePlaylist>,
     pub artists_by_name: Vec<usize>,
     pub albums_by_title: Vec<usize>,
     pub newest_albums: Vec<usize>,
-    items: HashMap<Id, Item>,
-    /// By [`name_key`].
+    items: HashMap<Id, LibraryItem>,
+    /// By [`normalize_artist_name`].
     artist_at: HashMap<String, usize>,
     /// Built at the first search.
-    texts: OnceLock<Texts>,
+    texts: OnceLock<SearchTexts>,
 }
 
-impl Index {
-    pub(crate) fn new(shelf: Arc<Shelf>, modified: u64) -> Index {
+impl LibraryIndex {
+    pub(crate) fn new(shelf: Arc<Shelf>, modified: u64) -> LibraryIndex {
         let releases = shelf.releases();
-        let mut index = Index {
+        let mut index = LibraryIndex {
             shelf: shelf.clone(),
             modified,
             albums: Vec::with_capacity(releases.len()),
-            pages: pages(releases),
+            pages: build_page_playlists(releases),
             albums_by_title: (0..releases.len()).collect(),
             newest_albums: (0..releases.len()).collect(),
-            ..Index::default()
+            ..LibraryIndex::default()
         };
         // Album artists come first: their spelling of a name is shown, and their albums are not mixed with appearances.
         let mut spellings = HashMap::new();
@@ -116,7 +116,7 @@ impl Index {
         // Earlier versions made an artist's id of the whole text in the ALBUM record.
         for (release, album) in releases.iter().zip(&index.albums) {
             let id = artist_id(&release.listed_artist);
-            index.items.entry(id).or_insert(Item::Artist(album.artists[0]));
+            index.items.entry(id).or_insert(LibraryItem::Artist(album.artists[0]));
         }
         index.artists_by_name = (0..index.artists.len()).collect();
         index.artists_by_name.sort_by_key(|at| &index.artists[*at].folded);
@@ -125,7 +125,7 @@ impl Index {
         index
     }
 
-    fn add_album<'s>(&mut self, release: &'s Release, spellings: &mut HashMap<&'s str, usize>) {
+    fn add_album<'s>(&mut self, release: &'s AlbumRelease, spellings: &mut HashMap<&'s str, usize>) {
         let at = self.albums.len();
         let artists = self.add_artists(&release.artists, spellings);
         for artist in &artists {
@@ -134,7 +134,7 @@ impl Index {
         }
         let first = self.albums.last().map_or(0, |album| album.songs.end);
         self.albums.push(AlbumEntry { artists, songs: first..first + release.songs.len() });
-        self.items.entry(release.id).or_insert(Item::Album(at));
+        self.items.entry(release.id).or_insert(LibraryItem::Album(at));
     }
 
     fn add_song<'s>(
@@ -152,24 +152,24 @@ impl Index {
             let artist = &mut self.artists[*artist];
             artist.songs.push(at);
             if !artist.is_album_artist {
-                push_new(&mut artist.albums, album);
+                push_if_absent(&mut artist.albums, album);
             }
         }
         for name in &song.genres {
             let new = || Genre { name: name.clone(), albums: Vec::new(), songs: Vec::new() };
             let genre = self.genres.entry(fold(name)).or_insert_with(new);
-            push_new(&mut genre.albums, album);
-            push_new(&mut genre.songs, at);
+            push_if_absent(&mut genre.albums, album);
+            push_if_absent(&mut genre.songs, at);
         }
         let content = song.track.content;
-        let keeps_hash = song.id == song.id_without_place()
-            && self.shelf.song(&content).is_some_and(|(_, first)| first.id == song.id);
+        let keeps_hash = song.id == song.id_without_position()
+            && self.shelf.find_song(&content).is_some_and(|(_, first)| first.id == song.id);
         self.songs.push(SongEntry {
             id: if keeps_hash { content } else { song.id },
             album,
             artists,
         });
-        self.items.entry(song.id).or_insert(Item::Song(at));
+        self.items.entry(song.id).or_insert(LibraryItem::Song(at));
     }
 
     /// The artists with these names, each once. No names stand for the unknown artist.
@@ -180,7 +180,7 @@ impl Index {
     ) -> Vec<usize> {
         let mut artists = Vec::new();
         for name in names.iter().map(String::as_str).chain(names.is_empty().then_some("")) {
-            let at = *spellings.entry(name).or_insert_with(|| self.add_spelling(name));
+            let at = *spellings.entry(name).or_insert_with(|| self.find_or_add_artist(name));
             if !artists.contains(&at) {
                 artists.push(at);
             }
@@ -188,10 +188,10 @@ impl Index {
         artists
     }
 
-    fn add_spelling(&mut self, name: &str) -> usize {
+    fn find_or_add_artist(&mut self, name: &str) -> usize {
         let id = artist_id(name);
         let next = self.artists.len();
-        let at = *self.artist_at.entry(name_key(name)).or_insert(next);
+        let at = *self.artist_at.entry(normalize_artist_name(name)).or_insert(next);
         if at == next {
             let name = if name.is_empty() { "Unknown artist" } else { name }.to_owned();
             let folded = fold(&name);
@@ -199,26 +199,26 @@ impl Index {
             let songs = Vec::new();
             self.artists.push(Artist { id, name, folded, albums, is_album_artist: false, songs });
         }
-        self.items.insert(id, Item::Artist(at));
+        self.items.insert(id, LibraryItem::Artist(at));
         at
     }
 
     /// The item that an id names. Ids that earlier versions or earlier listings gave out are accepted too.
-    pub(crate) fn find(&self, id: &Id) -> Option<Item> {
-        self.items.get(id).or_else(|| self.items.get(&self.shelf.song(id)?.1.id)).copied()
+    pub(crate) fn find(&self, id: &Id) -> Option<LibraryItem> {
+        self.items.get(id).or_else(|| self.items.get(&self.shelf.find_song(id)?.1.id)).copied()
     }
 
     pub(crate) fn find_song(&self, id: &Id) -> Option<usize> {
         match self.find(id)? {
-            Item::Song(song) => Some(song),
+            LibraryItem::Song(song) => Some(song),
             _ => None,
         }
     }
 
     pub(crate) fn find_artist(&self, name: &str) -> Option<usize> {
         match self.find(&artist_id(name)) {
-            Some(Item::Artist(artist)) => Some(artist),
-            _ => self.artist_at.get(&name_key(name)).copied(),
+            Some(LibraryItem::Artist(artist)) => Some(artist),
+            _ => self.artist_at.get(&normalize_artist_name(name)).copied(),
         }
     }
 
@@ -227,15 +227,15 @@ impl Index {
     }
 
     /// The id under which stars and playlists store an item.
-    pub(crate) fn key(&self, item: Item) -> Id {
+    pub(crate) fn storage_key(&self, item: LibraryItem) -> Id {
         match item {
-            Item::Artist(artist) => self.artists[artist].id,
-            Item::Album(album) => self.release(album).id,
-            Item::Song(song) => self.song(song).id,
+            LibraryItem::Artist(artist) => self.artists[artist].id,
+            LibraryItem::Album(album) => self.release(album).id,
+            LibraryItem::Song(song) => self.song(song).id,
         }
     }
 
-    pub(crate) fn release(&self, album: usize) -> &Release {
+    pub(crate) fn release(&self, album: usize) -> &AlbumRelease {
         &self.shelf.releases()[album]
     }
 
@@ -245,18 +245,18 @@ impl Index {
     }
 
     /// The album that a song or album id leads to.
-    pub(crate) fn album_of(&self, item: Item) -> Option<usize> {
+    pub(crate) fn album_of(&self, item: LibraryItem) -> Option<usize> {
         match item {
-            Item::Artist(_) => None,
-            Item::Album(album) => Some(album),
-            Item::Song(song) => Some(self.songs[song].album),
+            LibraryItem::Artist(_) => None,
+            LibraryItem::Album(album) => Some(album),
+            LibraryItem::Song(song) => Some(self.songs[song].album),
         }
     }
 
     /// The content of an item's picture. An artist has the cover of an album.
-    pub(crate) fn cover(&self, item: Item) -> Option<Id> {
+    pub(crate) fn cover(&self, item: LibraryItem) -> Option<Id> {
         match item {
-            Item::Artist(artist) => self.first_cover(&self.artists[artist].albums),
+            LibraryItem::Artist(artist) => self.first_cover(&self.artists[artist].albums),
             _ => self.release(self.album_of(item)?).cover,
         }
     }
@@ -266,15 +266,15 @@ impl Index {
     }
 
     /// The songs of these albums, in order.
-    pub(crate) fn songs_of(&self, albums: &[usize]) -> Vec<usize> {
+    pub(crate) fn songs_of_albums(&self, albums: &[usize]) -> Vec<usize> {
         albums.iter().flat_map(|album| self.albums[*album].songs.clone()).collect()
     }
 
-    pub(crate) fn texts(&self) -> &Texts {
+    pub(crate) fn search_texts(&self) -> &SearchTexts {
         self.texts.get_or_init(|| {
             let albums = self.shelf.releases().iter();
             let tracks = self.shelf.songs().map(|(_, song)| &song.track);
-            Texts {
+            SearchTexts {
                 albums: albums.map(|album| [fold(&album.title), fold(&album.artist)]).collect(),
                 songs: tracks.map(|track| [fold(&track.title), fold(&track.artist)]).collect(),
             }
@@ -287,24 +287,24 @@ fn artist_id(name: &str) -> Id {
 }
 
 /// Accents and punctuation are kept: `MØ` and `M.O` are different artists.
-fn name_key(name: &str) -> String {
+fn normalize_artist_name(name: &str) -> String {
     name.trim().to_lowercase().nfc().collect()
 }
 
 /// Appends to an ascending list, unless it already has the value.
-fn push_new(list: &mut Vec<usize>, value: usize) {
+fn push_if_absent(list: &mut Vec<usize>, value: usize) {
     if list.last() != Some(&value) {
         list.push(value);
     }
 }
 
-fn pages(releases: &[Release]) -> Vec<PageList> {
+fn build_page_playlists(releases: &[AlbumRelease]) -> Vec<PagePlaylist> {
     let mut pages: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (at, release) in releases.iter().enumerate() {
         let name = if release.page.is_root() { ".".to_owned() } else { release.page.to_host() };
         pages.entry(name).or_default().push(at);
     }
-    let list = |(name, albums): (String, Vec<usize>)| PageList {
+    let list = |(name, albums): (String, Vec<usize>)| PagePlaylist {
         id: Id::hash(&[b"page", name.as_bytes()]),
         name,
         albums,

@@ -7,9 +7,9 @@ use std::{
     sync::OnceLock,
 };
 
-pub(crate) use release::{Release, Song};
+pub(crate) use release::{AlbumRelease, Song};
 
-use super::album::{self, Decoded, Item, ListedAlbum};
+use super::album::{self, DecodedEntry, AlbumTrack, ListedAlbum};
 use crate::{
     id::Id,
     page::{
@@ -48,7 +48,7 @@ pub struct Collection {
 /// All albums, sorted by artist, date and title.
 #[derive(Debug, Default)]
 pub struct Shelf {
-    releases: Vec<Release>,
+    releases: Vec<AlbumRelease>,
     /// The same albums in the same order, in their released form.
     albums: Vec<Collection>,
     tracks: Vec<Listed>,
@@ -62,11 +62,11 @@ impl Shelf {
     /// Arranges what entries list. Tracks of an album without an ALBUM record are sorted by title.
     pub fn new<'e>(entries: impl Iterator<Item = (&'e Name, &'e Owner, &'e RecordSets)>) -> Shelf {
         let mut shelf = Shelf::default();
-        let mut pages: BTreeMap<&Name, Vec<Decoded<'e>>> = BTreeMap::new();
+        let mut pages: BTreeMap<&Name, Vec<DecodedEntry<'e>>> = BTreeMap::new();
         for (page, owner, sets) in entries {
-            let tracks = album::tracks(sets.as_slice());
+            let tracks = album::decode_tracks(sets.as_slice());
             for track in &tracks {
-                shelf.add(Listed {
+                shelf.add_content(Listed {
                     page: page.clone(),
                     owner: owner.clone(),
                     track: track.clone(),
@@ -77,21 +77,21 @@ impl Shelf {
         let mut releases = Vec::new();
         let elsewhere = |content: &Id| shelf.track(content).map(|listed| &listed.track);
         for (page, entries) in pages {
-            for album in album::read(entries.into_iter(), &elsewhere) {
+            for album in album::read_albums(entries.into_iter(), &elsewhere) {
                 let Some(owner) = album.owners.first() else { continue };
                 let title = album.id_title.as_bytes();
                 let id = Id::hash(&[page.wire(), &[0], owner.wire(), &[0], title]);
-                releases.extend(Release::new(id, page, album));
+                releases.extend(AlbumRelease::new(id, page, album));
             }
         }
-        let others = shelf.without_album(&releases);
+        let others = shelf.group_loose_tracks(&releases);
         releases.extend(others);
         releases.sort_by_cached_key(|album| {
             let of = |text: &str| text.to_lowercase();
             (of(&album.artist), album.date.clone(), of(&album.title), album.id)
         });
         for (at, release) in releases.iter().enumerate() {
-            shelf.albums.push(Collection::of(release));
+            shelf.albums.push(Collection::from_release(release));
             shelf.album_at.entry(release.id).or_insert(at);
         }
         shelf.releases = releases;
@@ -99,23 +99,23 @@ impl Shelf {
     }
 
     /// The albums, with all that is known about them and their songs.
-    pub(crate) fn releases(&self) -> &[Release] {
+    pub(crate) fn releases(&self) -> &[AlbumRelease] {
         &self.releases
     }
 
     /// The album with this id.
-    pub(crate) fn release(&self, id: &Id) -> Option<&Release> {
+    pub(crate) fn find_release(&self, id: &Id) -> Option<&AlbumRelease> {
         self.releases.get(*self.album_at.get(id)?)
     }
 
     /// Every song with its album, in the order of the albums.
-    pub(crate) fn songs(&self) -> impl Iterator<Item = (&Release, &Song)> {
+    pub(crate) fn songs(&self) -> impl Iterator<Item = (&AlbumRelease, &Song)> {
         self.releases.iter().flat_map(|album| album.songs.iter().map(move |song| (album, song)))
     }
 
     /// The song with this id, or the first song whose file has this hash.
-    pub(crate) fn song(&self, id: &Id) -> Option<(&Release, &Song)> {
-        let (album, position) = *self.song_at.get_or_init(|| positions(&self.releases)).get(id)?;
+    pub(crate) fn find_song(&self, id: &Id) -> Option<(&AlbumRelease, &Song)> {
+        let (album, position) = *self.song_at.get_or_init(|| index_song_positions(&self.releases)).get(id)?;
         let album = self.releases.get(album)?;
         Some((album, album.songs.get(position)?))
     }
@@ -145,7 +145,7 @@ impl Shelf {
         album.tracks.iter().filter_map(|content| self.track(content))
     }
 
-    fn add(&mut self, listed: Listed) {
+    fn add_content(&mut self, listed: Listed) {
         let next = self.tracks.len();
         if *self.by_content.entry(listed.track.content).or_insert(next) == next {
             self.tracks.push(listed);
@@ -153,7 +153,7 @@ impl Shelf {
     }
 
     /// Makes albums of tracks that no ALBUM record has.
-    fn without_album(&self, releases: &[Release]) -> Vec<Release> {
+    fn group_loose_tracks(&self, releases: &[AlbumRelease]) -> Vec<AlbumRelease> {
         let mut is_in_album = vec![false; self.tracks.len()];
         for song in releases.iter().flat_map(|release| &release.songs) {
             if let Some(at) = self.by_content.get(&song.track.content) {
@@ -172,7 +172,7 @@ impl Shelf {
             tracks.sort_by(|a, b| a.track.title.cmp(&b.track.title));
             let id = Id::hash(&[page.wire(), &[1], artist.as_bytes(), &[0], title.as_bytes()]);
             let owners: BTreeSet<&Owner> = tracks.iter().map(|listed| &listed.owner).collect();
-            let item = |listed: &&Listed| Item { track: listed.track.clone(), details: None };
+            let item = |listed: &&Listed| AlbumTrack { track: listed.track.clone(), details: None };
             let album = ListedAlbum {
                 owners: owners.into_iter().cloned().collect(),
                 title: title.to_owned(),
@@ -180,19 +180,19 @@ impl Shelf {
                 items: tracks.iter().map(item).collect(),
                 ..ListedAlbum::default()
             };
-            found.extend(Release::new(id, page, album));
+            found.extend(AlbumRelease::new(id, page, album));
         }
         found
     }
 }
 
-fn positions(releases: &[Release]) -> HashMap<Id, (usize, usize)> {
+fn index_song_positions(releases: &[AlbumRelease]) -> HashMap<Id, (usize, usize)> {
     let mut positions = HashMap::new();
     for (at, release) in releases.iter().enumerate() {
         for (position, song) in release.songs.iter().enumerate() {
             positions.insert(song.id, (at, position));
             for key in
-                [song.id_without_place(), song.track.content].into_iter().chain(song.older_id)
+                [song.id_without_position(), song.track.content].into_iter().chain(song.older_id)
             {
                 positions.entry(key).or_insert((at, position));
             }
@@ -202,7 +202,7 @@ fn positions(releases: &[Release]) -> HashMap<Id, (usize, usize)> {
 }
 
 impl Collection {
-    fn of(release: &Release) -> Collection {
+    fn from_release(release: &AlbumRelease) -> Collection {
         Collection {
             id: release.id,
             page: release.page.clone(),
@@ -312,7 +312,7 @@ mod tests {
             (RecordType::ALBUM, 60, album.to_rdata()),
             (RecordType::TAGS, 60, shared.to_rdata()),
         ];
-        for subject in details::subjects(&album.tracks) {
+        for subject in details::track_subjects(&album.tracks) {
             let own = TagsRecord { subject: &subject, tags: Vec::new() };
             records.push((RecordType::TAGS, 60, own.to_rdata()));
         }
@@ -345,6 +345,6 @@ mod tests {
         let [album] = shelf.albums() else { panic!("{:?}", shelf.albums()) };
         let titles: Vec<&str> = shelf.tracks(album).map(|listed| &*listed.track.title).collect();
         assert_eq!((&*album.title, titles), ("Book", vec!["chapter 1", "chapter 2"]));
-        assert_eq!(album::part("Best (of)"), None);
+        assert_eq!(album::parse_part_title("Best (of)"), None);
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::limits::{CONTENT_PICTURE_BYTES_MAX, ENTRY_BYTES_MAX, MIB};
 
 /// Items in a list of albums or of random songs (the Subsonic API's own limit).
-pub(crate) const PLAYER_LIST_MAX: usize = 500;
+pub(crate) const PLAYER_LIST_ITEMS_MAX: usize = 500;
 /// Bytes of the body of a request (choice: the ids of the longest playlist take 770 kB).
 pub(crate) const PLAYER_FORM_BYTES_MAX: usize = MIB;
 /// The same for a read-only server, which reads it before the password is checked (choice: it takes no playlists).

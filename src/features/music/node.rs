@@ -34,46 +34,46 @@ use crate::{
 };
 
 /// The types of records that are found in all pages at once.
-const LISTED: [RecordType; 4] =
+const INDEXED_RECORD_TYPES: [RecordType; 4] =
     [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS, RecordType::AGENT];
 
 /// The music of a node: the records that pages list.
 #[derive(Default)]
 pub struct Library {
     /// Lock it before the node's state.
-    listings: Mutex<Listings>,
+    listings: Mutex<MusicListings>,
 }
 
 /// The records that the pages list, and the shelf made of these records.
 #[derive(Default)]
-struct Listings {
-    pages: BTreeMap<Id, Listing>,
+struct MusicListings {
+    pages: BTreeMap<Id, PageEntryIndex>,
     shelf: Arc<Shelf>,
-    /// The last result of [`Node::shelf_of`], with its pages.
+    /// The last result of [`Node::shelf_for_pages`], with its pages.
     selection: Option<(Vec<Id>, Arc<Shelf>)>,
 }
 
 /// The entries of a page that have records of some types.
-pub(crate) struct Listing {
+pub(crate) struct PageEntryIndex {
     name: Name,
     types: &'static [RecordType],
-    /// The sealed state to which [`Listing::sealed`] belongs.
+    /// The sealed state to which [`PageEntryIndex::sealed`] belongs.
     state: Trie,
     sealed: BTreeMap<Owner, RecordSets>,
     /// Ratified entries that are not sealed yet.
     soft: BTreeMap<Owner, RecordSets>,
 }
 
-impl Listing {
-    pub(crate) fn new(name: &Name, types: &'static [RecordType]) -> Listing {
+impl PageEntryIndex {
+    pub(crate) fn new(name: &Name, types: &'static [RecordType]) -> PageEntryIndex {
         let state = Default::default();
         let sealed = Default::default();
         let soft = Default::default();
-        Listing { name: name.clone(), types, state, sealed, soft }
+        PageEntryIndex { name: name.clone(), types, state, sealed, soft }
     }
 
     /// Whether the page listed nothing at the last update, and has not changed since.
-    fn stays_empty(&self, page: &Governance) -> bool {
+    fn is_still_empty(&self, page: &Governance) -> bool {
         self.sealed.is_empty()
             && self.soft.is_empty()
             && self.state.root() == page.page().state().root()
@@ -131,7 +131,7 @@ impl Node {
     }
 
     /// Albums and tracks of only these pages. The same shelf is returned until their music changes.
-    pub(crate) fn shelf_of(&self, pages: &[Id]) -> Arc<Shelf> {
+    pub(crate) fn shelf_for_pages(&self, pages: &[Id]) -> Arc<Shelf> {
         let mut listings = self.music_listings();
         if let Some((_, shelf)) = listings.selection.as_ref().filter(|(known, _)| known == pages) {
             return shelf.clone();
@@ -143,15 +143,15 @@ impl Node {
     }
 
     /// The names of the pages that list a file, or in which it is proposed.
-    pub(crate) fn pages_with_music(&self, content: &Id) -> BTreeSet<Name> {
+    pub(crate) fn pages_listing_file(&self, content: &Id) -> BTreeSet<Name> {
         let shelf = self.shelf();
-        let proposed = self.proposed_music(content);
+        let proposed = self.find_proposed_file(content);
         let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
         listed.chain(&proposed).map(|listed| listed.page.clone()).collect_tree()
     }
 
     /// A file that an open proposal would list.
-    pub(crate) fn proposed_music(&self, content: &Id) -> Option<Listed> {
+    pub(crate) fn find_proposed_file(&self, content: &Id) -> Option<Listed> {
         let pages = self.pages_for_features(|page| page.proposals().next().is_some());
         pages.iter().find_map(|page| {
             page.proposals().filter(|proposal| !proposal.is_taken_back()).find_map(|proposal| {
@@ -185,13 +185,13 @@ impl Node {
     }
 
     /// The current listings of the pages.
-    fn music_listings(&self) -> MutexGuard<'_, Listings> {
+    fn music_listings(&self) -> MutexGuard<'_, MusicListings> {
         let mut listings = lock(&self.music_state().listings);
-        let Listings { pages: known, shelf, selection } = &mut *listings;
+        let MusicListings { pages: known, shelf, selection } = &mut *listings;
         let mut skipped = Vec::new();
         let pages = self.pages_for_features(|page| {
             let id = page.page().id();
-            let stays_empty = known.get(&id).is_some_and(|listing| listing.stays_empty(page));
+            let stays_empty = known.get(&id).is_some_and(|listing| listing.is_still_empty(page));
             skipped.extend(stays_empty.then_some(id));
             !stays_empty
         });
@@ -202,11 +202,11 @@ impl Node {
         });
         let mut has_changed = known.len() < before;
         for page in &pages {
-            let new = || Listing::new(page.page().name(), &LISTED);
+            let new = || PageEntryIndex::new(page.page().name(), &INDEXED_RECORD_TYPES);
             has_changed |= known.entry(page.page().id()).or_insert_with(new).update(page);
         }
         if has_changed {
-            *shelf = Arc::new(Shelf::new(known.values().flat_map(Listing::entries)));
+            *shelf = Arc::new(Shelf::new(known.values().flat_map(PageEntryIndex::entries)));
             *selection = None;
         }
         listings
@@ -232,20 +232,20 @@ impl Node {
     }
 
     /// The data that players have saved in a file. It is empty if the file does not exist, or was set aside.
-    pub(crate) fn player_file(&self, file: PlayerFile) -> Vec<u8> {
-        self.store.load(declared(file))
+    pub(crate) fn read_player_file(&self, file: PlayerFile) -> Vec<u8> {
+        self.store.load(player_file_declaration(file))
     }
 
-    pub(crate) fn set_player_file(
+    pub(crate) fn write_player_file(
         &self,
         file: PlayerFile,
         content: &[u8],
     ) -> Result<(), StoreError> {
-        self.store.save(declared(file), content)
+        self.store.save(player_file_declaration(file), content)
     }
 
     /// The hosted pages that list files.
-    pub(crate) fn hosted_with_music(&self) -> Vec<Id> {
+    pub(crate) fn hosted_pages_with_music(&self) -> Vec<Id> {
         let mut pages = Vec::new();
         for (page, listing) in &self.music_listings().pages {
             let has_files =
@@ -262,7 +262,7 @@ impl Node {
         let mut pages = BTreeMap::new();
         for (page, listing) in &self.music_listings().pages {
             let mut files: Vec<Track> =
-                listing.entries().flat_map(|(_, _, sets)| album::tracks(sets.as_slice())).collect();
+                listing.entries().flat_map(|(_, _, sets)| album::decode_tracks(sets.as_slice())).collect();
             let mut seen = BTreeSet::new();
             files.retain(|file| seen.insert(file.content));
             files.sort_by_key(|file| is_audio(&file.media_type));
@@ -274,7 +274,7 @@ impl Node {
     }
 }
 
-fn declared(file: PlayerFile) -> &'static FileSpec {
+fn player_file_declaration(file: PlayerFile) -> &'static FileSpec {
     FileSpec::for_path(file.name()).expect("the table has every file of players")
 }
 

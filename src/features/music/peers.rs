@@ -24,7 +24,7 @@ use crate::{
         pieces::Pieces,
         replicas::share::{COPIES_PER_CHECK, ReplicaHolder},
     },
-    features::music::{library::Shelf, node::copies::KeptMusic},
+    features::music::{library::Shelf, node::copies::PageMusicReplicas},
     id::Id,
     key::PublicKey,
     limits::*,
@@ -38,11 +38,11 @@ use crate::{
 };
 
 /// The peers that are asked for their claims at a time (choice: the hosts of a large club).
-const ASKED_AT_ONCE: usize = 16;
+const CONCURRENT_QUERIES_MAX: usize = 16;
 
 /// The content of a page that the peers had when they were asked last.
 #[derive(Default)]
-struct Known {
+struct PeerInventoryCache {
     /// Each peer, with the time of its last response.
     peers: BTreeMap<PublicKey, (Tick, ReplicaHolder)>,
     /// The files whose download has failed.
@@ -66,7 +66,7 @@ impl PeersService {
             // The runtime of the peers drives their connections.
             asking.spawn_on(
                 async move {
-                    let asked = timeout(CONTENT_ASKED_EVERY, shared.ask_inventory(key, &roots));
+                    let asked = timeout(CONTENT_ASKED_EVERY, shared.request_file_inventory(key, &roots));
                     let had = if is_able { asked.await.ok().flatten() } else { None };
                     (key, address, had.map_or(0, |had| had.claims.len()))
                 },
@@ -79,17 +79,17 @@ impl PeersService {
     }
 
     /// Asks the connected peers which of these files they keep, and waits a few seconds for their responses.
-    pub(crate) fn survey(&self, roots: &[Id]) -> Vec<ReplicaHolder> {
-        self.shared.runtime.block_on(self.shared.ask_keepers(Id::ZERO, roots, CONTENT_ASKED_EVERY))
+    pub(crate) fn query_file_keepers(&self, roots: &[Id]) -> Vec<ReplicaHolder> {
+        self.shared.runtime.block_on(self.shared.collect_copy_claims(Id::ZERO, roots, CONTENT_ASKED_EVERY))
     }
 }
 
 impl PeersContext {
     /// Checks at intervals whether enough copies exist, and fetches this node's share.
-    pub(crate) async fn keep_copies(self: Arc<Self>) {
-        let mut known: BTreeMap<Id, Known> = BTreeMap::new();
+    pub(crate) async fn run_music_replication(self: Arc<Self>) {
+        let mut known: BTreeMap<Id, PeerInventoryCache> = BTreeMap::new();
         loop {
-            let revision = self.node.copy_state().revision.load(Ordering::Relaxed);
+            let revision = self.node.replication_state().revision.load(Ordering::Relaxed);
             let node = self.node.clone();
             let Ok((shelf, plan)) =
                 spawn_blocking(move || (node.shelf(), node.plan_copies())).await
@@ -97,32 +97,32 @@ impl PeersContext {
                 return;
             };
             known.retain(|page, _| plan.iter().any(|music| music.page == *page));
-            lock(&self.node.copy_state().coverage).retain(|page, _| known.contains_key(page));
+            lock(&self.node.replication_state().coverage).retain(|page, _| known.contains_key(page));
 
             let mut pause = IDLE_LOOK_INTERVAL;
             for music in plan {
                 let known = known.entry(music.page).or_default();
-                pause = pause.min(self.keep_page(music, known, revision).await);
+                pause = pause.min(self.replicate_page_music(music, known, revision).await);
             }
 
             tokio::select! {
                 () = sleep(pause) => {}
                 // A peer that came or left changes which copies are needed.
                 () = self.transfers.copies.notified() => sleep(CONTENT_COPIES_REST).await,
-                () = self.next_music_change(&shelf, &known) => {}
+                () = self.wait_for_music_change(&shelf, &known) => {}
             }
         }
     }
 
     /// Waits until the pages list other music, or this node hosts another page with music.
-    async fn next_music_change(&self, before: &Arc<Shelf>, known: &BTreeMap<Id, Known>) {
+    async fn wait_for_music_change(&self, before: &Arc<Shelf>, known: &BTreeMap<Id, PeerInventoryCache>) {
         loop {
-            self.node.copy_state().page_changed.notified().await;
+            self.node.replication_state().page_changed.notified().await;
             sleep(CONTENT_COPIES_REST).await;
 
             let node = self.node.clone();
             let Ok((shelf, hosted)) =
-                spawn_blocking(move || (node.shelf(), node.hosted_with_music())).await
+                spawn_blocking(move || (node.shelf(), node.hosted_pages_with_music())).await
             else {
                 return;
             };
@@ -133,31 +133,31 @@ impl PeersContext {
     }
 
     /// Whether the user has changed what this node keeps since a plan was made.
-    fn is_outdated(&self, revision: usize) -> bool {
-        self.node.copy_state().revision.load(Ordering::Relaxed) != revision
+    fn is_copy_plan_outdated(&self, revision: usize) -> bool {
+        self.node.replication_state().revision.load(Ordering::Relaxed) != revision
     }
 
     /// Returns the time until the page needs another check.
-    async fn keep_page(
+    async fn replicate_page_music(
         self: &Arc<Self>,
-        music: KeptMusic,
-        known: &mut Known,
+        music: PageMusicReplicas,
+        known: &mut PeerInventoryCache,
         revision: usize,
     ) -> Duration {
         let begun = clock::tick();
         let roots: Vec<Id> = music.files.iter().map(|file| file.root).collect();
         known.peers.retain(|_, (at, _)| begun < *at + CONTENT_GONE);
         known.peers.values_mut().for_each(|(_, peer)| peer.is_online = false);
-        for peer in self.ask_keepers(music.page, &roots, CONTENT_PATIENCE).await {
+        for peer in self.collect_copy_claims(music.page, &roots, CONTENT_PATIENCE).await {
             known.peers.insert(peer.key, (begun, peer));
         }
-        if self.is_outdated(revision) {
+        if self.is_copy_plan_outdated(revision) {
             return CONTENT_COPIES_REST;
         }
 
         let node = self.node.clone();
         let peers: Vec<ReplicaHolder> = known.peers.values().map(|(_, peer)| peer.clone()).collect();
-        let Ok(Some(share)) = spawn_blocking(move || share::apply(&node, &music, peers)).await
+        let Ok(Some(share)) = spawn_blocking(move || share::apply_replication_rule(&node, &music, peers)).await
         else {
             return CONTENT_COPIES_EVERY;
         };
@@ -190,7 +190,7 @@ impl PeersContext {
         let mut has_fetched = false;
         // The other places stay free for players.
         for batch in files.chunks(CONTENT_FETCHES_MAX / 2) {
-            if self.is_outdated(revision) {
+            if self.is_copy_plan_outdated(revision) {
                 break;
             }
             let downloads: Vec<DownloadHandle> =
@@ -206,7 +206,7 @@ impl PeersContext {
     }
 
     /// The claims of the peers that respond within `patience`.
-    async fn ask_keepers(
+    async fn collect_copy_claims(
         self: &Arc<Self>,
         page: Id,
         roots: &[Id],
@@ -220,16 +220,16 @@ impl PeersContext {
             let roots = roots.clone();
             shared.runtime.spawn(async move {
                 let asked = async {
-                    match asker.ask_claims(peer, page, &roots).await {
+                    match asker.request_copy_claims(peer, page, &roots).await {
                         Some(keeper) => Some(keeper),
-                        None => asker.ask_inventory(peer, &roots).await,
+                        None => asker.request_file_inventory(peer, &roots).await,
                     }
                 };
                 timeout(patience, asked).await.ok().flatten()
             })
         };
 
-        let mut responses = stream::iter(peers).map(ask).buffer_unordered(ASKED_AT_ONCE);
+        let mut responses = stream::iter(peers).map(ask).buffer_unordered(CONCURRENT_QUERIES_MAX);
         let mut keepers = Vec::new();
         while let Some(response) = responses.next().await {
             keepers.extend(response.ok().flatten());
@@ -238,10 +238,10 @@ impl PeersContext {
     }
 
     /// Asks a peer which of these files it keeps. `None` for a peer before 0.7.
-    async fn ask_claims(&self, peer: PublicKey, page: Id, roots: &[Id]) -> Option<ReplicaHolder> {
+    async fn request_copy_claims(&self, peer: PublicKey, page: Id, roots: &[Id]) -> Option<ReplicaHolder> {
         let mut keeper = ReplicaHolder::new(peer, 0);
         for part in roots.chunks(CONTENT_INVENTORY_MAX) {
-            let request = claims::encode_request(inventory_of(page, part));
+            let request = claims::encode_request(inventory_request(page, part));
             let most = claims::RESPONSE_BYTES_MAX;
             let bytes =
                 self.request_if_supported(&peer, RequestFamily::Claims, request, most, CONTENT_PATIENCE).await?;
@@ -260,10 +260,10 @@ impl PeersContext {
     }
 
     /// Asks a peer of any version which of these files it has. No share is left to such a peer, since it may count caches as copies.
-    async fn ask_inventory(&self, peer: PublicKey, roots: &[Id]) -> Option<ReplicaHolder> {
+    async fn request_file_inventory(&self, peer: PublicKey, roots: &[Id]) -> Option<ReplicaHolder> {
         let mut keeper = ReplicaHolder::new(peer, 0);
         for part in roots.chunks(CONTENT_INVENTORY_MAX) {
-            let request = Request::Inventory(inventory_of(Id::ZERO, part));
+            let request = Request::Inventory(inventory_request(Id::ZERO, part));
             let answer = self.send_content_request(&peer, &request).await?;
             let answer: Inventory = codec::decode(&answer, request.answer_bytes_max()).ok()?;
             let held = Pieces::read(&answer.held.0, part.len() as u32)?;
@@ -274,6 +274,6 @@ impl PeersContext {
     }
 }
 
-fn inventory_of(page: Id, roots: &[Id]) -> InventoryOf {
+fn inventory_request(page: Id, roots: &[Id]) -> InventoryOf {
     InventoryOf { page, roots: Rdata(roots.iter().flat_map(claims::root_prefix).collect()) }
 }

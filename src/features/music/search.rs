@@ -5,14 +5,14 @@ use crate::util::folding::{fold, is_letter};
 
 /// The text that a person typed into a search field.
 #[derive(Clone, Debug)]
-pub(crate) struct Query {
+pub(crate) struct SearchQuery {
     /// Each word in its spellings: `Jay-Z` is `jayz` or `jay z`.
     words: Vec<[String; 2]>,
 }
 
-impl Query {
+impl SearchQuery {
     /// Quotes and `*` are ignored: players send them as search syntax, and request the whole library with `""`.
-    pub(crate) fn new(text: &str) -> Query {
+    pub(crate) fn new(text: &str) -> SearchQuery {
         let text = text.replace(['"', '*'], "");
         // In `Simon & Garfunkel` the `&` is optional. In `!!!` there is nothing else to find.
         let has_letters = text.chars().any(char::is_alphanumeric);
@@ -23,7 +23,7 @@ impl Query {
             let spaced = word.replace(|c| !is_letter(c), " ");
             [fold(word), fold(if has_letters { &spaced } else { word })]
         };
-        Query { words: words.take(MUSIC_SEARCH_WORDS_MAX).map(spellings).collect() }
+        SearchQuery { words: words.take(MUSIC_SEARCH_WORDS_MAX).map(spellings).collect() }
     }
 
     /// Whether there are no words. An empty query matches everything.
@@ -40,7 +40,7 @@ impl Query {
         self.matches_folded(&texts.iter().map(String::as_str).collect::<Vec<_>>())
     }
 
-    /// [`Query::matches`] for texts that went through [`fold`].
+    /// [`SearchQuery::matches`] for texts that went through [`fold`].
     pub(crate) fn matches_folded(&self, texts: &[&str]) -> bool {
         let occurs = |spelling: &String| texts.iter().any(|text| text.contains(spelling));
         self.words.iter().all(|spellings| spellings.iter().any(occurs))
@@ -77,7 +77,7 @@ mod tests {
             ("\"\"", &["anything"]),
             ("", &[]),
         ] {
-            assert!(Query::new(query).matches(texts), "{query} in {texts:?}");
+            assert!(SearchQuery::new(query).matches(texts), "{query} in {texts:?}");
         }
     }
 
@@ -91,7 +91,7 @@ mod tests {
             ("カン", &["ガンダム"]),
             ("하", &["한"]),
         ] {
-            assert!(!Query::new(query).matches(texts), "{query} in {texts:?}");
+            assert!(!SearchQuery::new(query).matches(texts), "{query} in {texts:?}");
         }
     }
 

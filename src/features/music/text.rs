@@ -26,7 +26,7 @@ use crate::{
 };
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: FileLossConsequences = &[
+pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["player-password"], "Players cannot log in with the earlier password. `djdns track player` shows the password"),
     (&["keeps"], "No further music is copied for other nodes, until you run `djdns track keep` again"),
     (&["unlisted-copies"], "These files stay for another 30 days"),
@@ -36,10 +36,10 @@ pub(crate) const FILE_LOSSES: FileLossConsequences = &[
     (&["player-queue"], "Music players show no earlier queue and bookmarks"),
 ];
 
-pub(crate) fn describe(page: &Name, music: &MusicChange) -> ChangeDescription {
+pub(crate) fn describe_music_change(page: &Name, music: &MusicChange) -> ChangeDescription {
     let ChangeCounts { added, changed, removed } = music.totals;
     let to_the_music = |n| Clause::act("make", words![format_number_with_noun(n, "change"), " to the music"]);
-    let clauses = music.albums.iter().map(clause).collect();
+    let clauses = music.albums.iter().map(describe_album_change).collect();
     let mut description = ChangeDescription { clauses, ..ChangeDescription::default() };
     description.summary = (music.totals.sum() > 2).then(|| match music.other_names {
         Some(_) => to_the_music(music.names),
@@ -76,14 +76,14 @@ pub(crate) fn describe(page: &Name, music: &MusicChange) -> ChangeDescription {
 }
 
 /// The songs of a proposed album, in one line.
-pub(crate) fn songs(album: &ProposedAlbum) -> RichText {
+pub(crate) fn format_song_list(album: &ProposedAlbum) -> RichText {
     let songs = album.songs.iter().map(|song| SentencePart::Quoted(song.title.clone()).into());
     let songs = RichText::list(songs, album.more, "and");
     words!["Songs of ", SentencePart::Quoted(album.title.clone()), ": ", songs]
 }
 
-fn clause(album: &AlbumChange) -> Clause {
-    let with_songs = |songs| words![titled(album), ", ", format_number_with_noun(songs, "song")];
+fn describe_album_change(album: &AlbumChange) -> Clause {
+    let with_songs = |songs| words![format_album_name(album), ", ", format_number_with_noun(songs, "song")];
     match album.action {
         AlbumAction::Add { songs } => Clause::act("add", with_songs(songs)),
         AlbumAction::Remove { songs } => Clause::act("remove", with_songs(songs)),
@@ -98,16 +98,16 @@ fn clause(album: &AlbumChange) -> Clause {
             ];
             let edits = RichText::list(edits.into_iter().flatten().map(RichText::from), 0, "and");
             if edits.is_empty() {
-                Clause::act("change", words!["the details of ", titled(album)])
+                Clause::act("change", words!["the details of ", format_album_name(album)])
             } else {
-                Clause::act("change", words![titled(album), ": ", edits])
+                Clause::act("change", words![format_album_name(album), ": ", edits])
             }
         }
     }
 }
 
 /// "the album “Title” by “Artist”".
-fn titled(AlbumChange { title, artist, .. }: &AlbumChange) -> RichText {
+fn format_album_name(AlbumChange { title, artist, .. }: &AlbumChange) -> RichText {
     let by = if artist.is_empty() { RichText::default() } else { words![" by ", quote_user_text(artist)] };
     if title.is_empty() {
         words!["music without an album", by]
@@ -166,13 +166,13 @@ impl Display for MusicError {
                 format!("no page here lists the content {content}. See `djdns track list`")
             }
             MusicError::UnknownTitle { name } => {
-                format!("{}. `djdns track list` shows all", unknown_title(name))
+                format!("{}. `djdns track list` shows all", unknown_title_message(name))
             }
         })
     }
 }
 
-pub(crate) fn unknown_title(name: &str) -> String {
+pub(crate) fn unknown_title_message(name: &str) -> String {
     format!("no track or album on this machine is called `{name}`")
 }
 
@@ -217,7 +217,7 @@ impl Display for MusicNote {
 }
 
 /// Title, artist, date and page of an album.
-pub(crate) fn heading(album: &AlbumRow) -> String {
+pub(crate) fn format_album_heading(album: &AlbumRow) -> String {
     let title = if album.title.is_empty() { "Single tracks" } else { &album.title };
     let page = crate::text::display_domain(&album.page);
     let parts = [title, &album.artist, &album.date, page.as_str()];

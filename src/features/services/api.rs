@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     share::Share,
-    url::Host,
+    url::UrlHost,
     visit::{ServiceFault, Visit},
 };
 use crate::{
@@ -58,10 +58,10 @@ pub(crate) enum ShareError {
 
 /// Fails if a djdns process has the port. Both the daemon and the command check this, since a daemon without privileges
 /// cannot see the sockets of another user's console.
-pub(crate) fn refuse_own_port(share: &Share) -> Result<(), ShareError> {
+pub(crate) fn reject_djdns_port(share: &Share) -> Result<(), ShareError> {
     let url = share.url();
     let addresses = match url.host {
-        Host::Address(address) if interfaces::is_local(address) => {
+        UrlHost::Address(address) if interfaces::is_local(address) => {
             vec![SocketAddr::new(address, url.port)]
         }
         host if host.is_localhost() => tcp_owner::loopback(url.port).to_vec(),

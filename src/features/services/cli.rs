@@ -4,10 +4,10 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::{ShareError, refuse_own_port},
+    api::{ShareError, reject_djdns_port},
     client::{ShareChange, ShareOptions, SharedService, forward::ServiceHooks},
     share::{self, AdmittedGateway, Proxy},
-    text::visit::{TAKEN_FOR_LOCAL, skips_login},
+    text::visit::{VISITORS_LOOK_LOCAL_WARNING, skipped_login_warning},
     url::ServiceUrl,
     visit::Visit,
 };
@@ -45,12 +45,12 @@ pub(crate) mod pipe;
     override_usage = "djdns share [OPTIONS] --at <NAME> <PORT|URL>\n       djdns share list",
     after_help = "EXAMPLE\n  djdns share 8096 --at films.ff.ct --public --as alice\n  djdns share http://127.0.0.1:8123 --at lamps.ff.ct --public --as alice\n  djdns share list"
 )]
-pub(crate) struct Share {
+pub(crate) struct ShareCommand {
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<ShareSubcommand>,
     /// The TCP port on which the service listens at 127.0.0.1 or ::1, or a URL such as https://192.168.1.20:8443
-    #[arg(required = true, value_name = "PORT|URL", value_parser = place)]
-    place: Option<Place>,
+    #[arg(required = true, value_name = "PORT|URL", value_parser = parse_port_or_url)]
+    place: Option<PortOrUrl>,
     /// The whole name, such as films.ourclub
     #[arg(long, required = true, value_name = "NAME", value_parser = args::parse_name)]
     at: Option<Name>,
@@ -73,7 +73,7 @@ pub(crate) struct Share {
     #[arg(long, value_name = "NAME", value_parser = args::parse_name)]
     allow_origin: Vec<Name>,
     /// Let this public gateway serve it to phones with a pass, and with --public to the whole internet. May be repeated
-    #[arg(long, value_name = "DOMAIN=KEY", value_parser = gateway)]
+    #[arg(long, value_name = "DOMAIN=KEY", value_parser = parse_gateway)]
     gateway: Vec<AdmittedGateway>,
     /// Do not propose the record, but show the command for it. For a machine without an identity key
     #[arg(long)]
@@ -83,29 +83,29 @@ pub(crate) struct Share {
 }
 
 #[derive(Clone)]
-enum Place {
+enum PortOrUrl {
     Port(u16),
     Url(ServiceUrl),
 }
 
-fn place(text: &str) -> std::result::Result<Place, String> {
+fn parse_port_or_url(text: &str) -> std::result::Result<PortOrUrl, String> {
     let text = ["localhost:", "127.0.0.1:", ":"]
         .iter()
         .find_map(|host| text.strip_prefix(host))
         .unwrap_or(text);
     if text.contains([':', '.', '/']) {
-        return text.parse::<ServiceUrl>().map(Place::Url).map_err(|error| error.to_string());
+        return text.parse::<ServiceUrl>().map(PortOrUrl::Url).map_err(|error| error.to_string());
     }
     let port = text.parse().ok().filter(|port| *port != 0);
-    port.map(Place::Port).ok_or_else(|| "expected a port from 1 to 65535, or a URL".to_owned())
+    port.map(PortOrUrl::Port).ok_or_else(|| "expected a port from 1 to 65535, or a URL".to_owned())
 }
 
-fn gateway(text: &str) -> std::result::Result<AdmittedGateway, String> {
+fn parse_gateway(text: &str) -> std::result::Result<AdmittedGateway, String> {
     AdmittedGateway::parse(text).ok_or_else(|| ShareError::InvalidGateway.to_string())
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum ShareSubcommand {
     /// List the services that this machine shares, and try each as a visitor would.
     #[command(after_help = "EXAMPLE\n  djdns share list")]
     List,
@@ -116,7 +116,7 @@ enum Action {
 /// Its open connections end immediately, without a vote. The command then proposes to delete the SERVICE record.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns unshare films.ff.ct --as alice")]
-pub(crate) struct Unshare {
+pub(crate) struct UnshareCommand {
     /// The name, as `djdns share list` shows it
     #[arg(value_parser = args::parse_name)]
     name: Name,
@@ -129,7 +129,7 @@ pub(crate) struct Unshare {
 
 /// The JSON output for one service.
 #[derive(Serialize)]
-struct Row {
+struct ServiceJson {
     name: String,
     page: String,
     port: u16,
@@ -154,9 +154,9 @@ struct Row {
     proposal: Option<OperationReport>,
 }
 
-fn row(service: &SharedService, proposal: Option<OperationReport>) -> Row {
+fn service_to_json(service: &SharedService, proposal: Option<OperationReport>) -> ServiceJson {
     let fault = service.visit().and_then(Visit::fault);
-    Row {
+    ServiceJson {
         name: service.name.to_string(),
         page: service.page.to_string(),
         port: service.port,
@@ -166,7 +166,7 @@ fn row(service: &SharedService, proposal: Option<OperationReport>) -> Row {
         listening: service.is_listening,
         proxy: service.share().proxy.clone(),
         works: service.visit().and_then(Visit::works),
-        problem: fault.map(|fault| fault.describe(service.share()).to_string()),
+        problem: fault.map(|fault| fault.advice_with_command(service.share()).to_string()),
         allowed_origins: service.share().allowed_origins.iter().map(Name::to_string).collect(),
         gateways: service.share().gateways.iter().map(ToString::to_string).collect(),
         proposal,
@@ -174,14 +174,14 @@ fn row(service: &SharedService, proposal: Option<OperationReport>) -> Row {
 }
 
 /// The service's page, as it is typed in a command.
-fn page_of(service: &SharedService) -> String {
+fn page_argument(service: &SharedService) -> String {
     service.page_name.as_ref().map_or_else(|| service.page.to_string(), quote_page_name)
 }
 
-impl Share {
+impl ShareCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let share = match (&self.action, &self.place, &self.at) {
-            (Some(Action::List), None, None) => return list(context),
+            (Some(ShareSubcommand::List), None, None) => return list_services(context),
             (None, Some(place), Some(name)) => {
                 // Only a key of the demonstration can change its root.
                 let name = if self.casting.author.key.is_some() {
@@ -189,11 +189,11 @@ impl Share {
                 } else {
                     context.qualify_with_club(name)
                 };
-                self.share(place, name)?
+                self.to_share(place, name)?
             }
             _ => return Err(ClientError::invalid("give either a port and --at NAME, or `list`")),
         };
-        refuse_own_port(&share).map_err(ClientError::refused)?;
+        reject_djdns_port(&share).map_err(ClientError::refused)?;
         let propose = (!self.no_propose).then(|| self.casting.options());
         let earlier = context.shared_services().unwrap_or_default();
         let earlier = earlier.into_iter().find(|service| service.name == share.name);
@@ -209,23 +209,23 @@ impl Share {
         if let Some(service) = tried.and_then(|mut services| services.pop()) {
             change.service = service;
         }
-        show(context, &change)?;
+        print_share_change(context, &change)?;
         let service = &change.service;
         let name = quote_page_name(&change.service.name);
-        let page = page_of(service);
-        let place = service.share().place();
+        let page = page_argument(service);
+        let place = service.share().describe_port_or_url();
         context.show_note(match self.public {
             true => format!("{place} is shared as {name} with everybody who uses djdns"),
             false => format!("{place} is shared as {name} with the members of {page}"),
         });
-        if let Some(note) = earlier.and_then(|old| service.share().dropped_options(old.share())) {
+        if let Some(note) = earlier.and_then(|old| service.share().describe_dropped_options(old.share())) {
             context.show_note(note);
         }
         for gateway in &self.gateway {
             if !is_certifiable(&service.name) || !is_certifiable(&gateway.domain) {
                 context.show_note(format!(
                     "warning: {} gets no certificate, because a label has an underscore or a hyphen at either end",
-                    gateway.host_of(&service.name)
+                    gateway.host_for_name(&service.name)
                 ));
                 continue;
             }
@@ -233,7 +233,7 @@ impl Share {
                 if self.public { "Everybody on the internet" } else { "A member with a pass" };
             context.show_note(format!(
                 "{who} can open it at https://{}/. The gateway's owner can read and alter these visits",
-                gateway.host_of(&service.name)
+                gateway.host_for_name(&service.name)
             ));
         }
         if service.is_named {
@@ -250,7 +250,7 @@ impl Share {
                     context.show_note(format!("The key of its certificate is pinned: {pin}"));
                 }
                 if proxy.hides_visitors() {
-                    context.show_note(format!("warning: {TAKEN_FOR_LOCAL}"));
+                    context.show_note(format!("warning: {VISITORS_LOOK_LOCAL_WARNING}"));
                 }
             }
             None if !service.is_listening => {
@@ -267,7 +267,7 @@ impl Share {
                     .show_note(format!("note: the allowed origin {origin} is no site or service yet"));
             }
         }
-        advise(context, service);
+        print_service_advice(context, service);
         if !context.daemon_runs()? {
             context.show_note("note: the service is reachable only while `djdns serve` runs");
         }
@@ -275,21 +275,21 @@ impl Share {
     }
 
     /// The share that the arguments describe.
-    fn share(&self, place: &Place, name: Name) -> Result<share::Share> {
+    fn to_share(&self, place: &PortOrUrl, name: Name) -> Result<share::Share> {
         let host = self.host.clone();
         let omits_forwarding = self.no_forwarded_headers;
         let pin = self.pin.as_ref().map(|pin| pin.replace(':', "").to_ascii_lowercase());
         let share = match place {
-            Place::Url(url) => {
+            PortOrUrl::Url(url) => {
                 share::Share::of_url(name, Proxy { url: url.clone(), host, omits_forwarding, pin })
             }
-            Place::Port(port) if host.is_some() || omits_forwarding || pin.is_some() => {
+            PortOrUrl::Port(port) if host.is_some() || omits_forwarding || pin.is_some() => {
                 return Err(ClientError::invalid(format!(
                     "--host, --no-forwarded-headers and --pin need a URL, because a port's bytes pass unchanged\n\
                      Give http://localhost:{port} in place of {port}"
                 )));
             }
-            Place::Port(port) => share::Share::of_port(name, *port),
+            PortOrUrl::Port(port) => share::Share::of_port(name, *port),
         };
         let allowed_origins = self.allow_origin.clone();
         Ok(share::Share {
@@ -309,46 +309,46 @@ fn try_services(context: &mut CommandContext, name: Option<&Name>) -> Option<Vec
 }
 
 /// Says why visitors do not get a service, and what mends that.
-fn advise(context: &CommandContext, service: &SharedService) {
+fn print_service_advice(context: &CommandContext, service: &SharedService) {
     if service.visit() == Some(&Visit::SkipsLogin) {
-        context.show_note(format!("warning: {}", skips_login(service.share())));
+        context.show_note(format!("warning: {}", skipped_login_warning(service.share())));
     }
     let Some(fault) = service.visit().and_then(Visit::fault) else { return };
-    context.show_note(format!("warning: {}", fault.explain(service.share())));
-    if let Some(mended) = fault.mended(service.share()) {
-        context.suggest_command(&mended.command());
+    context.show_note(format!("warning: {}", fault.advice(service.share())));
+    if let Some(mended) = fault.suggest_fixed_share(service.share()) {
+        context.suggest_command(&mended.to_command_line());
     }
 }
 
-impl Unshare {
+impl UnshareCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let no_propose = self.no_propose;
         let propose = self.casting.options();
         let options = ShareOptions { public: false, no_propose, propose };
         let change = context.unshare(&self.name, &options)?;
-        show(context, &change)?;
-        let place = change.service.share().place();
+        print_share_change(context, &change)?;
+        let place = change.service.share().describe_port_or_url();
         let name = quote_page_name(&self.name);
         context.show_note(format!("{place} is no longer shared as {name}"));
         Ok(())
     }
 }
 
-fn show(context: &mut CommandContext, ShareChange { service, proposal }: &ShareChange) -> Result<()> {
+fn print_share_change(context: &mut CommandContext, ShareChange { service, proposal }: &ShareChange) -> Result<()> {
     match proposal {
-        _ if context.json => output::print_json(&row(service, proposal.as_ref().map(Into::into))),
-        Some(proposal) => propose::print_proposal(context, &page_of(service), proposal),
+        _ if context.json => output::print_json(&service_to_json(service, proposal.as_ref().map(Into::into))),
+        Some(proposal) => propose::print_proposal(context, &page_argument(service), proposal),
         None => Ok(()),
     }
 }
 
-fn list(context: &mut CommandContext) -> Result<()> {
+fn list_services(context: &mut CommandContext) -> Result<()> {
     let mut services = context.shared_services()?;
     if !services.is_empty() {
         services = try_services(context, None).unwrap_or(services);
     }
     if context.json {
-        let rows: Vec<Row> = services.iter().map(|service| row(service, None)).collect();
+        let rows: Vec<ServiceJson> = services.iter().map(|service| service_to_json(service, None)).collect();
         return output::print_json(&rows);
     }
     if services.is_empty() {
@@ -360,7 +360,7 @@ fn list(context: &mut CommandContext) -> Result<()> {
         let state = match (service, service.visit()) {
             (SharedService { page_name: None, .. }, _) => "its page is missing".to_owned(),
             (SharedService { is_named: false, .. }, _) => "the name does not lead here".to_owned(),
-            (_, Some(visit)) => visit.state(),
+            (_, Some(visit)) => visit.state_label(),
             (SharedService { is_listening: false, .. }, _) => "nothing listens".to_owned(),
             _ => "not tried".to_owned(),
         };
@@ -377,6 +377,6 @@ fn list(context: &mut CommandContext) -> Result<()> {
         ]);
     }
     output::print(&rows.render(context.style))?;
-    services.iter().for_each(|service| advise(context, service));
+    services.iter().for_each(|service| print_service_advice(context, service));
     Ok(())
 }

@@ -44,7 +44,7 @@ pub struct ShareOptions {
 }
 
 impl ShareOptions {
-    fn proposing(&self) -> Option<&ProposeOptions> {
+    fn propose_options(&self) -> Option<&ProposeOptions> {
         (!self.no_propose).then_some(&self.propose)
     }
 }
@@ -74,7 +74,7 @@ pub struct SharedService {
 }
 
 impl SharedService {
-    fn of(report: ShareReport) -> Result<SharedService> {
+    fn from_report(report: ShareReport) -> Result<SharedService> {
         let ShareReport { share, page_name, node, is_named, is_listening, visit } = report;
         Ok(SharedService {
             name: share.name.clone(),
@@ -118,7 +118,7 @@ impl Client {
     /// As [`Client::share_service`].
     pub fn share(&mut self, port: u16, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
         let share = Share { is_public: options.public, ..Share::of_port(name.clone(), port) };
-        self.share_service(share, options.proposing())
+        self.share_service(share, options.propose_options())
     }
 
     /// Shares a service. With `propose`, also proposes the SERVICE record, unless the name leads here already.
@@ -141,13 +141,13 @@ impl Client {
 
         let mut proposal = None;
         if let Some(options) = propose
-            && !(checked.is_named && will_be_named(self, &checked, options))
+            && !(checked.is_named && will_name_lead_here(self, &checked, options))
         {
             let (plan, owner) = EditPlan::for_name(self, &checked.share.name, options)?;
             proposal = Some(plan.change_name(self, &owner, &edit)?);
         }
         let shared = self.call(super::calls::share(checked.share))?;
-        Ok(ShareChange { service: SharedService::of(shared)?, proposal })
+        Ok(ShareChange { service: SharedService::from_report(shared)?, proposal })
     }
 
     /// Stops sharing a service, which ends its open connections. Then proposes to delete the SERVICE record, if that names
@@ -158,21 +158,21 @@ impl Client {
     pub fn unshare(&mut self, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
         let removed = self.call(super::calls::unshare(name.clone()))?;
         let mut proposal = None;
-        if let Some(options) = options.proposing()
-            && (removed.is_named || will_be_named(self, &removed, options))
+        if let Some(options) = options.propose_options()
+            && (removed.is_named || will_name_lead_here(self, &removed, options))
         {
-            match remove_record(self, &removed, options) {
+            match propose_record_removal(self, &removed, options) {
                 Ok(proposed) => proposal = Some(proposed),
                 Err(error) => self.show_hint(format!(
                     "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
                 )),
             }
         }
-        Ok(ShareChange { service: SharedService::of(removed)?, proposal })
+        Ok(ShareChange { service: SharedService::from_report(removed)?, proposal })
     }
 
     /// Stops admitting a gateway to a service, and keeps its other options.
-    pub(crate) fn refuse_gateway(&mut self, name: &Name, gateway: &PublicKey) -> Result<()> {
+    pub(crate) fn revoke_gateway(&mut self, name: &Name, gateway: &PublicKey) -> Result<()> {
         let shares = self.call(super::calls::list())?.into_iter().map(|report| report.share);
 
         for mut share in shares.filter(|share| share.name == *name) {
@@ -187,7 +187,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn shared_services(&mut self) -> Result<Vec<SharedService>> {
-        self.call(super::calls::list())?.into_iter().map(SharedService::of).collect()
+        self.call(super::calls::list())?.into_iter().map(SharedService::from_report).collect()
     }
 
     /// Tries the service of a name, or all services of this machine, as a visitor would. That takes up to 30 seconds.
@@ -196,7 +196,7 @@ impl Client {
     /// If nothing is shared under the name.
     pub fn try_services(&mut self, name: Option<&Name>) -> Result<Vec<SharedService>> {
         let tried = self.call(super::calls::try_shares(name.cloned()))?;
-        tried.into_iter().map(SharedService::of).collect()
+        tried.into_iter().map(SharedService::from_report).collect()
     }
 
     /// Opens a byte stream to the service of a name. Its two halves may be used by different threads.
@@ -221,7 +221,7 @@ impl Client {
 }
 
 /// Whether the name leads to this node once the user's open changes have taken effect.
-fn will_be_named(client: &mut Client, report: &ShareReport, options: &ProposeOptions) -> bool {
+fn will_name_lead_here(client: &mut Client, report: &ShareReport, options: &ProposeOptions) -> bool {
     let Ok(records) = records_with_open_changes(client, &report.share.name, options) else {
         return report.is_named;
     };
@@ -229,7 +229,7 @@ fn will_be_named(client: &mut Client, report: &ShareReport, options: &ProposeOpt
     rdata_for_type(&records, RecordType::SERVICE).any(|record| *record == own[..])
 }
 
-fn remove_record(
+fn propose_record_removal(
     client: &mut Client,
     report: &ShareReport,
     options: &ProposeOptions,

@@ -17,14 +17,14 @@ use crate::{
 };
 
 /// Parses the form that adds a name for an app.
-pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
+pub(crate) fn parse_share_form(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "add-record" || form.get("kind") != RecordFormKind::Service.as_str() {
         return Ok(None);
     }
-    action_on_name(form, share)
+    action_on_name(form, share_app)
 }
 
-fn share(
+fn share_app(
     client: &mut Client,
     form: &mut FormSubmission<'_>,
     target: &TargetName,

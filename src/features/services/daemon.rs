@@ -15,16 +15,16 @@ use tokio::{
 };
 
 use super::{
-    Caller, ServiceError, StreamRequest, Target,
+    CallerKind, ServiceError, StreamRequest, ServiceTarget,
     control::{PipeEnd, PipeMessage},
     limits::{
-        SERVICE_AWAY_PATIENCE, SERVICE_BUFFER_BYTES, SERVICE_BUSY_PAUSE, SERVICE_BUSY_TIME,
-        SERVICE_LINGER, SERVICE_PIPE_CHECK, SERVICE_PIPES_MAX, SERVICE_REQUEST_TIME,
+        SERVICE_OFFLINE_NODE_TIMEOUT, SERVICE_BUFFER_BYTES, SERVICE_BUSY_RETRY_DELAY, SERVICE_BUSY_RETRY_TIMEOUT,
+        SERVICE_LINGER, SERVICE_PIPE_CHECK_INTERVAL, SERVICE_PIPES_MAX, SERVICE_REQUEST_TIMEOUT,
     },
     network::ServiceStream,
-    node::Visiting,
-    origins::{self, Purpose},
-    peers::LocalPorts,
+    node::VisitingNode,
+    origins::{self, StreamPurpose},
+    peers::LocalServiceHost,
 };
 use crate::{
     api::{
@@ -40,36 +40,36 @@ use crate::{
 };
 
 /// The limits on the streams that a daemon opens for its own machine.
-pub(crate) struct Streams {
-    ports: OnceLock<LocalPorts>,
+pub(crate) struct LocalStreamLimits {
+    ports: OnceLock<LocalServiceHost>,
     pipes: Arc<Semaphore>,
 }
 
-impl Default for Streams {
-    fn default() -> Streams {
-        Streams { ports: OnceLock::new(), pipes: Arc::new(Semaphore::new(SERVICE_PIPES_MAX)) }
+impl Default for LocalStreamLimits {
+    fn default() -> LocalStreamLimits {
+        LocalStreamLimits { ports: OnceLock::new(), pipes: Arc::new(Semaphore::new(SERVICE_PIPES_MAX)) }
     }
 }
 
 /// The rights of the program that has connected from `peer` to the gateway at `local`. A user who may use the control socket has
 /// the rights of the node, since `djdns pipe` gives them to that user anyway.
-pub(crate) fn caller(node: &Node, peer: SocketAddr, local: SocketAddr) -> Caller {
+pub(crate) fn classify_caller(node: &Node, peer: SocketAddr, local: SocketAddr) -> CallerKind {
     let may_control = |user| control_socket::is_open_to(&socket_path(node.data_dir()), user);
     match tcp_owner::connected_user(peer, local).is_some_and(may_control) {
-        true => Caller::Participant,
-        false => Caller::Guest,
+        true => CallerKind::Participant,
+        false => CallerKind::Guest,
     }
 }
 
 /// Why a service was not opened, and the machine that is the cause.
-pub(crate) struct OpenError {
+pub(crate) struct OpenServiceError {
     pub error: ServiceError,
     machine: Option<ServiceMachine>,
 }
 
-impl OpenError {
+impl OpenServiceError {
     /// The failure, and the cause with its remedy.
-    pub(crate) fn lines(&self) -> (String, String) {
+    pub(crate) fn failure_and_advice(&self) -> (String, String) {
         let error = self.error;
         let advice = self.error.advice();
         let Some(machine) = &self.machine else { return (error.to_string(), advice.to_owned()) };
@@ -83,16 +83,16 @@ impl OpenError {
 }
 
 /// Opens a stream to a service, on this machine or another. `machine` is awaited only if that takes long or fails.
-pub(crate) async fn open(
+pub(crate) async fn open_stream(
     node: &Node,
     daemon: &DaemonHandle,
-    target: Target,
-    caller: Caller,
+    target: ServiceTarget,
+    caller: CallerKind,
     machine: impl Future<Output = Option<ServiceMachine>>,
-) -> Result<ServiceStream, OpenError> {
+) -> Result<ServiceStream, OpenServiceError> {
     use ServiceError::{NotListening, NotShared, OldNode, Unreachable};
-    let mut opening = Box::pin(connect(node, daemon, target, caller));
-    let (opened, machine) = match timeout(SERVICE_AWAY_PATIENCE, &mut opening).await {
+    let mut opening = Box::pin(connect_with_retry(node, daemon, target, caller));
+    let (opened, machine) = match timeout(SERVICE_OFFLINE_NODE_TIMEOUT, &mut opening).await {
         Ok(Err(error @ (NotListening | NotShared | OldNode | Unreachable))) => {
             (Err(error), machine.await)
         }
@@ -104,26 +104,26 @@ pub(crate) async fn open(
             machine => (opening.await, machine),
         },
     };
-    opened.map_err(|error| OpenError { error, machine })
+    opened.map_err(|error| OpenServiceError { error, machine })
 }
 
 /// Opens a stream. A public gateway retries while the service is busy, since a browser does not ask for a picture again.
-async fn connect(
+async fn connect_with_retry(
     node: &Node,
     daemon: &DaemonHandle,
-    target: Target,
-    caller: Caller,
+    target: ServiceTarget,
+    caller: CallerKind,
 ) -> Result<ServiceStream, ServiceError> {
-    let mut deadline = pin!(sleep(SERVICE_BUSY_TIME));
+    let mut deadline = pin!(sleep(SERVICE_BUSY_RETRY_TIMEOUT));
     loop {
         match connect_once(node, daemon, target.clone(), caller).await {
-            Err(ServiceError::Busy) if matches!(caller, Caller::Gateway { .. }) => {}
+            Err(ServiceError::Busy) if matches!(caller, CallerKind::Gateway { .. }) => {}
             opened => return opened,
         }
         tokio::select! {
             biased;
             () = &mut deadline => return Err(ServiceError::Busy),
-            () = sleep(SERVICE_BUSY_PAUSE) => {}
+            () = sleep(SERVICE_BUSY_RETRY_DELAY) => {}
         }
     }
 }
@@ -131,60 +131,60 @@ async fn connect(
 async fn connect_once(
     node: &Node,
     daemon: &DaemonHandle,
-    target: Target,
-    caller: Caller,
+    target: ServiceTarget,
+    caller: CallerKind,
 ) -> Result<ServiceStream, ServiceError> {
     if target.node != node.key().raw() {
         let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
-        return peers.open_service(target, caller, Purpose::Connection).await;
+        return peers.open_service(target, caller, StreamPurpose::Connection).await;
     }
     let ports =
-        daemon.features.get_or_default::<Streams>().ports.get_or_init(|| LocalPorts::new(node)).clone();
+        daemon.features.get_or_default::<LocalStreamLimits>().ports.get_or_init(|| LocalServiceHost::new(node)).clone();
     let admitted =
-        Box::pin(ports.open(Visiting::Own(node.key()), StreamRequest::new(&target, caller))).await;
-    admitted.map(ServiceStream::local).map_err(|refusal| refusal.error(caller))
+        Box::pin(ports.admit_and_connect(VisitingNode::Own(node.key()), StreamRequest::new(&target, caller))).await;
+    admitted.map(ServiceStream::from_local_connection).map_err(|refusal| refusal.to_service_error(caller))
 }
 
 /// The names that a service allows as origins. Its machine tells them only to a caller whom it admits.
-pub(crate) async fn allowed_origins(
+pub(crate) async fn fetch_allowed_origins(
     node: &Node,
     daemon: &DaemonHandle,
-    target: Target,
-    caller: Caller,
+    target: ServiceTarget,
+    caller: CallerKind,
 ) -> Result<Vec<Name>, ServiceError> {
     if target.node == node.key().raw() {
-        let table = node.services().watch();
+        let table = node.shared_services().subscribe();
         return table
             .borrow()
-            .origins(Visiting::Own(node.key()), &StreamRequest::new(&target, caller))
-            .map_err(|refusal| refusal.error(caller));
+            .allowed_origins(VisitingNode::Own(node.key()), &StreamRequest::new(&target, caller))
+            .map_err(|refusal| refusal.to_service_error(caller));
     }
 
     let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
-    let stream = peers.open_service(target, caller, Purpose::Origins).await?;
+    let stream = peers.open_service(target, caller, StreamPurpose::Origins).await?;
     let mut stream = stream.take(origins::LIST_BYTES_MAX);
     let mut list = Vec::new();
-    let Ok(Ok(_)) = timeout(SERVICE_REQUEST_TIME, stream.read_to_end(&mut list)).await else {
+    let Ok(Ok(_)) = timeout(SERVICE_REQUEST_TIMEOUT, stream.read_to_end(&mut list)).await else {
         return Err(ServiceError::Unreachable);
     };
-    Ok(origins::read(&list))
+    Ok(origins::decode_names(&list))
 }
 
 /// Opens a stream for `djdns pipe`. Blocks. Returns the work that connects it to the command.
 pub(crate) fn open_pipe(
     node: &Node,
     daemon: &DaemonHandle,
-    target: &Target,
+    target: &ServiceTarget,
 ) -> Result<Takeover, Failure> {
     let permit =
-        daemon.features.get_or_default::<Streams>().pipes.clone().try_acquire_owned().map_err(|_| {
+        daemon.features.get_or_default::<LocalStreamLimits>().pipes.clone().try_acquire_owned().map_err(|_| {
             Failure::refused(format!("{SERVICE_PIPES_MAX} pipes are open, which is the limit"))
         })?;
     let runtime = daemon.runtime().clone();
-    let machine = async { super::handlers::machine::of(Api::new(node, daemon), target) };
-    let stream = runtime.block_on(open(node, daemon, target.clone(), Caller::Participant, machine));
+    let machine = async { super::handlers::machine::find_service_machine(Api::new(node, daemon), target) };
+    let stream = runtime.block_on(open_stream(node, daemon, target.clone(), CallerKind::Participant, machine));
     let stream = stream.map_err(|failure| {
-        let (fact, cause) = failure.lines();
+        let (fact, cause) = failure.failure_and_advice();
         let message = format!("{fact}\n{cause}");
         match failure.error.http_status() {
             403 => Failure::refused(message),
@@ -192,7 +192,7 @@ pub(crate) fn open_pipe(
         }
     })?;
     Ok(Takeover(Box::new(move |command| {
-        if let Err(error) = carry(&runtime, stream, PipeEnd::new(command)?) {
+        if let Err(error) = copy_both_directions(&runtime, stream, PipeEnd::new(command)?) {
             tracing::debug!(%error, "a pipe could not be started");
         }
         drop(permit);
@@ -201,7 +201,7 @@ pub(crate) fn open_pipe(
 }
 
 /// Copies between a command and a service until the command disconnects or the stream fails. One thread blocks on each direction.
-fn carry(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::Result<()> {
+fn copy_both_directions(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::Result<()> {
     let (mut from_service, mut to_service) = tokio::io::split(stream);
     let mut from_command = command.try_clone()?;
     let gone = Notify::new();
@@ -210,13 +210,13 @@ fn carry(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::R
     let is_complete = std::thread::scope(|scope| {
         let upload = std::thread::Builder::new().name("pipe".into()).spawn_scoped(scope, || {
             let is_complete =
-                upload(runtime, &mut from_command, &mut to_service, &failed, &blocked);
+                copy_to_service(runtime, &mut from_command, &mut to_service, &failed, &blocked);
             gone.notify_one();
             is_complete
         })?;
         runtime.block_on(async {
             tokio::select! {
-                _ = download(&mut from_service, &mut command, failures, &blocked) => {}
+                _ = copy_from_service(&mut from_service, &mut command, failures, &blocked) => {}
                 () = gone.notified() => {}
             }
         });
@@ -232,7 +232,7 @@ fn carry(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::R
 /// Copies from the command to the service, until the command disconnects. Returns whether the command's input was complete.
 /// A failed write is reported to `failures`, which closes when the download has ended. A write that takes long notifies
 /// `blocked` again and again.
-fn upload(
+fn copy_to_service(
     runtime: &Handle,
     command: &mut PipeEnd,
     service: &mut WriteHalf<ServiceStream>,
@@ -254,7 +254,7 @@ fn upload(
             sleep(SERVICE_LINGER).await;
             loop {
                 blocked.notify_one();
-                sleep(SERVICE_PIPE_CHECK).await;
+                sleep(SERVICE_PIPE_CHECK_INTERVAL).await;
             }
         };
         let written = runtime.block_on(async {
@@ -277,7 +277,7 @@ fn upload(
 }
 
 /// Copies from the service to the command, and reports the upload's failure. Returns only if the stream or the command fails.
-async fn download(
+async fn copy_from_service(
     service: &mut ReadHalf<ServiceStream>,
     command: &mut PipeEnd,
     mut failures: mpsc::Receiver<io::Error>,

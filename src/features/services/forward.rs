@@ -21,24 +21,24 @@ pub(crate) enum ForwardError {
 
 /// The sender of a connection's first bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sender {
+pub(crate) enum ClientKind {
     Browser,
     Program,
 }
 
 /// The magic cookie of STUN, and so of TURN (RFC 8489 section 5).
-const STUN: &[u8] = b"\x21\x12\xa4\x42";
+const STUN_MAGIC_COOKIE: &[u8] = b"\x21\x12\xa4\x42";
 
 /// Bytes that a browser sends, each with its offset: a TLS handshake, STUN, STUN behind the length that ICE puts before it
 /// (RFC 6544), and the imitation of SSL 2 that Chromium sends to an `ssltcp` candidate.
-const MARKS: [(usize, &[u8]); 4] =
-    [(0, b"\x16\x03"), (4, STUN), (6, STUN), (0, b"\x80\x46\x01\x03")];
+const BROWSER_SIGNATURES: [(usize, &[u8]); 4] =
+    [(0, b"\x16\x03"), (4, STUN_MAGIC_COOKIE), (6, STUN_MAGIC_COOKIE), (0, b"\x80\x46\x01\x03")];
 
 /// `None` if more bytes are needed. `is_all` tells that the sender has paused, which a browser does not do this early.
-pub(crate) fn sender(bytes: &[u8], is_all: bool) -> Option<Sender> {
+pub(crate) fn detect_client_kind(bytes: &[u8], is_all: bool) -> Option<ClientKind> {
     let from = |offset: usize| bytes.get(offset..).unwrap_or_default();
-    if MARKS.iter().any(|(offset, mark)| from(*offset).starts_with(mark)) {
-        return Some(Sender::Browser);
+    if BROWSER_SIGNATURES.iter().any(|(offset, mark)| from(*offset).starts_with(mark)) {
+        return Some(ClientKind::Browser);
     }
     // A script may choose any token as the method (RFC 9110 section 5.6.2).
     let is_token = |byte: &&u8| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(*byte);
@@ -46,15 +46,15 @@ pub(crate) fn sender(bytes: &[u8], is_all: bool) -> Option<Sender> {
     let line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let may_be_http = method > 0 && matches!(from(method), [] | [b' ', ..]);
     if may_be_http && memchr::memmem::find(line, b" HTTP/1.").is_some() {
-        return Some(Sender::Browser);
+        return Some(ClientKind::Browser);
     }
     let is_open = may_be_http && line.len() == bytes.len();
     let is_long = bytes.len() >= FORWARD_LINE_BYTES_MAX;
     if is_open && is_long && matches!(from(method), [] | [b' '] | [b' ', b'/', ..]) {
-        return Some(Sender::Browser);
+        return Some(ClientKind::Browser);
     }
-    let may_be_marked = MARKS.iter().any(|(offset, mark)| mark.starts_with(from(*offset)));
-    (is_all || is_long || !is_open && !may_be_marked).then_some(Sender::Program)
+    let may_be_marked = BROWSER_SIGNATURES.iter().any(|(offset, mark)| mark.starts_with(from(*offset)));
+    (is_all || is_long || !is_open && !may_be_marked).then_some(ClientKind::Program)
 }
 
 #[cfg(test)]
@@ -76,8 +76,8 @@ mod tests {
             b"\0\x60\0\x01\0\x4c\x21\x12\xa4\x42",
             b"\x80\x46\x01\x03\x01",
         ] {
-            let first = (1..=bytes.len()).find_map(|length| sender(&bytes[..length], false));
-            assert_eq!(first, Some(Sender::Browser), "{:?}", &bytes[..5]);
+            let first = (1..=bytes.len()).find_map(|length| detect_client_kind(&bytes[..length], false));
+            assert_eq!(first, Some(ClientKind::Browser), "{:?}", &bytes[..5]);
         }
     }
 
@@ -92,11 +92,11 @@ mod tests {
             b"EHLO a.example\r\n",
             b"PRI * HTTP/2.0\r\n",
         ] {
-            assert_eq!(sender(bytes, false), Some(Sender::Program), "{bytes:?}");
+            assert_eq!(detect_client_kind(bytes, false), Some(ClientKind::Program), "{bytes:?}");
         }
         assert_eq!(
-            [false, true].map(|is_all| sender(b"hi", is_all)),
-            [None, Some(Sender::Program)]
+            [false, true].map(|is_all| detect_client_kind(b"hi", is_all)),
+            [None, Some(ClientKind::Program)]
         );
     }
 }

@@ -1,23 +1,23 @@
-//! The fuzz target for the first bytes of a service's stream, and for the `Host` that a visitor sends to a shared URL.
+//! The fuzz target for the first bytes of a service's stream, and for the `UrlHost` that a visitor sends to a shared URL.
 
 use super::*;
 
 /// A request is refused, or is written back with the same meaning. Only one status opens a stream.
 pub(crate) fn run(bytes: &[u8]) {
     if let Some(status) = bytes.first() {
-        assert_eq!(Refusal::read(*status).is_none(), *status == OPEN);
+        assert_eq!(StreamRefusal::from_status(*status).is_none(), *status == STATUS_OPEN);
     }
-    if let Ok((host, _)) = url::Host::with_port(&String::from_utf8_lossy(bytes)) {
-        assert_eq!(url::Host::with_port(&host.to_string()), Ok((host, None)));
+    if let Ok((host, _)) = url::UrlHost::parse_with_port(&String::from_utf8_lossy(bytes)) {
+        assert_eq!(url::UrlHost::parse_with_port(&host.to_string()), Ok((host, None)));
     }
     let read = |bytes: &[u8]| {
         let (head, rest) = bytes.split_first_chunk::<{ StreamRequest::HEAD_BYTES }>()?;
-        StreamRequest::read(head, rest.get(..usize::from(head[head.len() - 1]))?)
+        StreamRequest::decode(head, rest.get(..usize::from(head[head.len() - 1]))?)
     };
     if let Some(request) = read(bytes) {
         assert_eq!(request.is_guest, bytes[0] & 1 != 0);
         assert_eq!(Name::parse(&request.name.to_string()).as_ref(), Ok(&request.name));
-        assert_eq!(read(&request.write()), Some(request));
+        assert_eq!(read(&request.encode()), Some(request));
     }
 }
 
@@ -25,7 +25,7 @@ pub(crate) fn run(bytes: &[u8]) {
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let name = Name::parse("films.ourclub").unwrap();
     let request = |is_guest| {
-        StreamRequest { page: Id::ZERO, name: name.clone(), is_guest, is_gateway: is_guest }.write()
+        StreamRequest { page: Id::ZERO, name: name.clone(), is_guest, is_gateway: is_guest }.encode()
     };
     vec![
         request(false),

@@ -5,12 +5,12 @@ pub(crate) mod machine;
 pub(crate) mod shares;
 pub(crate) mod trials;
 
-use self::shares::{last_fault, look_up, report};
+use self::shares::{last_fault, look_up_name, report_share};
 use super::{
-    Target,
-    api::{ServiceRequest, ShareError, ShareReport, refuse_own_port},
+    ServiceTarget,
+    api::{ServiceRequest, ShareError, ShareReport, reject_djdns_port},
     limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX},
-    peers::connector::Connector,
+    peers::connector::ShareConnector,
     share::Share,
 };
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
     },
     control::server::Takeover,
     daemon::handlers::{Api, resolve},
-    features::web::{Destination, Lookup, WebName},
+    features::web::{WebDestination, WebLookupResult, WebName},
     node::select,
     page::{name::Name, record::RecordType},
 };
@@ -41,50 +41,50 @@ pub(crate) fn handle(
 
     let shares = match request {
         ServiceRequest::Check { name, port, is_public } => {
-            vec![check(api, Share { is_public, ..Share::of_port(name, port) })?]
+            vec![validate_share(api, Share { is_public, ..Share::of_port(name, port) })?]
         }
         ServiceRequest::Prepare(share) => {
-            let share = check(api, share)?;
-            let connector = Connector::new(node);
-            vec![trials::block_on(api, Box::pin(trials::settle_url(node, &connector, share)))??]
+            let share = validate_share(api, share)?;
+            let connector = ShareConnector::new(node);
+            vec![trials::block_on(api, Box::pin(trials::check_url_and_pin_key(node, &connector, share)))??]
         }
         ServiceRequest::Try { name } => return try_shares(api, name),
         ServiceRequest::Share(share) => {
-            if check(api, share.clone())? != share {
+            if validate_share(api, share.clone())? != share {
                 return Err(ShareError::Moved(share.name).into());
             }
-            node.services().set(node, &share.name, Some(share.clone()))?;
+            node.shared_services().set_share(node, &share.name, Some(share.clone()))?;
             vec![share]
         }
         ServiceRequest::Unshare { name } => {
-            let removed = node.services().set(node, &name, None)?;
+            let removed = node.shared_services().set_share(node, &name, None)?;
             vec![removed.ok_or(ShareError::NotShared(name))?]
         }
-        ServiceRequest::List => node.services().list(),
+        ServiceRequest::List => node.shared_services().list(),
         ServiceRequest::Pipe { name } => {
             let daemon = api.daemon.ok_or_else(|| Failure::unreachable("no daemon runs"))?;
-            *takeover = Some(super::daemon::open_pipe(node, daemon, &target(api, &name)?)?);
+            *takeover = Some(super::daemon::open_pipe(node, daemon, &resolve_service(api, &name)?)?);
             Vec::new()
         }
     };
-    Ok(shares.into_iter().map(|share| report(node, share)).collect())
+    Ok(shares.into_iter().map(|share| report_share(node, share)).collect())
 }
 
 fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Failure> {
     let node = api.node;
-    let services = api.node.services();
+    let services = api.node.shared_services();
     let shares = match name {
         Some(name) => vec![services.get(&name).ok_or(ShareError::NotShared(name))?],
         None => services.list(),
     };
-    let connector = Connector::new(node);
+    let connector = ShareConnector::new(node);
     trials::block_on(api, Box::pin(trials::try_shares(node, &connector, shares.clone())))?;
-    let tried = |share| ShareReport { visit: services.visits.of(&share), ..report(node, share) };
+    let tried = |share| ShareReport { visit: services.visits.for_share(&share), ..report_share(node, share) };
     Ok(shares.into_iter().map(tried).collect())
 }
 
 /// Checks a share, and fills in the page that answers for its name.
-fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
+fn validate_share(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     let node = api.node;
     let name = share.name.clone();
     if node.nameable_key().is_none() {
@@ -93,7 +93,7 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if name.is_root() || name.labels().any(|label| label == b"*") {
         return Err(ShareError::UnusableName(name));
     }
-    if let Lookup::PageMissing { name: page, .. } = look_up(node, &name) {
+    if let WebLookupResult::PageMissing { name: page, .. } = look_up_name(node, &name) {
         return Err(ShareError::PageMissing(page));
     }
     let Some((page, _)) = select::find_answering_page(node, &node.view().load(), &name) else {
@@ -108,7 +108,7 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if share.gateways.len() > SERVICE_GATEWAYS_MAX {
         return Err(ShareError::TooManyGateways);
     }
-    if !share.gateways.iter().all(|gateway| crate::features::web::host::is_domain(&gateway.domain)) {
+    if !share.gateways.iter().all(|gateway| crate::features::web::host::is_valid_gateway_domain(&gateway.domain)) {
         return Err(ShareError::InvalidGateway);
     }
     let is_foreign = |origin: &&Name| {
@@ -128,14 +128,14 @@ fn check(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     }
     // Without a daemon this process may be a program that shares a port of its own.
     if api.daemon.is_some() {
-        refuse_own_port(&share)?;
+        reject_djdns_port(&share)?;
     }
     Ok(Share { page: page.page().id(), ..share })
 }
 
 /// The shared services whose programs do not run, or whose last visit has failed. Old visits are repeated afterwards.
-pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
-    let services = api.node.services();
+pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
+    let services = api.node.shared_services();
     // Without a daemon nothing is shared.
     let shares = api.daemon.map(|_| services.list()).unwrap_or_default();
     if !shares.is_empty() {
@@ -148,16 +148,16 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
             return Some(Problem::new(kind).with_remedy(Remedy::Unshare { service: share.name }));
         }
         let fault = last_fault(api.node, &share)?;
-        let remedy = fault.mended(&share).map(|mended| Remedy::Share(Box::new(mended)));
+        let remedy = fault.suggest_fixed_share(&share).map(|mended| Remedy::Share(Box::new(mended)));
         Some(Problem::new(ProblemKind::ServiceFails { share: Box::new(share), fault }).with_remedy(remedy))
     };
-    let reports = shares.into_iter().map(|share| report(api.node, share));
+    let reports = shares.into_iter().map(|share| report_share(api.node, share));
     reports.filter(|report| report.is_named).filter_map(problem).collect()
 }
 
 /// A step for each share whose name does not lead to this node after a restore.
 pub(crate) fn restore_steps(api: Api<'_>) -> impl Iterator<Item = (RestoreStep, Remedy)> {
-    let reports = api.node.services().list().into_iter().map(|share| report(api.node, share));
+    let reports = api.node.shared_services().list().into_iter().map(|share| report_share(api.node, share));
     reports.filter(|report| !report.is_named).map(|ShareReport { share, .. }| {
         (
             RestoreStep::ServiceElsewhere { service: share.name.clone() },
@@ -167,17 +167,17 @@ pub(crate) fn restore_steps(api: Api<'_>) -> impl Iterator<Item = (RestoreStep, 
 }
 
 /// The service that a name leads to.
-fn target(api: Api<'_>, name: &Name) -> Result<Target, ShareError> {
-    if matches!(look_up(api.node, name), Lookup::PageMissing { .. }) {
+fn resolve_service(api: Api<'_>, name: &Name) -> Result<ServiceTarget, ShareError> {
+    if matches!(look_up_name(api.node, name), WebLookupResult::PageMissing { .. }) {
         // A query fetches the page.
         resolve::resolve_name(api, name, RecordType::SERVICE, false);
     }
-    match look_up(api.node, name) {
-        Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {
-            Ok(Target { node: record.node, page, name })
+    match look_up_name(api.node, name) {
+        WebLookupResult::Found(WebName { name, page, destination: WebDestination::Service(record) }) => {
+            Ok(ServiceTarget { node: record.node, page, name })
         }
-        Lookup::PageMissing { name: page, .. } => Err(ShareError::PageMissing(page)),
-        Lookup::NoSuchName => Err(ShareError::NoSuchName(name.clone())),
-        Lookup::Found(_) | Lookup::NotAWebName => Err(ShareError::NotAService(name.clone())),
+        WebLookupResult::PageMissing { name: page, .. } => Err(ShareError::PageMissing(page)),
+        WebLookupResult::NoSuchName => Err(ShareError::NoSuchName(name.clone())),
+        WebLookupResult::Found(_) | WebLookupResult::NotAWebName => Err(ShareError::NotAService(name.clone())),
     }
 }

@@ -24,18 +24,18 @@ use hyper::{
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{DuplexStream, copy_bidirectional_with_sizes};
 
-use self::heads::Translation;
+use self::heads::HeaderRewriter;
 use super::{
-    limits::{SERVICE_BUFFER_BYTES, SERVICE_HEAD_TIME},
-    share::{Identity, Proxy},
+    limits::{SERVICE_BUFFER_BYTES, SERVICE_REQUEST_HEAD_TIMEOUT},
+    share::{VisitorIdentity, Proxy},
     visit::{ProxyError, ServiceFault},
 };
 use crate::{
     features::web::{
         http::{
-            Stream,
-            body::{Body, BodyError, full},
-            headers::{has_other_coding, is_websocket},
+            AsyncStream,
+            body::{Body, BodyError, from_bytes},
+            headers::{has_unsupported_transfer_coding, is_websocket},
         },
         limits::WEB_BUFFER_BYTES,
     },
@@ -45,25 +45,25 @@ use crate::{
 };
 
 /// The application behind one stream.
-pub(crate) trait Application: Send + Sync + 'static {
+pub(crate) trait ProxiedApplication: Send + Sync + 'static {
     /// The shared name.
     fn name(&self) -> &Name;
 
-    fn proxy(&self) -> &Proxy;
+    fn proxy_options(&self) -> &Proxy;
 
     /// The stream's visitor, by the present state of the page.
-    fn visitor(&self) -> Identity;
+    fn visitor_identity(&self) -> VisitorIdentity;
 
     /// The hosts under which the stream's gateway serves the name. Empty for other streams.
     fn public_hosts(&self) -> Vec<String>;
 
     /// Opens a new connection.
-    fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Stream>, ServiceFault>>;
+    fn connect(&self) -> BoxFuture<'_, Result<Box<dyn AsyncStream>, ServiceFault>>;
 }
 
 /// The state of one stream. Its requests come one after the other.
-struct Session {
-    application: Arc<dyn Application>,
+struct ProxySession {
+    application: Arc<dyn ProxiedApplication>,
     /// The connection of the last response, and whether another request may use it.
     upstream: Mutex<Option<(BackendConnection, bool)>>,
     /// The visitor's and the application's end of a WebSocket.
@@ -71,9 +71,9 @@ struct Session {
 }
 
 /// Serves one stream until it ends.
-pub(crate) async fn serve(stream: DuplexStream, application: Arc<dyn Application>) {
+pub(crate) async fn serve_stream(stream: DuplexStream, application: Arc<dyn ProxiedApplication>) {
     let session =
-        Arc::new(Session { application, upstream: Mutex::default(), tunnel: Mutex::default() });
+        Arc::new(ProxySession { application, upstream: Mutex::default(), tunnel: Mutex::default() });
     if let Err(error) = session.clone().serve_requests(stream).await {
         tracing::debug!(%error, "a stream to a shared URL ended with an error");
     }
@@ -86,7 +86,7 @@ pub(crate) async fn serve(stream: DuplexStream, application: Arc<dyn Application
     }
 }
 
-impl Session {
+impl ProxySession {
     fn serve_requests(
         self: Arc<Self>,
         stream: DuplexStream,
@@ -95,20 +95,20 @@ impl Session {
             service_fn(move |request| -> BoxFuture<'static, Result<Response<Body>, Infallible>> {
                 let session = self.clone();
                 Box::pin(async move {
-                    Ok(session.pass(request).await.unwrap_or_else(|error| error.response()))
+                    Ok(session.proxy_request(request).await.unwrap_or_else(|error| error.to_response()))
                 })
             });
         let serving = http1::Builder::new()
             .timer(TokioTimer::new())
-            .header_read_timeout(SERVICE_HEAD_TIME)
+            .header_read_timeout(SERVICE_REQUEST_HEAD_TIMEOUT)
             .max_buf_size(WEB_BUFFER_BYTES)
             .half_close(true)
             .serve_connection(TokioIo::new(stream), respond);
         Box::pin(serving.with_upgrades())
     }
 
-    async fn pass(&self, mut request: Request<Incoming>) -> Result<Response<Body>, ProxyError> {
-        if request.method() == Method::CONNECT || has_other_coding(request.headers()) {
+    async fn proxy_request(&self, mut request: Request<Incoming>) -> Result<Response<Body>, ProxyError> {
+        if request.method() == Method::CONNECT || has_unsupported_transfer_coding(request.headers()) {
             return Err(ProxyError::Unsupported);
         }
         let application = &self.application;
@@ -116,13 +116,13 @@ impl Session {
         let (mut head, body) = request.into_parts();
         let name = application.name();
         let hosts = application.public_hosts();
-        let translation = Translation::new(&head.headers, name, &hosts, application.proxy());
-        translation.rewrite_request(&mut head, &application.visitor(), near.is_some());
+        let translation = HeaderRewriter::new(&head.headers, name, &hosts, application.proxy_options());
+        translation.rewrite_request(&mut head, &application.visitor_identity(), near.is_some());
         if body.size_hint().exact().is_none() {
             head.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
         }
-        let mut response = self.send(Request::from_parts(head, body)).await?;
-        if has_other_coding(response.headers()) {
+        let mut response = self.send_upstream(Request::from_parts(head, body)).await?;
+        if has_unsupported_transfer_coding(response.headers()) {
             return Err(ProxyError::NoResponse);
         }
         if response.status() == StatusCode::SWITCHING_PROTOCOLS {
@@ -137,7 +137,7 @@ impl Session {
     }
 
     /// Sends a request on the kept connection, or on a new connection.
-    async fn send(&self, request: Request<Incoming>) -> Result<Response<Incoming>, ProxyError> {
+    async fn send_upstream(&self, request: Request<Incoming>) -> Result<Response<Incoming>, ProxyError> {
         let (head, body) = request.into_parts();
         // An application may respond before it has read an upload, whose rest would then block the connection.
         let is_reusable = body.is_end_stream();
@@ -145,7 +145,7 @@ impl Session {
         let is_repeatable = is_reusable && head.method.is_idempotent();
         let kept = lock(&self.upstream).take().filter(|(_, is_free)| *is_free && is_repeatable);
         if let Some((mut upstream, _)) = kept
-            && let Ok(response) = upstream.send(Request::from_parts(head.clone(), full(""))).await
+            && let Ok(response) = upstream.send(Request::from_parts(head.clone(), from_bytes(""))).await
         {
             *lock(&self.upstream) = Some((upstream, true));
             return Ok(response);
@@ -161,8 +161,8 @@ impl Session {
 
 impl ProxyError {
     /// The response for the visitor.
-    fn response(&self) -> Response<Body> {
-        let mut response = Response::new(full(self.to_string()));
+    fn to_response(&self) -> Response<Body> {
+        let mut response = Response::new(from_bytes(self.to_string()));
         *response.status_mut() = match self {
             ProxyError::Unsupported => StatusCode::NOT_IMPLEMENTED,
             _ => StatusCode::BAD_GATEWAY,

@@ -21,10 +21,10 @@ use tokio::{sync::watch, time::timeout};
 
 pub(crate) use self::{socket::ServiceSocket, stream::ServiceStream};
 use super::{
-    Refusal, StreamRequest,
+    StreamRefusal, StreamRequest,
     limits::{
         SERVICE_DOWNLOAD_WINDOW_BYTES, SERVICE_GATEWAY_DOWNLOAD_WINDOW_BYTES,
-        SERVICE_GATEWAY_WINDOW_BYTES, SERVICE_SILENCE, SERVICE_STRANGER_WINDOW_BYTES,
+        SERVICE_GATEWAY_WINDOW_BYTES, SERVICE_SILENCE_TIMEOUT, SERVICE_STRANGER_WINDOW_BYTES,
         SERVICE_STREAM_CREDIT, SERVICE_UPLOAD_WINDOW_BYTES, SERVICE_WINDOW_BYTES,
     },
 };
@@ -49,12 +49,12 @@ mod window;
 const ALPN: &[u8] = b"djdns-service/1";
 
 /// The start of the first connection id of a call. A server has to choose its transport parameters before it reads the ALPN.
-const CALL_MARK: &[u8] = b"djsvc1";
+const CONNECTION_ID_PREFIX: &[u8] = b"djsvc1";
 
 /// The error code of a stream whose visitor is no longer admitted, or whose service is no longer shared.
-const REVOKED: VarInt = VarInt::from_u32(7);
+const ERROR_CODE_REVOKED: VarInt = VarInt::from_u32(7);
 /// The error code of a stream whose TCP connection or pipe has failed.
-const BROKEN: VarInt = VarInt::from_u32(8);
+const ERROR_CODE_BROKEN: VarInt = VarInt::from_u32(8);
 
 /// Decides on the streams of visitors, and connects them to local ports.
 pub(crate) trait ServiceHost: Send + Sync + 'static {
@@ -62,39 +62,39 @@ pub(crate) trait ServiceHost: Send + Sync + 'static {
     fn is_participant(&self, node: &PublicKey) -> bool;
 
     /// The names that a service allows as origins, if the visitor is admitted.
-    fn origins(&self, visitor: PublicKey, request: &StreamRequest) -> Result<Vec<Name>, Refusal>;
+    fn allowed_origins(&self, visitor: PublicKey, request: &StreamRequest) -> Result<Vec<Name>, StreamRefusal>;
 
     /// Admits one stream, and connects to its service.
     fn connect(
         &self,
         visitor: PublicKey,
         request: StreamRequest,
-    ) -> BoxFuture<'static, Result<Admitted, Refusal>>;
+    ) -> BoxFuture<'static, Result<AdmittedConnection, StreamRefusal>>;
 }
 
 /// A connection to a local service, for one stream.
-pub(crate) struct Admitted {
+pub(crate) struct AdmittedConnection {
     pub socket: ServiceSocket,
     /// Completes when the stream has to end.
     pub revoked: BoxFuture<'static, ()>,
 }
 
 /// The service connections of a node.
-pub(crate) struct Services {
+pub(crate) struct ServiceConnections {
     host: OnceLock<Arc<dyn ServiceHost>>,
     /// For direct connections, and for relayed connections.
     client: [ClientConfig; 2],
     gateway_client: [ClientConfig; 2],
     server: [Arc<ServerConfig>; 2],
-    calls: calls::Calls,
-    visitors: visitors::Visitors,
+    calls: calls::OutboundServiceDials,
+    visitors: visitors::VisitorConnections,
 }
 
-impl Services {
-    pub(crate) fn new(key: &SecretKey) -> Result<Services, tls::CryptoError> {
+impl ServiceConnections {
+    pub(crate) fn new(key: &SecretKey) -> Result<ServiceConnections, tls::CryptoError> {
         let crypto = tls::PeerTlsConfigs::with_protocol(key, ALPN)?;
         let client = |is_relayed, window: u32, stream_window: u32| {
-            let mut transport = transport(is_relayed, SERVICE_WINDOW_BYTES);
+            let mut transport = transport_config(is_relayed, SERVICE_WINDOW_BYTES);
             transport
                 .max_concurrent_bidi_streams(VarInt::from_u32(0))
                 .receive_window(window.into())
@@ -102,12 +102,12 @@ impl Services {
             let mut config = ClientConfig::new(crypto.client.clone());
             config
                 .transport_config(Arc::new(transport))
-                .initial_dst_cid_provider(Arc::new(marked_id));
+                .initial_dst_cid_provider(Arc::new(new_service_connection_id));
             config
         };
         let server = |is_relayed| {
             // The windows grow once the handshake has proved a participant's node.
-            let mut transport = transport(is_relayed, SERVICE_STRANGER_WINDOW_BYTES);
+            let mut transport = transport_config(is_relayed, SERVICE_STRANGER_WINDOW_BYTES);
             transport
                 .max_concurrent_bidi_streams(SERVICE_STREAM_CREDIT.into())
                 .stream_receive_window(SERVICE_UPLOAD_WINDOW_BYTES.into());
@@ -115,7 +115,7 @@ impl Services {
             config.transport_config(Arc::new(transport));
             Arc::new(config)
         };
-        Ok(Services {
+        Ok(ServiceConnections {
             host: OnceLock::new(),
             client: [false, true].map(|is_relayed| {
                 client(is_relayed, SERVICE_WINDOW_BYTES, SERVICE_DOWNLOAD_WINDOW_BYTES)
@@ -128,18 +128,18 @@ impl Services {
                 )
             }),
             server: [false, true].map(server),
-            calls: calls::Calls::default(),
-            visitors: visitors::Visitors::default(),
+            calls: calls::OutboundServiceDials::default(),
+            visitors: visitors::VisitorConnections::default(),
         })
     }
 
     /// The configuration for a handshake, if it is that of a service connection.
-    pub(crate) fn config_for(
+    pub(crate) fn server_config_for(
         &self,
         incoming: &Incoming,
         is_relayed: bool,
     ) -> Option<Arc<ServerConfig>> {
-        let is_marked = incoming.orig_dst_cid().starts_with(CALL_MARK);
+        let is_marked = incoming.orig_dst_cid().starts_with(CONNECTION_ID_PREFIX);
         is_marked.then(|| self.server[usize::from(is_relayed)].clone())
     }
 }
@@ -147,12 +147,12 @@ impl Services {
 impl Network {
     /// Sets who decides on the streams of visitors. Until then their connections are refused.
     pub(crate) fn set_service_host(&self, host: Arc<dyn ServiceHost>) {
-        let _ = self.0.services().host.set(host);
+        let _ = self.0.service_connections().host.set(host);
     }
 }
 
-fn transport(is_relayed: bool, window: u32) -> TransportConfig {
-    let silence = VarInt::from_u32(SERVICE_SILENCE.as_millis() as u32);
+fn transport_config(is_relayed: bool, window: u32) -> TransportConfig {
+    let silence = VarInt::from_u32(SERVICE_SILENCE_TIMEOUT.as_millis() as u32);
     let mut transport = TransportConfig::default();
     transport
         .max_concurrent_uni_streams(VarInt::from_u32(0))
@@ -168,23 +168,23 @@ fn transport(is_relayed: bool, window: u32) -> TransportConfig {
     transport
 }
 
-/// [`CALL_MARK`], followed by more than the 8 unpredictable bytes that RFC 9000 section 7.2 requires.
-fn marked_id() -> ConnectionId {
+/// [`CONNECTION_ID_PREFIX`], followed by more than the 8 unpredictable bytes that RFC 9000 section 7.2 requires.
+fn new_service_connection_id() -> ConnectionId {
     let random = RandomConnectionIdGenerator::new(14).generate_cid();
-    ConnectionId::new(&[CALL_MARK, &random[..]].concat())
+    ConnectionId::new(&[CONNECTION_ID_PREFIX, &random[..]].concat())
 }
 
 /// Counts the open streams of a connection. A clone shares the count.
 #[derive(Clone, Default)]
-struct Usage(watch::Sender<usize>);
+struct StreamCounter(watch::Sender<usize>);
 
 /// Counts as an open stream until it is dropped.
-struct InUse(Usage);
+struct StreamGuard(StreamCounter);
 
-impl Usage {
-    fn begin(&self) -> InUse {
+impl StreamCounter {
+    fn track_stream(&self) -> StreamGuard {
         self.0.send_modify(|count| *count += 1);
-        InUse(self.clone())
+        StreamGuard(self.clone())
     }
 
     fn count(&self) -> usize {
@@ -192,7 +192,7 @@ impl Usage {
     }
 
     /// Closes a connection once it has had no open stream for this time. Returns when the connection has ended.
-    async fn close_unused(self, connection: Connection, time: Duration) {
+    async fn close_when_idle(self, connection: Connection, time: Duration) {
         let mut count = self.0.subscribe();
         let unused = async {
             loop {
@@ -210,14 +210,14 @@ impl Usage {
     }
 }
 
-impl Drop for InUse {
+impl Drop for StreamGuard {
     fn drop(&mut self) {
         self.0.0.send_modify(|count| *count -= 1);
     }
 }
 
 impl crate::network::NetworkState {
-    pub(crate) fn services(&self) -> &Services {
+    pub(crate) fn service_connections(&self) -> &ServiceConnections {
         self.features.cell().get().expect("the state is made when the network opens")
     }
 }

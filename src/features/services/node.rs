@@ -12,12 +12,12 @@ use std::{
 
 use tokio::sync::watch;
 
-use self::visits::Visits;
+use self::visits::LastVisits;
 use super::{
-    Refusal, StreamRequest,
+    StreamRefusal, StreamRequest,
     api::ShareError,
     limits::SERVICES_MAX,
-    share::{GatewayOwners, Identity, Share, parse, parse_owners, write, write_owners},
+    share::{GatewayOwners, VisitorIdentity, Share, parse_shares, parse_gateway_owners, encode_shares, encode_gateway_owners},
     store::SERVICES,
     visit::Visit,
 };
@@ -40,21 +40,21 @@ use crate::{
 /// The shared services of a node.
 pub(crate) struct SharedServices {
     /// Open streams wait for its changes. It is written while the node's state is locked, so never lock the state under it.
-    table: watch::Sender<Table>,
+    table: watch::Sender<AdmissionTable>,
     /// Held while the file is written.
     writing: Mutex<()>,
-    pub visits: Arc<Visits>,
+    pub visits: Arc<LastVisits>,
     /// For the host names of URLs. A daemon sets it.
-    pub resolver: Arc<OnceLock<Resolver>>,
+    pub resolver: Arc<OnceLock<UpstreamResolveFn>>,
 }
 
 /// Completes an answer of the pages with the upstream resolvers. Blocks.
-pub(crate) type Resolver =
+pub(crate) type UpstreamResolveFn =
     Box<dyn for<'v> Fn(&'v View, Answer<'v>, Wanted) -> Answer<'v> + Send + Sync>;
 
 /// Everything that admission depends on. Reading it never waits for the node.
 #[derive(Default)]
-pub(crate) struct Table {
+pub(crate) struct AdmissionTable {
     shares: BTreeMap<Name, Share>,
     owners: GatewayOwners,
     /// The current state of the stored pages that have a share.
@@ -68,52 +68,52 @@ pub(crate) struct Table {
 
 /// The node that opens a stream.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Visiting {
+pub(crate) enum VisitingNode {
     /// The sharing node itself.
     Own(PublicKey),
     Other(PublicKey),
 }
 
-impl Visiting {
+impl VisitingNode {
     pub(crate) fn key(self) -> PublicKey {
-        let (Visiting::Own(key) | Visiting::Other(key)) = self;
+        let (VisitingNode::Own(key) | VisitingNode::Other(key)) = self;
         key
     }
 }
 
 /// The permission for one stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Grant<'a> {
+pub(crate) struct StreamGrant<'a> {
     pub share: &'a Share,
     /// Whether the stream counts for the participants' limit.
     pub is_participant: bool,
 }
 
-impl Table {
+impl AdmissionTable {
     /// Decides on a stream. This node itself counts as a participant's node.
-    pub(crate) fn admit(&self, visitor: Visiting, request: &StreamRequest) -> Result<Grant<'_>, Refusal> {
-        let share = self.share_for(request).ok_or(Refusal::NotShared)?;
+    pub(crate) fn admit_stream(&self, visitor: VisitingNode, request: &StreamRequest) -> Result<StreamGrant<'_>, StreamRefusal> {
+        let share = self.share_for(request).ok_or(StreamRefusal::NotShared)?;
         let node = visitor.key();
         // A node of version 0.3 gives the same status, since it does not know the flag.
         if request.is_gateway && !self.admits_gateway(share, &node) {
-            return Err(Refusal::NotShared);
+            return Err(StreamRefusal::NotShared);
         }
         // An admitted gateway vouches for the passes of its visitors. It needs no seat, and so no key of a member.
         let is_named = request.is_gateway
-            || matches!(visitor, Visiting::Own(_))
-            || self.is_machine_of(&share.page, &node);
+            || matches!(visitor, VisitingNode::Own(_))
+            || self.is_member_machine(&share.page, &node);
         let is_participant = !request.is_guest && is_named;
         match is_participant || share.is_public {
-            true => Ok(Grant { share, is_participant }),
-            false => Err(Refusal::NotAdmitted),
+            true => Ok(StreamGrant { share, is_participant }),
+            false => Err(StreamRefusal::NotAdmitted),
         }
     }
 
     /// Whether a share admits a gateway. A gateway that was admitted as a member's machine has to be one still.
     fn admits_gateway(&self, share: &Share, node: &PublicKey) -> bool {
         let is_members = || {
-            self.pages.get(&share.page).is_some_and(|page| names(page, node))
-                && (!self.later.contains_key(&share.page) || self.is_machine_of(&share.page, node))
+            self.pages.get(&share.page).is_some_and(|page| is_participant_node(page, node))
+                && (!self.later.contains_key(&share.page) || self.is_member_machine(&share.page, node))
         };
 
         share.gateways.iter().any(|gateway| gateway.node == *node)
@@ -121,30 +121,30 @@ impl Table {
     }
 
     /// The names that a service allows as origins, if the visitor is admitted.
-    pub(crate) fn origins(
+    pub(crate) fn allowed_origins(
         &self,
-        visitor: Visiting,
+        visitor: VisitingNode,
         request: &StreamRequest,
-    ) -> Result<Vec<Name>, Refusal> {
-        Ok(self.admit(visitor, request)?.share.allowed_origins.clone())
+    ) -> Result<Vec<Name>, StreamRefusal> {
+        Ok(self.admit_stream(visitor, request)?.share.allowed_origins.clone())
     }
 
     /// Whether a node belongs to a participant of any page with a share, or is the gateway of a share.
     pub(crate) fn is_participant(&self, node: &PublicKey) -> bool {
-        self.pages.keys().any(|page| self.is_machine_of(page, node))
+        self.pages.keys().any(|page| self.is_member_machine(page, node))
             || self.shares.values().any(|share| self.admits_gateway(share, node))
     }
 
     /// Who visits a share from a node. The visitors of a gateway are not its owner.
-    pub(crate) fn identify(&self, node: PublicKey, request: &StreamRequest) -> Identity {
+    pub(crate) fn identify_visitor(&self, node: PublicKey, request: &StreamRequest) -> VisitorIdentity {
         let StreamRequest { is_guest, is_gateway, .. } = *request;
         let id = self.share_for(request).map_or(request.page, |share| share.page);
-        let is_member = !is_guest && !is_gateway && self.is_machine_of(&id, &node);
+        let is_member = !is_guest && !is_gateway && self.is_member_machine(&id, &node);
         let mut pages = self.pages.get(&id).into_iter().chain(self.earlier.get(&id));
-        let page = pages.find(|page| is_member && names(page, &node));
-        let member = page.and_then(|page| only_member(page, &node.raw()));
+        let page = pages.find(|page| is_member && is_participant_node(page, &node));
+        let member = page.and_then(|page| sole_owner_presence(page, &node.raw()));
         let name = member.and_then(|statement| Some(statement.as_presence()?.name()?.to_owned()));
-        Identity { node, is_guest, is_gateway, member: member.map(Statement::author), name }
+        VisitorIdentity { node, is_guest, is_gateway, member: member.map(Statement::author), name }
     }
 
     /// The share that a visitor means. During a renewal, only one of the two machines may have switched.
@@ -164,22 +164,22 @@ impl Table {
     }
 
     /// Whether a node is a member's machine. Until a member has switched, the earlier page lists her machines.
-    fn is_machine_of(&self, id: &Id, node: &PublicKey) -> bool {
+    fn is_member_machine(&self, id: &Id, node: &PublicKey) -> bool {
         let Some(page) = self.pages.get(id) else { return false };
         if let Some((successor, stored)) = self.later.get(id) {
             let stays = |member: PublicKey| match stored {
                 Some(new) => new.page().roster().power(&member).is_some(),
                 None => page.successor_endorsed_by(&member) == Some(*successor),
             };
-            return names(page, node) && members_with(page, &node.raw()).into_iter().any(stays);
+            return is_participant_node(page, node) && members_listing_node(page, &node.raw()).into_iter().any(stays);
         }
 
-        if names(page, node) {
+        if is_participant_node(page, node) {
             // Until the first seal, the club can still remove a member on the earlier page.
             return page.page().height() > 0
-                || self.earlier.get(id).is_none_or(|old| names(old, node));
+                || self.earlier.get(id).is_none_or(|old| is_participant_node(old, node));
         }
-        let Some(old) = self.earlier.get(id).filter(|old| names(old, node)) else { return false };
+        let Some(old) = self.earlier.get(id).filter(|old| is_participant_node(old, node)) else { return false };
 
         let mut waiting =
             page.page().roster().iter().filter(|(key, _)| page.presence(key).is_none());
@@ -190,7 +190,7 @@ impl Table {
     }
 
     /// Returns whether a page has a chosen successor, or had one.
-    fn find_successors(&mut self, node: &Node, stored: &dyn Fn(&Id) -> Option<Governance>) -> bool {
+    fn update_successors(&mut self, node: &Node, stored: &dyn Fn(&Id) -> Option<Governance>) -> bool {
         let had_successor = !self.later.is_empty();
         self.later.clear();
         for (id, page) in &self.pages {
@@ -201,26 +201,26 @@ impl Table {
         had_successor || !self.later.is_empty()
     }
 
-    fn has_share_on(&self, page: &Id) -> bool {
+    fn has_share_on_page(&self, page: &Id) -> bool {
         self.shares.values().any(|share| share.page == *page)
     }
 }
 
 /// Whether this node is a participant's sealing node or further machine. The keys of a demonstration are public, and prove nothing.
-fn names(page: &Governance, node: &PublicKey) -> bool {
+fn is_participant_node(page: &Governance, node: &PublicKey) -> bool {
     !page.page().is_demonstration() && page.is_members_machine(node)
 }
 
 /// The presence of the participant who has a node, unless several have it. A participant can list any node.
-pub(crate) fn only_member<'p>(page: &'p Governance, node: &RawKey) -> Option<&'p Statement> {
-    match members_with(page, node)[..] {
+pub(crate) fn sole_owner_presence<'p>(page: &'p Governance, node: &RawKey) -> Option<&'p Statement> {
+    match members_listing_node(page, node)[..] {
         [member] => page.presence(&member),
         _ => None,
     }
 }
 
 /// The participants who list a node as their own machine.
-fn members_with(page: &Governance, node: &RawKey) -> Vec<PublicKey> {
+fn members_listing_node(page: &Governance, node: &RawKey) -> Vec<PublicKey> {
     let mut members = Vec::new();
     for statement in page.presences() {
         let Some(presence) = statement.as_presence() else { continue };
@@ -238,9 +238,9 @@ fn chosen_successor(node: &Node, page: &Governance) -> Option<Id> {
     let successors = page.endorsed_successors();
     successors.first()?;
 
-    let mut members = members_with(page, &node.key().raw());
+    let mut members = members_listing_node(page, &node.key().raw());
     if let Some(old) = node.restored_machine_setup().and_then(|old| PublicKey::parse(&old.node?).ok()) {
-        members.extend(members_with(page, &old.raw()));
+        members.extend(members_listing_node(page, &old.raw()));
     }
     for successor in successors {
         // Another member can list this machine too. The majority then decides.
@@ -260,16 +260,16 @@ fn gateway_owners(node: &Node, share: &Share) -> GatewayOwners {
 
     let others = share.gateways.iter().map(|gateway| gateway.node).filter(|gateway| *gateway != node.key());
     let owner = |gateway: PublicKey| {
-        Some(((share.name.clone(), gateway), only_member(&page, &gateway.raw())?.author()))
+        Some(((share.name.clone(), gateway), sole_owner_presence(&page, &gateway.raw())?.author()))
     };
-    others.filter(|gateway| names(&page, gateway)).filter_map(owner).collect_tree()
+    others.filter(|gateway| is_participant_node(&page, gateway)).filter_map(owner).collect_tree()
 }
 
 impl SharedServices {
     /// Reads the file. If it is lost, nothing is shared.
-    pub(crate) fn open(store: &Store) -> SharedServices {
+    pub(crate) fn load(store: &Store) -> SharedServices {
         let text = store.load(SERVICES);
-        let table = Table { shares: parse(&text), owners: parse_owners(&text), ..Table::default() };
+        let table = AdmissionTable { shares: parse_shares(&text), owners: parse_gateway_owners(&text), ..AdmissionTable::default() };
         let table = watch::Sender::new(table);
         SharedServices {
             table,
@@ -280,7 +280,7 @@ impl SharedServices {
     }
 
     /// The table, with notification of its changes.
-    pub(crate) fn watch(&self) -> watch::Receiver<Table> {
+    pub(crate) fn subscribe(&self) -> watch::Receiver<AdmissionTable> {
         self.table.subscribe()
     }
 
@@ -294,7 +294,7 @@ impl SharedServices {
     }
 
     /// Whether a share admits a gateway now.
-    pub(crate) fn admits(&self, share: &Share, gateway: &PublicKey) -> bool {
+    pub(crate) fn admits_gateway(&self, share: &Share, gateway: &PublicKey) -> bool {
         self.table.borrow().admits_gateway(share, gateway)
     }
 
@@ -304,15 +304,15 @@ impl SharedServices {
     }
 
     /// Notes a visit, unless the share has changed meanwhile.
-    pub(crate) fn note_visit(&self, share: &Share, visit: Visit, now: Tick) {
+    pub(crate) fn record_visit(&self, share: &Share, visit: Visit, now: Tick) {
         let table = self.table.borrow();
         if table.shares.get(&share.name) == Some(share) {
-            self.visits.note(share, visit, now);
+            self.visits.record_visit(share, visit, now);
         }
     }
 
     /// Notes the new state of the page from which the settings have moved to `successor`, or that it is gone.
-    pub(crate) fn note_earlier_page(&self, successor: Id, page: Option<&Governance>) {
+    pub(crate) fn on_predecessor_changed(&self, successor: Id, page: Option<&Governance>) {
         self.table.send_modify(|table| match page {
             Some(page) => drop(table.earlier.insert(successor, page.clone())),
             None => drop(table.earlier.remove(&successor)),
@@ -320,8 +320,8 @@ impl SharedServices {
     }
 
     /// Notes the new state of a page, or that the page is gone.
-    pub(crate) fn note_page(&self, id: &Id, page: Option<&Governance>) {
-        self.table.send_if_modified(|table| match page.filter(|_| table.has_share_on(id)) {
+    pub(crate) fn on_page_changed(&self, id: &Id, page: Option<&Governance>) {
+        self.table.send_if_modified(|table| match page.filter(|_| table.has_share_on_page(id)) {
             Some(page) => {
                 table.pages.insert(*id, page.clone());
                 true
@@ -331,12 +331,12 @@ impl SharedServices {
     }
 
     /// Looks again for the successors of the pages with shares. `stored` finds a page.
-    pub(crate) fn note_successors(&self, node: &Node, stored: &dyn Fn(&Id) -> Option<Governance>) {
-        self.table.send_if_modified(|table| table.find_successors(node, stored));
+    pub(crate) fn refresh_successors(&self, node: &Node, stored: &dyn Fn(&Id) -> Option<Governance>) {
+        self.table.send_if_modified(|table| table.update_successors(node, stored));
     }
 
     /// Replaces or removes the share of a name, durably. Returns the previous share. Access is closed also if the disk fails.
-    pub(crate) fn set(
+    pub(crate) fn set_share(
         &self,
         node: &Node,
         name: &Name,
@@ -352,7 +352,7 @@ impl SharedServices {
             return Err(ShareError::TooMany.into());
         }
         let closes = match (&previous, &share) {
-            (Some(old), Some(new)) => new.narrows(old),
+            (Some(old), Some(new)) => new.only_restricts_access(old),
             (old, _) => old.is_some(),
         };
 
@@ -370,7 +370,7 @@ impl SharedServices {
         let found = share.iter().flat_map(|share| gateway_owners(node, share));
         owners.extend(found.filter(|((_, gateway), _)| is_new(gateway)));
 
-        let text = [write(&shares), write_owners(&owners)].concat();
+        let text = [encode_shares(&shares), encode_gateway_owners(&owners)].concat();
         let mut stored = Ok(());
         if closes {
             stored = node.save_restrictive_change(SERVICES, &text);
@@ -378,7 +378,7 @@ impl SharedServices {
             node.store.save(SERVICES, &text).map_err(sentence)?;
         }
 
-        self.publish(node, shares, owners);
+        self.publish_admission_table(node, shares, owners);
         self.visits.forget(name);
         stored.map(|()| previous)
     }
@@ -392,7 +392,7 @@ impl SharedServices {
     /// Moves the shares of a page to its successor. A share stays if its new name is in use or too long.
     ///
     /// A gateway keeps its owner, so the gateway of a member who was left out is refused.
-    pub(crate) fn carry_over(&self, node: &Node, pages: &PageReplacement) -> Result<(), Failure> {
+    pub(crate) fn move_to_successor(&self, node: &Node, pages: &PageReplacement) -> Result<(), Failure> {
         let _writing = lock(&self.writing);
         let mut shares = self.table.borrow().shares.clone();
         let mut owners = self.table.borrow().owners.clone();
@@ -418,29 +418,29 @@ impl SharedServices {
             return Ok(());
         }
 
-        let stored = node.save_restrictive_change(SERVICES, &[write(&shares), write_owners(&owners)].concat());
-        self.note_earlier_page(pages.new.id, node.lock_state().page(&pages.old.id));
-        self.publish(node, shares, owners);
+        let stored = node.save_restrictive_change(SERVICES, &[encode_shares(&shares), encode_gateway_owners(&owners)].concat());
+        self.on_predecessor_changed(pages.new.id, node.lock_state().page(&pages.old.id));
+        self.publish_admission_table(node, shares, owners);
         for name in &moved {
             self.visits.forget(name);
         }
         stored
     }
 
-    fn publish(&self, node: &Node, shares: BTreeMap<Name, Share>, owners: GatewayOwners) {
+    fn publish_admission_table(&self, node: &Node, shares: BTreeMap<Name, Share>, owners: GatewayOwners) {
         let state = node.lock_state();
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = shares.values().filter_map(page).collect_tree();
         let earlier = self.table.borrow().earlier.clone();
-        let mut table = Table { shares, owners, pages, earlier, later: HashMap::new() };
-        table.find_successors(node, &|id| state.page(id).cloned());
+        let mut table = AdmissionTable { shares, owners, pages, earlier, later: HashMap::new() };
+        table.update_successors(node, &|id| state.page(id).cloned());
         self.table.send_replace(table);
     }
 }
 
 impl Node {
-    pub(crate) fn services(&self) -> &SharedServices {
-        self.features.cell().get_or_init(|| SharedServices::open(&self.store))
+    pub(crate) fn shared_services(&self) -> &SharedServices {
+        self.features.cell().get_or_init(|| SharedServices::load(&self.store))
     }
 }
 
@@ -451,19 +451,19 @@ mod tests {
 
     const PAGE: Id = Id::from_bytes([1; 32]);
 
-    fn table() -> Table {
+    fn table() -> AdmissionTable {
         let text = format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public wiki.club.\n");
-        let shares = parse(text.as_bytes());
-        assert_eq!(parse(&write(&shares)), shares);
-        Table { shares, ..Table::default() }
+        let shares = parse_shares(text.as_bytes());
+        assert_eq!(parse_shares(&encode_shares(&shares)), shares);
+        AdmissionTable { shares, ..AdmissionTable::default() }
     }
 
-    fn admit(is_local: bool, name: &str, page: Id, is_guest: bool) -> Result<u16, Refusal> {
+    fn admit(is_local: bool, name: &str, page: Id, is_guest: bool) -> Result<u16, StreamRefusal> {
         let stranger = SecretKey::from_seed(&[9; 32]).public();
         let name = Name::parse(name).unwrap();
         let request = StreamRequest { page, name, is_guest, is_gateway: false };
-        let visitor = if is_local { Visiting::Own(stranger) } else { Visiting::Other(stranger) };
-        table().admit(visitor, &request).map(|grant| grant.share.port)
+        let visitor = if is_local { VisitingNode::Own(stranger) } else { VisitingNode::Other(stranger) };
+        table().admit_stream(visitor, &request).map(|grant| grant.share.port)
     }
 
     /// W4 refuses: a gateway that the share does not name, also at a public service and on the sharing node itself.
@@ -474,21 +474,21 @@ mod tests {
         for share in table.shares.values_mut() {
             let before = share.clone();
             share.gateways.extend(AdmittedGateway::parse(&format!("club.example={named}")));
-            assert!(before.narrows(share) && !share.narrows(&before));
+            assert!(before.only_restricts_access(share) && !share.only_restricts_access(&before));
         }
-        assert_eq!(parse(&write(&table.shares)), table.shares);
+        assert_eq!(parse_shares(&encode_shares(&table.shares)), table.shares);
         for (visitor, name, is_guest, expect) in [
-            (Visiting::Other(named), "wiki.club", true, Ok(80)),
-            (Visiting::Own(named), "films.club", false, Ok(8096)),
-            (Visiting::Own(named), "films.club", true, Err(Refusal::NotAdmitted)),
-            (Visiting::Other(named), "films.club", false, Ok(8096)),
-            (Visiting::Other(named), "films.club", true, Err(Refusal::NotAdmitted)),
-            (Visiting::Other(other), "wiki.club", true, Err(Refusal::NotShared)),
-            (Visiting::Own(other), "films.club", false, Err(Refusal::NotShared)),
+            (VisitingNode::Other(named), "wiki.club", true, Ok(80)),
+            (VisitingNode::Own(named), "films.club", false, Ok(8096)),
+            (VisitingNode::Own(named), "films.club", true, Err(StreamRefusal::NotAdmitted)),
+            (VisitingNode::Other(named), "films.club", false, Ok(8096)),
+            (VisitingNode::Other(named), "films.club", true, Err(StreamRefusal::NotAdmitted)),
+            (VisitingNode::Other(other), "wiki.club", true, Err(StreamRefusal::NotShared)),
+            (VisitingNode::Own(other), "films.club", false, Err(StreamRefusal::NotShared)),
         ] {
             let name = Name::parse(name).unwrap();
             let request = StreamRequest { page: PAGE, name, is_guest, is_gateway: true };
-            assert_eq!(table.admit(visitor, &request).map(|grant| grant.share.port), expect);
+            assert_eq!(table.admit_stream(visitor, &request).map(|grant| grant.share.port), expect);
         }
     }
 
@@ -502,12 +502,12 @@ mod tests {
         table.shares.get_mut(&name).unwrap().gateways.extend(admitted);
         table.owners.insert((name.clone(), gateway), member);
 
-        let text = [write(&table.shares), write_owners(&table.owners)].concat();
-        assert_eq!(parse(&text), table.shares);
-        assert_eq!(parse_owners(&text), table.owners);
+        let text = [encode_shares(&table.shares), encode_gateway_owners(&table.owners)].concat();
+        assert_eq!(parse_shares(&text), table.shares);
+        assert_eq!(parse_gateway_owners(&text), table.owners);
 
         let request = StreamRequest { page: PAGE, name, is_guest: false, is_gateway: true };
-        assert_eq!(table.admit(Visiting::Other(gateway), &request), Err(Refusal::NotShared));
+        assert_eq!(table.admit_stream(VisitingNode::Other(gateway), &request), Err(StreamRefusal::NotShared));
         assert!(!table.is_participant(&gateway));
     }
 
@@ -521,10 +521,10 @@ mod tests {
     /// W4 refuses: a stranger, a guest, a name that is not shared, and the same name on another page.
     #[test]
     fn only_the_shared_name_and_page_lead_to_a_port() {
-        assert_eq!(admit(false, "films.club", PAGE, false), Err(Refusal::NotAdmitted));
-        assert_eq!(admit(true, "films.club", PAGE, true), Err(Refusal::NotAdmitted));
-        assert_eq!(admit(true, "ssh.club", PAGE, false), Err(Refusal::NotShared));
+        assert_eq!(admit(false, "films.club", PAGE, false), Err(StreamRefusal::NotAdmitted));
+        assert_eq!(admit(true, "films.club", PAGE, true), Err(StreamRefusal::NotAdmitted));
+        assert_eq!(admit(true, "ssh.club", PAGE, false), Err(StreamRefusal::NotShared));
         let other = Id::from_bytes([2; 32]);
-        assert_eq!(admit(true, "wiki.club", other, false), Err(Refusal::NotShared));
+        assert_eq!(admit(true, "wiki.club", other, false), Err(StreamRefusal::NotShared));
     }
 }

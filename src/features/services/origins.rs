@@ -5,23 +5,23 @@
 //! response   status:u8   then, after status 0, for each name: length:u8  name in wire form
 //! ```
 
-use super::{OPEN, Refusal, limits::SERVICE_ORIGINS_MAX};
+use super::{STATUS_OPEN, StreamRefusal, limits::SERVICE_ORIGINS_MAX};
 use crate::page::name::Name;
 
 /// Why a stream is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum StreamPurpose {
     Connection = 0,
     /// A node of version 0.3 refuses this flag, which counts as an empty list.
     Origins = 2,
 }
 
-impl Purpose {
+impl StreamPurpose {
     /// Removes the purpose from the flags of a request.
-    pub(crate) fn take(flags: &mut u8) -> Purpose {
-        let is_origins = *flags & Purpose::Origins as u8 != 0;
-        *flags &= !(Purpose::Origins as u8);
-        if is_origins { Purpose::Origins } else { Purpose::Connection }
+    pub(crate) fn take_from_flags(flags: &mut u8) -> StreamPurpose {
+        let is_origins = *flags & StreamPurpose::Origins as u8 != 0;
+        *flags &= !(StreamPurpose::Origins as u8);
+        if is_origins { StreamPurpose::Origins } else { StreamPurpose::Connection }
     }
 }
 
@@ -29,12 +29,12 @@ impl Purpose {
 pub(crate) const LIST_BYTES_MAX: u64 = SERVICE_ORIGINS_MAX as u64 * 256;
 
 /// The whole response.
-pub(crate) fn write(names: Result<Vec<Name>, Refusal>) -> Vec<u8> {
+pub(crate) fn encode_response(names: Result<Vec<Name>, StreamRefusal>) -> Vec<u8> {
     let names = match names {
         Ok(names) => names,
         Err(refusal) => return vec![refusal as u8],
     };
-    let mut bytes = vec![OPEN];
+    let mut bytes = vec![STATUS_OPEN];
     for name in &names {
         bytes.push(name.wire().len() as u8);
         bytes.extend_from_slice(name.wire());
@@ -43,7 +43,7 @@ pub(crate) fn write(names: Result<Vec<Name>, Refusal>) -> Vec<u8> {
 }
 
 /// The names after the status, up to the first malformed name.
-pub(crate) fn read(mut list: &[u8]) -> Vec<Name> {
+pub(crate) fn decode_names(mut list: &[u8]) -> Vec<Name> {
     let next = || {
         let (length, rest) = list.split_first()?;
         let (name, rest) = rest.split_at_checked(usize::from(*length))?;
@@ -61,10 +61,10 @@ mod tests {
     #[test]
     fn a_list_of_origins_has_the_documented_bytes() {
         let names = vec![Name::parse("id.club").unwrap(); 2];
-        let bytes = write(Ok(names.clone()));
+        let bytes = encode_response(Ok(names.clone()));
         assert_eq!(bytes, b"\0\x09\x02id\x04club\0\x09\x02id\x04club\0");
-        assert_eq!(read(&bytes[1..]), names);
-        assert_eq!(read(&bytes[1..bytes.len() - 1]), names[..1]);
-        assert_eq!(write(Err(Refusal::NotAdmitted)), [2]);
+        assert_eq!(decode_names(&bytes[1..]), names);
+        assert_eq!(decode_names(&bytes[1..bytes.len() - 1]), names[..1]);
+        assert_eq!(encode_response(Err(StreamRefusal::NotAdmitted)), [2]);
     }
 }

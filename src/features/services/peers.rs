@@ -14,23 +14,23 @@ use tokio::{
     time::timeout,
 };
 
-use self::connector::Connector;
+use self::connector::ShareConnector;
 use super::{
-    Caller, Refusal, ServiceError, StreamRequest, Target,
-    http::{self, Application},
+    CallerKind, StreamRefusal, ServiceError, StreamRequest, ServiceTarget,
+    http::{self, ProxiedApplication},
     limits::{
-        SERVICE_BUFFER_BYTES, SERVICE_OPEN_TIME, SERVICE_PARTICIPANT_STREAMS_MAX,
-        SERVICE_REQUEST_TIME, SERVICE_STRANGER_STREAMS_MAX,
+        SERVICE_BUFFER_BYTES, SERVICE_OPEN_TIMEOUT, SERVICE_PARTICIPANT_STREAMS_MAX,
+        SERVICE_REQUEST_TIMEOUT, SERVICE_STRANGER_STREAMS_MAX,
     },
-    network::{Admitted, ServiceHost, ServiceSocket, ServiceStream},
-    node::{Table, Visiting, visits::Visits},
-    origins::Purpose,
-    share::{Identity, Proxy, Share},
+    network::{AdmittedConnection, ServiceHost, ServiceSocket, ServiceStream},
+    node::{AdmissionTable, VisitingNode, visits::LastVisits},
+    origins::StreamPurpose,
+    share::{VisitorIdentity, Proxy, Share},
     visit::{ServiceFault, Visit},
 };
 use crate::{
     clock,
-    features::web::http::Stream,
+    features::web::http::AsyncStream,
     id::Id,
     key::PublicKey,
     limits::*,
@@ -44,36 +44,36 @@ use crate::{
 
 /// Connects admitted streams to the shared ports and URLs of this machine. A clone shares the limits.
 #[derive(Clone)]
-pub(crate) struct LocalPorts {
-    table: watch::Receiver<Table>,
-    visits: Arc<Visits>,
+pub(crate) struct LocalServiceHost {
+    table: watch::Receiver<AdmissionTable>,
+    visits: Arc<LastVisits>,
     participants: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
     gateway_guests: Arc<Semaphore>,
-    connector: Connector,
+    connector: ShareConnector,
 }
 
-impl LocalPorts {
-    pub(crate) fn new(node: &Node) -> LocalPorts {
-        LocalPorts {
-            table: node.services().watch(),
-            visits: node.services().visits.clone(),
+impl LocalServiceHost {
+    pub(crate) fn new(node: &Node) -> LocalServiceHost {
+        LocalServiceHost {
+            table: node.shared_services().subscribe(),
+            visits: node.shared_services().visits.clone(),
             participants: Arc::new(Semaphore::new(SERVICE_PARTICIPANT_STREAMS_MAX)),
             strangers: Arc::new(Semaphore::new(SERVICE_STRANGER_STREAMS_MAX)),
             gateway_guests: Arc::new(Semaphore::new(SERVICE_STRANGER_STREAMS_MAX)),
-            connector: Connector::new(node),
+            connector: ShareConnector::new(node),
         }
     }
 
     /// Admits a stream and connects it.
-    pub(crate) async fn open(
+    pub(crate) async fn admit_and_connect(
         self,
-        visitor: Visiting,
+        visitor: VisitingNode,
         request: StreamRequest,
-    ) -> Result<Admitted, Refusal> {
+    ) -> Result<AdmittedConnection, StreamRefusal> {
         let (share, is_participant) = {
             let table = self.table.borrow();
-            let grant = table.admit(visitor, &request)?;
+            let grant = table.admit_stream(visitor, &request)?;
             (grant.share.clone(), grant.is_participant)
         };
         let limit = match (is_participant, request.is_gateway) {
@@ -81,95 +81,95 @@ impl LocalPorts {
             (false, true) => &self.gateway_guests,
             (false, false) => &self.strangers,
         };
-        let permit = limit.clone().try_acquire_owned().map_err(|_| Refusal::Busy)?;
+        let permit = limit.clone().try_acquire_owned().map_err(|_| StreamRefusal::Busy)?;
         let socket = match share.proxy.clone() {
             Some(proxy) => {
                 let (near, far) = duplex(SERVICE_BUFFER_BYTES);
                 let node = visitor.key();
                 let request = request.clone();
                 let url =
-                    SharedUrl { host: self.clone(), share: share.clone(), proxy, node, request };
-                let _task = AbortOnDropTask(runtime::spawn(http::serve(far, Arc::new(url))));
+                    SharedUrlApplication { host: self.clone(), share: share.clone(), proxy, node, request };
+                let _task = AbortOnDropTask(runtime::spawn(http::serve_stream(far, Arc::new(url))));
                 ServiceSocket::Proxy { stream: near, _task }
             }
-            None => match timeout(SERVICE_REQUEST_TIME, self.connector.open_port(share.port)).await
+            None => match timeout(SERVICE_REQUEST_TIMEOUT, self.connector.open_port(share.port)).await
             {
                 Ok(Ok(socket)) => ServiceSocket::Port(socket),
-                Ok(Err(ServiceFault::NotListening)) => return Err(Refusal::NotListening),
-                Ok(Err(_)) => return Err(Refusal::NotShared),
-                Err(_) => return Err(Refusal::Busy),
+                Ok(Err(ServiceFault::NotListening)) => return Err(StreamRefusal::NotListening),
+                Ok(Err(_)) => return Err(StreamRefusal::NotShared),
+                Err(_) => return Err(StreamRefusal::Busy),
             },
         };
         let mut table = self.table;
         let revoked = Box::pin(async move {
             let _permit = permit;
-            let holds = |table: &Table| {
-                let grant = table.admit(visitor, &request);
+            let holds = |table: &AdmissionTable| {
+                let grant = table.admit_stream(visitor, &request);
                 grant
                     .is_ok_and(|new| new.share.port == share.port && new.share.proxy == share.proxy)
             };
             drop(table.wait_for(|table| !holds(table)).await);
         });
-        Ok(Admitted { socket, revoked })
+        Ok(AdmittedConnection { socket, revoked })
     }
 }
 
 /// The application at a shared URL, for one stream.
-struct SharedUrl {
-    host: LocalPorts,
+struct SharedUrlApplication {
+    host: LocalServiceHost,
     share: Share,
     proxy: Proxy,
     node: PublicKey,
     request: StreamRequest,
 }
 
-impl Application for SharedUrl {
+impl ProxiedApplication for SharedUrlApplication {
     fn name(&self) -> &Name {
         &self.share.name
     }
 
-    fn proxy(&self) -> &Proxy {
+    fn proxy_options(&self) -> &Proxy {
         &self.proxy
     }
 
-    fn visitor(&self) -> Identity {
-        self.host.table.borrow().identify(self.node, &self.request)
+    fn visitor_identity(&self) -> VisitorIdentity {
+        self.host.table.borrow().identify_visitor(self.node, &self.request)
     }
 
     fn public_hosts(&self) -> Vec<String> {
         let gateways = self.share.gateways.iter();
         let own = gateways.filter(|gateway| self.request.is_gateway && gateway.node == self.node);
-        own.map(|gateway| gateway.host_of(&self.share.name)).collect()
+        own.map(|gateway| gateway.host_for_name(&self.share.name)).collect()
     }
 
-    fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Stream>, ServiceFault>> {
+    fn connect(&self) -> BoxFuture<'_, Result<Box<dyn AsyncStream>, ServiceFault>> {
         Box::pin(async move {
             let connected = self.host.connector.open_url(&self.proxy).await;
             let visits = &self.host.visits;
             match &connected {
-                Ok(_) => visits.note_connected(&self.share),
-                Err(fault) => visits.note(&self.share, Visit::Fails(fault.clone()), clock::tick()),
+                Ok(_) => visits.record_connected(&self.share),
+                Err(fault) => visits.record_visit(&self.share, Visit::Fails(fault.clone()), clock::tick()),
             }
             connected
         })
     }
 }
 
-impl ServiceHost for LocalPorts {
+impl ServiceHost for LocalServiceHost {
     fn is_participant(&self, node: &PublicKey) -> bool {
         self.table.borrow().is_participant(node)
     }
 
-    fn origins(&self, visitor: PublicKey, request: &StreamRequest) -> Result<Vec<Name>, Refusal> {
-        self.table.borrow().origins(Visiting::Other(visitor), request)
+    fn allowed_origins(&self, visitor: PublicKey, request: &StreamRequest) -> Result<Vec<Name>, StreamRefusal> {
+        self.table.borrow().allowed_origins(VisitingNode::Other(visitor), request)
     }
 
     fn connect(
         &self,
         visitor: PublicKey,
         request: StreamRequest,
-    ) -> BoxFuture<'static, Result<Admitted, Refusal>> {
-        Box::pin(self.clone().open(Visiting::Other(visitor), request))
+    ) -> BoxFuture<'static, Result<AdmittedConnection, StreamRefusal>> {
+        Box::pin(self.clone().admit_and_connect(VisitingNode::Other(visitor), request))
     }
 }
 
@@ -177,19 +177,19 @@ impl PeersService {
     /// Opens a stream to a service of another node. May be called on any runtime.
     pub(crate) async fn open_service(
         &self,
-        target: Target,
-        caller: Caller,
-        purpose: Purpose,
+        target: ServiceTarget,
+        caller: CallerKind,
+        purpose: StreamPurpose,
     ) -> Result<ServiceStream, ServiceError> {
         let shared = self.shared.clone();
         // A connection runs on the runtime that opens it.
         let opening = self.shared.runtime.spawn(async move {
             let network = shared.network().ok_or(ServiceError::PeersOff)?;
             let reach = |key| -> BoxFuture<'static, Option<Peer>> {
-                Box::pin(shared.clone().reach_sharing_node(key, target.page))
+                Box::pin(shared.clone().connect_to_sharing_node(key, target.page))
             };
             let opened =
-                timeout(SERVICE_OPEN_TIME, network.open_service(&target, caller, purpose, &reach));
+                timeout(SERVICE_OPEN_TIMEOUT, network.open_service(&target, caller, purpose, &reach));
             opened.await.unwrap_or(Err(ServiceError::Unreachable))
         });
         // A visitor who has left must not take a stream.
@@ -200,7 +200,7 @@ impl PeersService {
 
 impl PeersContext {
     /// [`PeersContext::connect_by_key`] with the node's beacon in the page of its service.
-    async fn reach_sharing_node(self: Arc<Self>, key: PublicKey, page: Id) -> Option<Peer> {
+    async fn connect_to_sharing_node(self: Arc<Self>, key: PublicKey, page: Id) -> Option<Peer> {
         let network = self.network()?;
         // A stranger's site can make a browser request many services, and must not use up the user's introductions.
         let kept = if network.is_own_node(&key) { 0 } else { INTRODUCTIONS_KEPT };

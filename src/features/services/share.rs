@@ -8,9 +8,9 @@ use std::{collections::BTreeMap, fmt};
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 
-use super::url::{Host, ServiceUrl};
+use super::url::{UrlHost, ServiceUrl};
 use crate::{
-    features::web::host::is_domain,
+    features::web::host::is_valid_gateway_domain,
     id::Id,
     key::PublicKey,
     page::{codec::reader::from_named_slice, name::Name},
@@ -57,12 +57,12 @@ impl AdmittedGateway {
     /// Reads `DOMAIN=KEY`, as `Display` writes it.
     pub fn parse(text: &str) -> Option<AdmittedGateway> {
         let (domain, node) = text.split_once('=')?;
-        let domain = Name::parse(domain).ok().filter(is_domain)?;
+        let domain = Name::parse(domain).ok().filter(is_valid_gateway_domain)?;
         Some(AdmittedGateway { domain, node: PublicKey::parse(node).ok()? })
     }
 
     /// The host under which the gateway serves a name.
-    pub(crate) fn host_of(&self, name: &Name) -> String {
+    pub(crate) fn host_for_name(&self, name: &Name) -> String {
         format!("{}.{}", name.to_host(), self.domain.to_host())
     }
 }
@@ -79,7 +79,7 @@ impl fmt::Display for AdmittedGateway {
 pub struct Proxy {
     /// The application's server.
     pub url: ServiceUrl,
-    /// The `Host` that the application gets, in place of the name in the visitor's address.
+    /// The `UrlHost` that the application gets, in place of the name in the visitor's address.
     pub host: Option<String>,
     /// Whether `Forwarded` and `X-Forwarded-*` are left out.
     pub omits_forwarding: bool,
@@ -90,7 +90,7 @@ pub struct Proxy {
 
 /// The sharing node's facts about the visitor of a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub(crate) struct VisitorIdentity {
     /// The key that the handshake has proved.
     pub node: PublicKey,
     /// Whether the visitor lacks the rights of that node.
@@ -110,7 +110,7 @@ impl Proxy {
     }
 
     /// These options, and besides them the URL's own host, no forwarding headers, or both.
-    pub(crate) fn varied(&self, own_host: bool, no_forwarding: bool) -> Proxy {
+    pub(crate) fn with_header_options(&self, own_host: bool, no_forwarding: bool) -> Proxy {
         let host = own_host.then(|| self.url.authority()).or_else(|| self.host.clone());
         Proxy { host, omits_forwarding: self.omits_forwarding || no_forwarding, ..self.clone() }
     }
@@ -121,7 +121,7 @@ impl Proxy {
     }
 
     pub(crate) fn has_valid_host(&self) -> bool {
-        self.host.as_deref().is_none_or(|host| Host::with_port(host).is_ok())
+        self.host.as_deref().is_none_or(|host| UrlHost::parse_with_port(host).is_ok())
     }
 
     pub(crate) fn has_valid_pin(&self) -> bool {
@@ -154,11 +154,11 @@ impl Share {
 
     /// The URL that is shared, or that a shared port has if it speaks HTTP.
     pub(crate) fn url(&self) -> ServiceUrl {
-        self.proxy.as_ref().map_or_else(|| ServiceUrl::of_localhost(self.port), |proxy| proxy.url.clone())
+        self.proxy.as_ref().map_or_else(|| ServiceUrl::for_localhost(self.port), |proxy| proxy.url.clone())
     }
 
     /// Whether this share differs from `old` only by admitting fewer visitors.
-    pub(crate) fn narrows(&self, old: &Share) -> bool {
+    pub(crate) fn only_restricts_access(&self, old: &Share) -> bool {
         let widened =
             Share { is_public: old.is_public, gateways: old.gateways.clone(), ..self.clone() };
         let has_no_new_gateway = self.gateways.iter().all(|gateway| old.gateways.contains(gateway));
@@ -166,31 +166,31 @@ impl Share {
     }
 
     /// Whether version 0.3 knows all options of this share. It would ignore the other options in a request.
-    pub(crate) fn is_plain(&self) -> bool {
+    pub(crate) fn has_only_legacy_options(&self) -> bool {
         let bare = Share::of_port(self.name.clone(), self.port);
         *self == Share { page: self.page, is_public: self.is_public, ..bare }
     }
 }
 
 /// The first word of a line that has a whole [`Share`]. It is no page id, so version 0.3 skips the line.
-const ENCODED: &str = "share ";
+const ENCODED_LINE_PREFIX: &str = "share ";
 
 /// One line for each share. A plain share has its page id, port, `public` or `participants`, and name.
-pub(crate) fn write(shares: &BTreeMap<Name, Share>) -> Vec<u8> {
+pub(crate) fn encode_shares(shares: &BTreeMap<Name, Share>) -> Vec<u8> {
     let line = |share: &Share| {
-        if share.is_plain() {
+        if share.has_only_legacy_options() {
             let admitted = if share.is_public { "public" } else { "participants" };
             return format!("{} {} {admitted} {}\n", share.page, share.port, share.name);
         }
         let bytes = rmp_serde::to_vec_named(share).expect("a share has only plain data");
-        format!("{ENCODED}{}\n", BASE64.encode(&bytes))
+        format!("{ENCODED_LINE_PREFIX}{}\n", BASE64.encode(&bytes))
     };
     shares.values().map(line).collect::<String>().into_bytes()
 }
 
-pub(crate) fn parse(text: &[u8]) -> BTreeMap<Name, Share> {
+pub(crate) fn parse_shares(text: &[u8]) -> BTreeMap<Name, Share> {
     let line = |line: &str| -> Option<Share> {
-        if let Some(encoded) = line.strip_prefix(ENCODED) {
+        if let Some(encoded) = line.strip_prefix(ENCODED_LINE_PREFIX) {
             return from_named_slice(&BASE64.decode(encoded.as_bytes()).ok()?).ok();
         }
         let mut words = line.splitn(4, ' ');
@@ -208,17 +208,17 @@ pub(crate) fn parse(text: &[u8]) -> BTreeMap<Name, Share> {
 pub(crate) type GatewayOwners = BTreeMap<(Name, PublicKey), PublicKey>;
 
 /// The first word of a line that has a gateway's node, its member, and the name of the share. Older versions skip the line.
-const OWNER: &str = "gateway-owner ";
+const OWNER_LINE_PREFIX: &str = "gateway-owner ";
 
-pub(crate) fn write_owners(owners: &GatewayOwners) -> Vec<u8> {
+pub(crate) fn encode_gateway_owners(owners: &GatewayOwners) -> Vec<u8> {
     let lines =
-        owners.iter().map(|((name, node), member)| format!("{OWNER}{node} {member} {name}\n"));
+        owners.iter().map(|((name, node), member)| format!("{OWNER_LINE_PREFIX}{node} {member} {name}\n"));
     lines.collect::<String>().into_bytes()
 }
 
-pub(crate) fn parse_owners(text: &[u8]) -> GatewayOwners {
+pub(crate) fn parse_gateway_owners(text: &[u8]) -> GatewayOwners {
     let line = |line: &str| {
-        let mut words = line.strip_prefix(OWNER)?.splitn(3, ' ');
+        let mut words = line.strip_prefix(OWNER_LINE_PREFIX)?.splitn(3, ' ');
         let node = PublicKey::parse(words.next()?).ok()?;
         let member = PublicKey::parse(words.next()?).ok()?;
         Some(((Name::parse(words.next()?).ok()?, node), member))
@@ -236,15 +236,15 @@ mod tests {
     fn version_0_3_reads_only_plain_shares() {
         let released =
             format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public notes.club.\n");
-        let mut shares = parse(released.as_bytes());
-        assert_eq!(write(&shares), released.as_bytes());
-        let proxy = Proxy::to("https://10.0.0.5:8443".parse().unwrap()).varied(true, true);
+        let mut shares = parse_shares(released.as_bytes());
+        assert_eq!(encode_shares(&shares), released.as_bytes());
+        let proxy = Proxy::to("https://10.0.0.5:8443".parse().unwrap()).with_header_options(true, true);
         let proxy = Proxy { pin: Some("ab".repeat(32)), ..proxy };
         let share =
             Share { page: PAGE, ..Share::of_url(Name::parse("zebra.club").unwrap(), proxy) };
         shares.insert(share.name.clone(), share);
-        let written = String::from_utf8(write(&shares)).unwrap();
-        assert_eq!(parse(written.as_bytes()), shares);
+        let written = String::from_utf8(encode_shares(&shares)).unwrap();
+        assert_eq!(parse_shares(written.as_bytes()), shares);
         let added = written.strip_prefix(&released).unwrap();
         assert_eq!(Id::from_hex(added.split(' ').next().unwrap()), None);
     }

@@ -21,21 +21,21 @@ use crate::{
 };
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: FileLossConsequences = &[
+pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["services"], "Nothing is shared, until you run `djdns share` again"),
 ];
 
 impl Share {
     /// The command that shares this service.
-    pub(crate) fn command(&self) -> String {
+    pub(crate) fn to_command_line(&self) -> String {
         let target = self.proxy.as_ref().map_or_else(|| self.port.to_string(), |proxy| shell_quote(&proxy.url));
         let mut words = vec![format!("djdns share {target} --at {}", quote_page_name(&self.name))];
-        words.extend(self.options());
+        words.extend(self.command_options());
         words.join(" ")
     }
 
     /// The options of that command, each with its value.
-    fn options(&self) -> Vec<String> {
+    fn command_options(&self) -> Vec<String> {
         let mut options = Vec::new();
         if let Some(proxy) = &self.proxy {
             for (option, value) in [("host", &proxy.host), ("pin", &proxy.pin)] {
@@ -61,7 +61,7 @@ impl Share {
     }
 
     /// The note about the options of `old` that this share lacks, if there are any.
-    pub(crate) fn dropped_options(&self, old: &Share) -> Option<String> {
+    pub(crate) fn describe_dropped_options(&self, old: &Share) -> Option<String> {
         let mut dropped = old.clone();
         if let Some(proxy) = &mut dropped.proxy {
             // A pin belongs to its URL, and a new host replaces the old host.
@@ -71,8 +71,8 @@ impl Share {
             }
         }
 
-        let kept = self.options();
-        let mut options = dropped.options();
+        let kept = self.command_options();
+        let mut options = dropped.command_options();
         options.retain(|option| !kept.contains(option));
         if options.is_empty() {
             return None;
@@ -85,12 +85,12 @@ impl Share {
     }
 
     /// "port 8096", or the URL.
-    pub(crate) fn place(&self) -> String {
+    pub(crate) fn describe_port_or_url(&self) -> String {
         self.proxy.as_ref().map_or_else(|| format!("port {}", self.port), |proxy| proxy.url.to_string())
     }
 }
 
-fn own_port(port: u16) -> Advice {
+fn djdns_port_advice(port: u16) -> Advice {
     advice!(
         "port {port} belongs to djdns itself, and cannot be shared";
         "Visitors would get the rights of this machine's users. Give the port of another program"
@@ -139,7 +139,7 @@ impl Display for ShareError {
                  `djdns gateway` on the gateway's machine prints the value"
             ),
             PortZero => write!(f, "0 is not a port. Give the TCP port of the service"),
-            OwnPort(port) => write!(f, "{}", own_port(*port)),
+            OwnPort(port) => write!(f, "{}", djdns_port_advice(*port)),
             PortAndUrl => write!(f, "a share has a port or a URL, but not both"),
             InvalidHost => write!(
                 f,
@@ -149,12 +149,12 @@ impl Display for ShareError {
                 f,
                 "the value of --pin is no key of an https URL\nGive the SHA-256 of the server's public key, as 64 hex digits"
             ),
-            Fault(share, fault) => write!(f, "{}", fault.explain(share)),
+            Fault(share, fault) => write!(f, "{}", fault.advice(share)),
             NothingToPin(share, fault) => write!(
                 f,
                 "{} is not shared, because its certificate could not be read\n{}",
-                share.place(),
-                fault.explain(share)
+                share.describe_port_or_url(),
+                fault.advice(share)
             ),
             Moved(name) => {
                 write!(f, "{name} has just moved to another page. Run the command again")

@@ -15,12 +15,12 @@ use crate::{features::web::origin::is_never_remote, page::name::Name};
 #[serde(try_from = "String", into = "String")]
 pub struct ServiceUrl {
     pub(crate) is_tls: bool,
-    pub(crate) host: Host,
+    pub(crate) host: UrlHost,
     pub(crate) port: u16,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Host {
+pub(crate) enum UrlHost {
     Address(IpAddr),
     Name(Name),
 }
@@ -45,9 +45,9 @@ pub enum InvalidUrl {
     Authority,
 }
 
-impl Host {
+impl UrlHost {
     /// Reads `HOST` or `HOST:PORT`.
-    pub(crate) fn with_port(authority: &str) -> Result<(Host, Option<u16>), InvalidUrl> {
+    pub(crate) fn parse_with_port(authority: &str) -> Result<(UrlHost, Option<u16>), InvalidUrl> {
         let (host, port) = match authority.rsplit_once(':').filter(|_| !authority.ends_with(']')) {
             Some((host, port)) => {
                 let is_decimal = port.bytes().all(|byte| byte.is_ascii_digit());
@@ -56,52 +56,52 @@ impl Host {
             }
             None => (authority, None),
         };
-        Ok((Host::parse(&host.to_ascii_lowercase()).ok_or(InvalidUrl::Authority)?, port))
+        Ok((UrlHost::parse(&host.to_ascii_lowercase()).ok_or(InvalidUrl::Authority)?, port))
     }
 
-    fn parse(host: &str) -> Option<Host> {
+    fn parse(host: &str) -> Option<UrlHost> {
         if let Some(inside) = host.strip_prefix('[') {
             let address: Ipv6Addr = inside.strip_suffix(']')?.parse().ok()?;
-            return Some(Host::Address(address.to_canonical()));
+            return Some(UrlHost::Address(address.to_canonical()));
         }
         if let Ok(address) = host.parse::<Ipv4Addr>() {
-            return Some(Host::Address(address.into()));
+            return Some(UrlHost::Address(address.into()));
         }
         let host = host.strip_suffix('.').unwrap_or(host);
         // Resolvers and browsers read `127.1` and `0x7f000001` as addresses.
         let last = host.rsplit('.').next()?;
         let is_number = last.starts_with("0x") || last.bytes().all(|byte| byte.is_ascii_digit());
-        Name::from_host(host).filter(|_| !is_number).map(Host::Name)
+        Name::from_host(host).filter(|_| !is_number).map(UrlHost::Name)
     }
 
     /// Whether this is `localhost` or a name below it.
     pub(crate) fn is_localhost(&self) -> bool {
-        matches!(self, Host::Name(name) if name.labels().last() == Some(&b"localhost"[..]))
+        matches!(self, UrlHost::Name(name) if name.labels().last() == Some(&b"localhost"[..]))
     }
 }
 
-impl Display for Host {
+impl Display for UrlHost {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Host::Address(IpAddr::V6(address)) => write!(f, "[{address}]"),
-            Host::Address(address) => write!(f, "{address}"),
-            Host::Name(name) => f.write_str(&name.to_host()),
+            UrlHost::Address(IpAddr::V6(address)) => write!(f, "[{address}]"),
+            UrlHost::Address(address) => write!(f, "{address}"),
+            UrlHost::Name(name) => f.write_str(&name.to_host()),
         }
     }
 }
 
 impl ServiceUrl {
     /// A port of this machine, at either loopback address.
-    pub(crate) fn of_localhost(port: u16) -> ServiceUrl {
+    pub(crate) fn for_localhost(port: u16) -> ServiceUrl {
         let name = Name::from_host("localhost").expect("this is a host name");
-        ServiceUrl { is_tls: false, host: Host::Name(name), port }
+        ServiceUrl { is_tls: false, host: UrlHost::Name(name), port }
     }
 
     pub(crate) fn scheme(&self) -> &'static str {
         if self.is_tls { "https" } else { "http" }
     }
 
-    /// The host and port as a browser writes them in `Host`.
+    /// The host and port as a browser writes them in `UrlHost`.
     pub(crate) fn authority(&self) -> String {
         if self.port == default_port(self.is_tls) {
             return self.host.to_string();
@@ -136,7 +136,7 @@ impl FromStr for ServiceUrl {
         if authority.contains('@') {
             return Err(InvalidUrl::Login);
         }
-        let (host, port) = Host::with_port(authority)?;
+        let (host, port) = UrlHost::parse_with_port(authority)?;
         Ok(ServiceUrl { is_tls, host, port: port.unwrap_or(default_port(is_tls)) })
     }
 }
@@ -163,7 +163,7 @@ impl From<ServiceUrl> for String {
 
 /// Whether a share may lead to an address. A link-local address is another machine in each network, and clouds hand out
 /// credentials there.
-pub(crate) fn may_lead_to(address: IpAddr) -> bool {
+pub(crate) fn is_permitted_address(address: IpAddr) -> bool {
     address.to_canonical().is_loopback() || !is_never_remote(address)
 }
 
@@ -204,7 +204,7 @@ mod tests {
     /// W4 refuses: link-local, multicast and unspecified addresses, also in IPv4-mapped form.
     #[test]
     fn a_share_leads_to_no_link_local_address() {
-        let leads = |text: &str| may_lead_to(text.parse().unwrap());
+        let leads = |text: &str| is_permitted_address(text.parse().unwrap());
         let refused =
             "169.254.7.7 ::ffff:169.254.7.7 ::169.254.7.7 fe80::1 0.0.0.0 :: 224.0.0.1 ff02::1";
         assert_eq!(refused.split(' ').find(|text| leads(text)), None);

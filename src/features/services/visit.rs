@@ -105,7 +105,7 @@ pub enum KnownApplication {
 
 impl KnownApplication {
     /// The application whose error page or front page begins with these bytes.
-    pub(crate) fn of(body: &[u8]) -> Option<KnownApplication> {
+    pub(crate) fn detect(body: &[u8]) -> Option<KnownApplication> {
         use KnownApplication::*;
         let marks = [
             ("<title>DisallowedHost", Django),
@@ -122,7 +122,7 @@ impl KnownApplication {
 
 /// How well a status serves a visitor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Reception {
+pub(crate) enum StatusClass {
     Error,
     /// The server has no front page, as is usual for an API. A server with virtual hosts says this for an unknown host too.
     NoPage,
@@ -130,12 +130,12 @@ pub(crate) enum Reception {
     Page,
 }
 
-impl Reception {
-    pub(crate) fn of(status: u16) -> Reception {
+impl StatusClass {
+    pub(crate) fn from_status(status: u16) -> StatusClass {
         match status {
-            ..=399 | 401 => Reception::Page,
-            404..=406 | 415 | 426 | 429 => Reception::NoPage,
-            _ => Reception::Error,
+            ..=399 | 401 => StatusClass::Page,
+            404..=406 | 415 | 426 | 429 => StatusClass::NoPage,
+            _ => StatusClass::Error,
         }
     }
 }
@@ -161,20 +161,20 @@ impl Visit {
 
 impl Rejection {
     /// Whether the application accepts a name below `.localhost` and no other name, as if its visitors were local users.
-    pub(crate) fn trusts_localhost(&self) -> bool {
+    pub(crate) fn accepts_only_localhost(&self) -> bool {
         self.checks_host && !self.below_localhost
     }
 }
 
 impl ServiceFault {
     /// The share whose options mend this fault, if options can.
-    pub(crate) fn mended(&self, share: &Share) -> Option<Share> {
+    pub(crate) fn suggest_fixed_share(&self, share: &Share) -> Option<Share> {
         let mut proxy = share.proxy.clone().unwrap_or_else(|| Proxy::to(share.url()));
         match self {
             ServiceFault::OtherKey(hash) => proxy.pin = Some(hash.clone()),
             ServiceFault::NeedsTls(url) => proxy.url = url.clone(),
             ServiceFault::Rejected(it) if it.checks_host || it.refuses_forwarding => {
-                proxy = proxy.varied(it.checks_host, it.refuses_forwarding);
+                proxy = proxy.with_header_options(it.checks_host, it.refuses_forwarding);
             }
             _ => return None,
         }
@@ -182,7 +182,7 @@ impl ServiceFault {
     }
 
     /// Whether no connection was made.
-    pub(crate) fn is_of_connection(&self) -> bool {
+    pub(crate) fn is_connection_failure(&self) -> bool {
         use ServiceFault::*;
         !matches!(
             self,

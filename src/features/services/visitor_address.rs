@@ -16,14 +16,14 @@ use crate::{
 /// The address of the visitors whose node has this key. All bits after the prefix depend on the key, because applications
 /// often ban a whole /64 or /48.
 pub(crate) fn visitor_address(node: &RawKey) -> Ipv6Addr {
-    address_from(&Id::hash(&[b"djdns visitor address", &node.0]))
+    address_from_hash(&Id::hash(&[b"djdns visitor address", &node.0]))
 }
 
 /// The address that a public gateway gives a visitor. `visitor` is a member's key, or the text of a guest's address. Without
 /// the secret, an application could find that address by trying all IPv4 addresses.
 pub(crate) fn address_at_gateway(gateway: &SecretKey, visitor: &[u8]) -> Ipv6Addr {
     let seed = Zeroizing::new(gateway.seed());
-    address_from(&Id::hash(&[b"djdns internet visitor", seed.as_slice(), visitor]))
+    address_from_hash(&Id::hash(&[b"djdns internet visitor", seed.as_slice(), visitor]))
 }
 
 /// The address that a sharing node gives the visitor for whom a gateway has stated an address. The gateway cannot choose the
@@ -33,10 +33,10 @@ pub(crate) fn address_behind_gateway(gateway: &RawKey, stated: Ipv6Addr) -> Ipv6
     if stated == visitor_address(gateway) {
         return stated;
     }
-    address_from(&Id::hash(&[b"djdns forwarded visitor", &gateway.0, &stated.octets()]))
+    address_from_hash(&Id::hash(&[b"djdns forwarded visitor", &gateway.0, &stated.octets()]))
 }
 
-fn address_from(hash: &Id) -> Ipv6Addr {
+fn address_from_hash(hash: &Id) -> Ipv6Addr {
     let mut octets = [0x3d; 16];
     octets[1..].copy_from_slice(&hash.as_bytes()[..15]);
     octets.into()

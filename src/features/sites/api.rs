@@ -39,7 +39,7 @@ pub enum SiteRequest {
 /// The response to a request about sites.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum SiteAnswer {
-    Located(SitePlace),
+    Located(SiteLocation),
     /// The roots of the parts that the node needs.
     Missing(Vec<Id>),
     Stored,
@@ -74,7 +74,7 @@ pub enum VersionState {
 
 /// Where a name is.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SitePlace {
+pub struct SiteLocation {
     pub page: Id,
     /// The page as commands name it.
     pub selector: String,
@@ -112,7 +112,7 @@ pub struct SiteRow {
     pub proposal: Option<String>,
     /// Bytes of the files that are on this machine.
     pub stored_bytes: u64,
-    pub copy: CopyState,
+    pub copy: SiteCopyState,
     /// Why the version is invalid.
     pub error: Option<String>,
     /// The address of the site or of its preview; none if the gateway is off.
@@ -122,7 +122,7 @@ pub struct SiteRow {
 /// The state of this machine's copy of a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum CopyState {
+pub enum SiteCopyState {
     Complete,
     Fetching,
     #[serde(rename = "on demand")]
@@ -151,7 +151,7 @@ impl SiteError {
         }
     }
 
-    pub(super) fn stopping() -> SiteError {
+    pub(super) fn shutting_down() -> SiteError {
         SiteError::Unavailable(MissingPart::Stopping)
     }
 }

@@ -6,8 +6,8 @@
 use std::{collections::BTreeMap, ops::Range, sync::LazyLock};
 
 use super::{
-    Part,
-    layout::{Layout, SourceFile},
+    SitePart,
+    layout::{SiteLayout, SourceFile},
 };
 use crate::page::rdata::SiteRecord;
 
@@ -21,28 +21,28 @@ const FILES: [(&str, &[u8]); 2] = [
 ];
 
 /// The version with the bytes of all its parts, including the manifest.
-struct Site {
+struct BuiltInSite {
     record: SiteRecord,
-    parts: BTreeMap<Part, Vec<u8>>,
+    parts: BTreeMap<SitePart, Vec<u8>>,
 }
 
-static SITE: LazyLock<Option<Site>> = LazyLock::new(build);
+static SITE: LazyLock<Option<BuiltInSite>> = LazyLock::new(build_site);
 
-fn build() -> Option<Site> {
+fn build_site() -> Option<BuiltInSite> {
     let files =
         FILES.map(|(path, bytes)| SourceFile { path: path.to_owned(), size: bytes.len() as u64 });
-    let layout = Layout::of(&files, &mut read).ok()?;
+    let layout = SiteLayout::from_files(&files, &mut read_file_range).ok()?;
 
     let mut parts = BTreeMap::new();
     for (part, source) in &layout.parts {
-        parts.insert(*part, source.read(&files, &mut read).ok()?);
+        parts.insert(*part, source.read(&files, &mut read_file_range).ok()?);
     }
-    parts.insert(Part::of(&layout.manifest)?, layout.manifest);
+    parts.insert(SitePart::from_bytes(&layout.manifest)?, layout.manifest);
 
-    Some(Site { record: layout.record, parts })
+    Some(BuiltInSite { record: layout.record, parts })
 }
 
-fn read(file: &SourceFile, range: Range<u64>, out: &mut Vec<u8>) -> Result<(), String> {
+fn read_file_range(file: &SourceFile, range: Range<u64>, out: &mut Vec<u8>) -> Result<(), String> {
     let found = FILES.iter().find(|(path, _)| *path == file.path);
     let bytes = found.and_then(|(_, bytes)| bytes.get(range.start as usize..range.end as usize));
 
@@ -51,7 +51,7 @@ fn read(file: &SourceFile, range: Range<u64>, out: &mut Vec<u8>) -> Result<(), S
 }
 
 /// The bytes of a part, if the program has them.
-pub(crate) fn part(part: &Part) -> Option<&'static [u8]> {
+pub(crate) fn find_part(part: &SitePart) -> Option<&'static [u8]> {
     SITE.as_ref()?.parts.get(part).map(Vec::as_slice)
 }
 
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn the_root_has_the_record_of_these_files() {
-        let SiteRecord { root, manifest_bytes, files, bytes } = build().unwrap().record;
+        let SiteRecord { root, manifest_bytes, files, bytes } = build_site().unwrap().record;
         let data = format!(r#""{root}" "{manifest_bytes}" "{files}" "{bytes}""#);
 
         let source = include_str!("../../../pages/root.zone");
@@ -76,12 +76,12 @@ mod tests {
 
     #[test]
     fn the_program_has_every_part() {
-        let record = build().unwrap().record;
-        let bytes = part(&Part::manifest(&record).unwrap()).unwrap();
-        let manifest = Manifest::admit(&record, bytes).unwrap();
+        let record = build_site().unwrap().record;
+        let bytes = find_part(&SitePart::for_manifest(&record).unwrap()).unwrap();
+        let manifest = Manifest::decode_and_check(&record, bytes).unwrap();
 
         assert_eq!(manifest.parts().count(), 2);
-        assert!(manifest.parts().all(|listed| listed.proves(part(listed).unwrap())));
-        assert_eq!(part(&Part::of(b"other").unwrap()), None);
+        assert!(manifest.parts().all(|listed| listed.matches_bytes(find_part(listed).unwrap())));
+        assert_eq!(find_part(&SitePart::from_bytes(b"other").unwrap()), None);
     }
 }

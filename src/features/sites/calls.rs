@@ -1,6 +1,6 @@
 //! The calls about sites.
 
-use super::api::{SiteAnswer, SitePlace, SiteRequest, SiteVersion, SitesReport};
+use super::api::{SiteAnswer, SiteLocation, SiteRequest, SiteVersion, SitesReport};
 use crate::{
     api::request::{Answer, Request},
     control::calls::declare_calls,
@@ -17,7 +17,7 @@ declare_calls! {
     versions(name: Name) -> Vec<SiteVersion> = SiteRequest::Versions(name), SiteAnswer::Versions(versions) => versions;
     read_part(site: Id, root: Id, size: u32, fetch: bool) -> Option<Rdata>
         = SiteRequest::Read { site, root, size, fetch }, SiteAnswer::Read(bytes) => bytes;
-    locate(name: Name) -> SitePlace = SiteRequest::Locate(name), SiteAnswer::Located(place) => place;
+    locate(name: Name) -> SiteLocation = SiteRequest::Locate(name), SiteAnswer::Located(place) => place;
     /// Replies with the roots of the parts that the node needs.
     begin_version(page: Id, owner: Owner, record: Rdata, manifest: Rdata) -> Vec<Id>
         = SiteRequest::Begin { page, owner, record, manifest }, SiteAnswer::Missing(roots) => roots;

@@ -1,6 +1,6 @@
 //! The files that differ between two versions of a site (W1).
 
-use super::Index;
+use super::SiteIndex;
 use crate::{page::change::ChangeKind, util::sort::Order as _};
 
 /// A file that differs between two versions.
@@ -13,7 +13,7 @@ pub(crate) struct FileChange<'a> {
 }
 
 /// The files that differ, sorted by path. `None` is a name without a site.
-pub(crate) fn between<'a>(before: Option<&'a Index>, after: &'a Index) -> Vec<FileChange<'a>> {
+pub(crate) fn diff_versions<'a>(before: Option<&'a SiteIndex>, after: &'a SiteIndex) -> Vec<FileChange<'a>> {
     let mut changes = Vec::new();
     for (path, file) in after.files() {
         let kind = match before.and_then(|before| before.find(path)) {
@@ -23,7 +23,7 @@ pub(crate) fn between<'a>(before: Option<&'a Index>, after: &'a Index) -> Vec<Fi
         };
         changes.push(FileChange { path, kind, size: file.size });
     }
-    for (path, file) in before.into_iter().flat_map(Index::files) {
+    for (path, file) in before.into_iter().flat_map(SiteIndex::files) {
         if after.find(path).is_none() {
             changes.push(FileChange { path, kind: ChangeKind::Removed, size: file.size });
         }

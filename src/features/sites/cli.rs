@@ -8,9 +8,9 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::{CopyState, SiteRow, SitesReport},
+    api::{SiteCopyState, SiteRow, SitesReport},
     client::{LeftOutReason, PublishOptions, PublishedSite},
-    findings::Findings,
+    findings::SiteFindings,
 };
 use crate::{
     api::report::OperationReport,
@@ -35,11 +35,11 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns site list")]
 pub(crate) struct SiteCommand {
     #[command(subcommand)]
-    action: Action,
+    action: SiteSubcommand,
 }
 
 #[derive(Subcommand)]
-enum Action {
+enum SiteSubcommand {
     /// Propose the files of a folder as the site of a name.
     ///
     /// Voters see which files change, and can open a preview. Keep `djdns serve` running until another host of the page
@@ -72,8 +72,8 @@ enum Action {
     /// `sites-host-size`; `on demand`, if files are fetched when a browser requests them; or `invalid`.
     #[command(after_help = "EXAMPLE\n  djdns site list")]
     List,
-    Get(get::Get),
-    Versions(get::Versions),
+    Get(get::SiteGetCommand),
+    Versions(get::SiteVersionsCommand),
     /// Propose to remove the site of a name.
     ///
     /// Other records of the name stay. Nodes keep the files for 30 days, so that the change can be reverted.
@@ -97,7 +97,7 @@ struct PublishedJson<'a> {
     new_bytes: u64,
     left_out: Vec<LeftOutJson<'a>>,
     operation: Option<OperationReport>,
-    findings: &'a Findings,
+    findings: &'a SiteFindings,
 }
 
 #[derive(Serialize)]
@@ -110,7 +110,7 @@ struct LeftOutJson<'a> {
 impl SiteCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.action {
-            Action::Publish { folder, name, dry_run, casting } => {
+            SiteSubcommand::Publish { folder, name, dry_run, casting } => {
                 if !folder.exists() && Path::new(&display_domain(&name)).is_dir() {
                     context.show_hint("the folder comes first: `djdns site publish FOLDER NAME`");
                 }
@@ -120,13 +120,13 @@ impl SiteCommand {
                 let options = PublishOptions { propose: casting.options(), dry_run };
                 let published = context.publish_site(&folder, &name, &options)?;
                 match context.json {
-                    true => output::print_json(&json(&name, &published)),
-                    false => show(context, &name, &published, dry_run),
+                    true => output::print_json(&published_to_json(&name, &published)),
+                    false => print_published_site(context, &name, &published, dry_run),
                 }
             }
-            Action::Get(get) => get.run(context),
-            Action::Versions(versions) => versions.run(context),
-            Action::List => {
+            SiteSubcommand::Get(get) => get.run(context),
+            SiteSubcommand::Versions(versions) => versions.run(context),
+            SiteSubcommand::List => {
                 let report = context.sites_report()?;
                 if context.json {
                     return output::print_json(&report);
@@ -137,20 +137,20 @@ impl SiteCommand {
                     );
                     return Ok(());
                 }
-                context.print_paged(&render(&report, context))
+                context.print_paged(&format_site_list(&report, context))
             }
-            Action::Unpublish { name, casting } => {
+            SiteSubcommand::Unpublish { name, casting } => {
                 let Some(proposal) = context.unpublish_site(&name, &casting.options())? else {
                     return if context.json { output::print_json(&()) } else { Ok(()) };
                 };
-                let page = context.site_place(&name)?.selector;
+                let page = context.locate_site(&name)?.selector;
                 propose::print_proposal(context, &page, &proposal)
             }
         }
     }
 }
 
-fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
+fn published_to_json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
     let left_out = published.left_out.iter().map(|file| LeftOutJson {
         path: &file.path,
         reason: match file.reason {
@@ -173,7 +173,7 @@ fn json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
 }
 
 /// Prints the proposal's id to standard output, and the rest to standard error.
-fn show(
+fn print_published_site(
     context: &mut CommandContext,
     name: &Name,
     published: &PublishedSite,
@@ -191,7 +191,7 @@ fn show(
         context.show_note(format!("version {version}: stored {stored} that this machine did not have"));
     }
     let Some(proposal) = &published.proposal else { return Ok(()) };
-    let page = context.site_place(name)?.selector;
+    let page = context.locate_site(name)?.selector;
     propose::print_proposal(context, &page, proposal)?;
     if proposal.votes_needed.is_some() {
         let page = quote_page_name(&page);
@@ -201,7 +201,7 @@ fn show(
     Ok(())
 }
 
-fn render(report: &SitesReport, context: &CommandContext) -> String {
+fn format_site_list(report: &SitesReport, context: &CommandContext) -> String {
     let mut table = TextTable::new(["NAME", "STATE", "VERSION", "FILES", "SIZE", "COPY"]);
     for site in &report.sites {
         table.add_row([
@@ -214,7 +214,7 @@ fn render(report: &SitesReport, context: &CommandContext) -> String {
             text_cell(abbreviate_id(&site.version)),
             number_cell(site.files),
             number_cell(size(site.bytes)),
-            text_cell(copy(site)),
+            text_cell(format_copy_state(site)),
         ]);
     }
     if !context.details {
@@ -237,13 +237,13 @@ fn render(report: &SitesReport, context: &CommandContext) -> String {
 }
 
 /// The state of this machine's copy, with the stored share of an incomplete copy.
-fn copy(site: &SiteRow) -> String {
+fn format_copy_state(site: &SiteRow) -> String {
     let state = match site.copy {
-        CopyState::Complete => "complete",
-        CopyState::Fetching => "fetching",
-        CopyState::OnDemand => "on demand",
-        CopyState::TooLarge => "too large",
-        CopyState::Invalid => "invalid",
+        SiteCopyState::Complete => "complete",
+        SiteCopyState::Fetching => "fetching",
+        SiteCopyState::OnDemand => "on demand",
+        SiteCopyState::TooLarge => "too large",
+        SiteCopyState::Invalid => "invalid",
     };
     match (site.stored_bytes * 100).checked_div(site.bytes) {
         Some(percent @ 1..100) => format!("{state} ({percent} % stored)"),

@@ -5,17 +5,17 @@ mod get;
 
 use std::{collections::HashSet, path::Path};
 
-use folder::Folder;
+use folder::SiteFolder;
 pub use folder::{LeftOut, LeftOutReason};
 
 use super::{
     api::{
-        CopyState, SitePlace, SitesReport,
+        SiteCopyState, SiteLocation, SitesReport,
         error::{SiteActionError, SiteNote},
     },
-    findings::Findings,
-    hosts::Hosts,
-    layout::Layout,
+    findings::SiteFindings,
+    hosts::ExternalHosts,
+    layout::SiteLayout,
     limits::{SITE_NOTE_ITEMS_MAX, SITE_PART_BYTES_MAX},
 };
 use crate::{
@@ -69,7 +69,7 @@ pub struct PublishedSite {
     /// `None` in a dry run, if this version is served already, if this machine has claimed the name, or if the user is no
     /// participant of the page.
     pub proposal: Option<Proposal>,
-    pub(crate) findings: Findings,
+    pub(crate) findings: SiteFindings,
 }
 
 /// The sites of the pages on this machine.
@@ -124,25 +124,25 @@ impl Client {
         name: &Name,
         options: &PublishOptions,
     ) -> Result<PublishedSite> {
-        let folder = Folder::scan(folder)?;
-        let mut own = secrets::known(&self.data_dir()?);
+        let folder = SiteFolder::scan(folder)?;
+        let mut own = secrets::known_secret_paths(&self.data_dir()?);
         own.extend(self.key_dir().ok());
         folder.refuse_secrets(&own)?;
-        let place = self.site_place(name)?;
-        check_records(self, name, &place)?;
+        let place = self.locate_site(name)?;
+        check_conflicting_records(self, name, &place)?;
         // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
         self.release_data_dir();
         let findings =
-            Findings::of(&folder.files, &mut |file, range, bytes| folder.read(file, range, bytes));
+            SiteFindings::from_files(&folder.files, &mut |file, range, bytes| folder.read_file_range(file, range, bytes));
         let findings = findings.map_err(ClientError::refused)?;
-        describe(self, &folder, &place);
-        report(self, &findings);
+        report_omissions(self, &folder, &place);
+        report_findings(self, &findings);
         let plan = match options.dry_run {
             true => None,
             false => Some(EditPlan::for_name(self, name, &options.propose)?),
         };
         self.release_data_dir();
-        let layout = hash(self, &folder)?;
+        let layout = compute_layout(self, &folder)?;
         let mut published = PublishedSite {
             version: layout.record.root,
             files: folder.files.len(),
@@ -175,12 +175,12 @@ impl Client {
                 format!("{} already has exactly these files", display_domain(name)),
             );
         } else if plan.needs_request() {
-            suggest_request(self, name, &place, layout.record);
+            suggest_petition(self, name, &place, layout.record);
         } else {
             let proposal = plan.change_name(self, &owner, &|sets| {
                 entry::set_record(sets, RecordType::SITE, None, data.clone())
             })?;
-            published.proposal = unless_claimed(self, &plan, proposal, name, "is served")
+            published.proposal = proposal_unless_claimed(self, &plan, proposal, name, "is served")
                 .filter(|proposal| proposal.state != ProposalState::Withdrawn);
         }
         if !self.daemon_runs()? {
@@ -200,7 +200,7 @@ impl Client {
         name: &Name,
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
-        let place = self.site_place(name)?;
+        let place = self.locate_site(name)?;
         let has_site = |sets: &EntryRecordSets| sets.iter().any(|set| set.rtype == RecordType::SITE);
         if !has_site(&place.sets) && !has_site(&records_with_open_changes(self, name, options)?) {
             return Err(SiteActionError::NoSite { name: name.clone() }.into());
@@ -209,7 +209,7 @@ impl Client {
         let (plan, owner) = EditPlan::for_name(self, name, options)?;
         let proposal =
             plan.change_name(self, &owner, &|sets| entry::delete_records(sets, Some(RecordType::SITE)))?;
-        Ok(unless_claimed(self, &plan, proposal, name, "is removed"))
+        Ok(proposal_unless_claimed(self, &plan, proposal, name, "is removed"))
     }
 
     /// Lists the served and the proposed sites of all pages on this machine.
@@ -226,7 +226,7 @@ impl Client {
                 files: row.files as usize,
                 bytes: row.bytes,
                 proposal: row.proposal.as_deref().map(field::parse_id).transpose()?,
-                is_complete: row.copy == CopyState::Complete,
+                is_complete: row.copy == SiteCopyState::Complete,
                 url: row.url.clone(),
             });
         }
@@ -239,12 +239,12 @@ impl Client {
     }
 
     /// The page that is authoritative for a name, and the name's records.
-    pub(crate) fn site_place(&mut self, name: &Name) -> Result<SitePlace> {
+    pub(crate) fn locate_site(&mut self, name: &Name) -> Result<SiteLocation> {
         self.call(super::calls::locate(name.clone()))
     }
 
     /// Sends the parts that the node is missing. Returns their size.
-    fn store_site(&mut self, folder: &Folder, layout: &Layout, place: &SitePlace) -> Result<u64> {
+    fn store_site(&mut self, folder: &SiteFolder, layout: &SiteLayout, place: &SiteLocation) -> Result<u64> {
         let record = Rdata(layout.record.to_rdata().into());
         let manifest = Rdata(layout.manifest.clone().into());
         let begin = super::calls::begin_version(place.page, place.owner.clone(), record, manifest);
@@ -257,10 +257,10 @@ impl Client {
         let mut done = 0;
         for (part, source) in parts {
             let read =
-                source.read(&folder.files, &mut |file, range, out| folder.read(file, range, out));
+                source.read(&folder.files, &mut |file, range, out| folder.read_file_range(file, range, out));
             let bytes = read.map_err(ClientError::refused)?;
-            if !part.proves(&bytes) {
-                return Err(ClientError::refused(folder::changed()));
+            if !part.matches_bytes(&bytes) {
+                return Err(ClientError::refused(folder::file_changed_message()));
             }
             self.call(super::calls::store_part(Rdata(bytes.into())))?;
             done += u64::from(part.size);
@@ -271,7 +271,7 @@ impl Client {
 }
 
 /// The proposal, unless the name key has made the change. Then a note says what has become of the site.
-fn unless_claimed(
+fn proposal_unless_claimed(
     client: &Client,
     plan: &EditPlan,
     proposal: Proposal,
@@ -293,9 +293,9 @@ fn unless_claimed(
 fn warn_of_undone_work(
     client: &mut Client,
     name: &Name,
-    place: &SitePlace,
+    place: &SiteLocation,
     author: Option<PublicKey>,
-    layout: &Layout,
+    layout: &SiteLayout,
 ) -> Result<()> {
     if place.is_claimed || !place.sets.iter().any(|set| set.rtype == RecordType::SITE) {
         return Ok(());
@@ -314,23 +314,23 @@ fn warn_of_undone_work(
 }
 
 /// Divides the folder into parts.
-fn hash(client: &Client, folder: &Folder) -> Result<Layout> {
+fn compute_layout(client: &Client, folder: &SiteFolder) -> Result<SiteLayout> {
     // Large files are read twice.
     let reads = |size: u64| if size > SITE_PART_BYTES_MAX as u64 { 2 * size } else { size };
     let total = folder.files.iter().map(|file| reads(file.size)).sum();
     let mut progress = client.start_progress();
     let mut done = 0;
     let task = String::from(ProgressTask::Hashing);
-    let layout = Layout::of(&folder.files, &mut |file, range, bytes| {
+    let layout = SiteLayout::from_files(&folder.files, &mut |file, range, bytes| {
         done += range.end - range.start;
         progress.update(&task, done, total);
-        folder.read(file, range, bytes)
+        folder.read_file_range(file, range, bytes)
     });
     layout.map_err(ClientError::refused)
 }
 
 /// Refuses a name whose records exclude a site, and notes addresses that stay.
-fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> {
+fn check_conflicting_records(client: &Client, name: &Name, place: &SiteLocation) -> Result<()> {
     let has = |rtype| place.sets.iter().any(|set| set.rtype == rtype);
     if let Some(by) = [RecordType::CNAME, RecordType::SERVICE].into_iter().find(|rtype| has(*rtype)) {
         let name = name.clone();
@@ -347,7 +347,7 @@ fn check_records(client: &Client, name: &Name, place: &SitePlace) -> Result<()> 
 }
 
 /// Notes what is left out, and what hosts will miss.
-fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
+fn report_omissions(client: &Client, folder: &SiteFolder, place: &SiteLocation) {
     for (reason, noun) in [
         (LeftOutReason::Hidden, "hidden name"),
         (LeftOutReason::Link, "symbolic link"),
@@ -378,8 +378,8 @@ fn describe(client: &Client, folder: &Folder, place: &SitePlace) {
 }
 
 /// Notes what visitors will miss, and whom their browsers may contact.
-fn report(client: &Client, findings: &Findings) {
-    let Findings {
+fn report_findings(client: &Client, findings: &SiteFindings) {
+    let SiteFindings {
         has_start_page,
         hosts,
         ignored_rules,
@@ -396,11 +396,11 @@ fn report(client: &Client, findings: &Findings) {
         client.warn_with_remedy(SiteNote::Misnamed(file).advice());
     }
     for (count, note) in [
-        (ignored_rules.count(), SiteNote::IgnoredRules(ignored_rules)),
-        (broken_links.count(), SiteNote::BrokenLinks(broken_links)),
-        (wrong_case_links.count(), SiteNote::WrongCaseLinks(wrong_case_links)),
-        (hosts.blocked.count(), SiteNote::BlockedHosts(&hosts.blocked)),
-        (service_workers.count(), SiteNote::ServiceWorkers(service_workers)),
+        (ignored_rules.total_count(), SiteNote::IgnoredRules(ignored_rules)),
+        (broken_links.total_count(), SiteNote::BrokenLinks(broken_links)),
+        (wrong_case_links.total_count(), SiteNote::WrongCaseLinks(wrong_case_links)),
+        (hosts.blocked.total_count(), SiteNote::BlockedHosts(&hosts.blocked)),
+        (service_workers.total_count(), SiteNote::ServiceWorkers(service_workers)),
     ] {
         if count > 0 {
             client.warn_with_remedy(note.advice());
@@ -409,14 +409,14 @@ fn report(client: &Client, findings: &Findings) {
     if let Some(base_path) = base_path {
         client.warn_with_remedy(SiteNote::BuiltFor(base_path).advice());
     }
-    let Hosts { loaded, mentioned, unsearched_files, .. } = hosts;
-    if loaded.count() + mentioned.count() + unsearched_files > 0 {
+    let ExternalHosts { loaded, mentioned, unsearched_files, .. } = hosts;
+    if loaded.total_count() + mentioned.total_count() + unsearched_files > 0 {
         client.show_note_of_kind(NoteKind::Result, SiteNote::OtherHosts(hosts));
     }
 }
 
 /// Suggests the petition by which a user who is no participant requests the site.
-fn suggest_request(client: &Client, name: &Name, place: &SitePlace, record: SiteRecord) {
+fn suggest_petition(client: &Client, name: &Name, place: &SiteLocation, record: SiteRecord) {
     let page = quote_page_name(&place.selector);
     let called = if page == "." { "the root page".to_owned() } else { format!("the page {page}") };
     client.show_note(format!(

@@ -13,12 +13,12 @@ use crate::{
 };
 
 /// Disk space for all sites, unless it is configured (choice: two versions of the largest site).
-const SITE_STORE_BYTES: u64 = 4096 * MIB as u64;
+const SITE_STORE_BYTES_DEFAULT: u64 = 4096 * MIB as u64;
 /// Bytes of a page's sites that a host fetches in advance, unless it is configured (choice: two minutes at 40 Mbit/s).
-const SITE_HOST_BYTES: u64 = 512 * MIB as u64;
+const SITE_HOST_BYTES_DEFAULT: u64 = 512 * MIB as u64;
 
 /// The names of these settings.
-pub(crate) const NAMES: [&str; 3] = ["sites-max-size", "sites-host-size", "sites-other-hosts"];
+pub(crate) const SETTING_NAMES: [&str; 3] = ["sites-max-size", "sites-host-size", "sites-other-hosts"];
 
 /// The settings, as far as they are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -30,47 +30,47 @@ pub(crate) struct SiteSettings {
 }
 
 #[derive(Deserialize)]
-struct File {
+struct ContentSectionToml {
     #[serde(default)]
     content: SiteSettings,
 }
 
 impl SiteSettings {
     pub(crate) fn parse(text: &str) -> Result<SiteSettings, toml::de::Error> {
-        toml::from_str::<File>(text).map(|file| file.content)
+        toml::from_str::<ContentSectionToml>(text).map(|file| file.content)
     }
 
     /// The rows for `djdns config show`.
-    pub(crate) fn rows(&self) -> Vec<SettingRow> {
+    pub(crate) fn setting_rows(&self) -> Vec<SettingRow> {
         let row =
             |name, value, is_set| SettingRow { name: format!("content.{name}"), value, is_set };
-        let mut rows = Vec::from(self.sizes().map(|(name, bytes, is_set)| {
+        let mut rows = Vec::from(self.size_limits().map(|(name, bytes, is_set)| {
             row(name, Vec::from_iter((bytes > 0).then(|| size_words(bytes))), is_set)
         }));
         let other_hosts = vec![self.allows_other_hosts().to_string()];
-        rows.push(row(NAMES[2], other_hosts, self.sites_other_hosts.is_some()));
+        rows.push(row(SETTING_NAMES[2], other_hosts, self.sites_other_hosts.is_some()));
         rows
     }
 
     /// Each limit: its name, its value or 0 for none, and whether it is written.
-    fn sizes(&self) -> [(&'static str, u64, bool); 2] {
+    fn size_limits(&self) -> [(&'static str, u64, bool); 2] {
         let row = |at: usize, set: Option<Size>, default| {
-            (NAMES[at], set.map_or(default, |size| size.0), set.is_some())
+            (SETTING_NAMES[at], set.map_or(default, |size| size.0), set.is_some())
         };
         [
-            row(0, self.sites_max_size, SITE_STORE_BYTES),
-            row(1, self.sites_host_size, SITE_HOST_BYTES),
+            row(0, self.sites_max_size, SITE_STORE_BYTES_DEFAULT),
+            row(1, self.sites_host_size, SITE_HOST_BYTES_DEFAULT),
         ]
     }
 
     /// Disk space for all sites.
     pub(crate) fn bytes_max(&self) -> u64 {
-        self.limit(0)
+        self.size_limit_at(0)
     }
 
     /// Bytes of one page's sites that a host fetches in advance.
     pub(crate) fn host_bytes_max(&self) -> u64 {
-        self.limit(1)
+        self.size_limit_at(1)
     }
 
     /// Bytes that a host fetches in advance for all kept subpages together. Most of the disk space stays free for its own pages.
@@ -83,8 +83,8 @@ impl SiteSettings {
         self.sites_other_hosts.unwrap_or(true)
     }
 
-    fn limit(&self, at: usize) -> u64 {
-        match self.sizes()[at].1 {
+    fn size_limit_at(&self, at: usize) -> u64 {
+        match self.size_limits()[at].1 {
             0 => u64::MAX,
             bytes => bytes,
         }

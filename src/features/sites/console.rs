@@ -21,13 +21,13 @@ use crate::{
 };
 
 pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "site", navigation: NavigationPlacement::Below(ConsoleRoute::Pages), show: view };
+    FeatureView { path: "site", navigation: NavigationPlacement::Below(ConsoleRoute::Pages), show: render_view };
 
 /// The path of a download. Its dot keeps the console's script from taking it for a view.
-pub(crate) const DOWNLOAD: &str = "site.zip";
+pub(crate) const DOWNLOAD_PATH: &str = "site.zip";
 
 /// The link to the versions of a site.
-pub(crate) fn versions_link(host: &str) -> Markup {
+pub(crate) fn render_versions_link(host: &str) -> Markup {
     html! {
         a .button .quiet .small href=(build_url(VIEW.path, &[("name", host)])) {
             (icon(Icon::Folder)) "Get the files" span .visually-hidden { " of " (sanitize(host)) }
@@ -35,10 +35,10 @@ pub(crate) fn versions_link(host: &str) -> Markup {
     }
 }
 
-fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
+fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let name = Name::parse(query.get("name")).map_err(ClientError::refused)?;
     let host = name.to_host();
-    let versions = console.client.kept_site_versions(&name)?;
+    let versions = console.client.available_site_versions(&name)?;
     let title = format!("Files of {host}");
     let lead = html! { "A download is a ZIP archive. Double-click it to get the site's folder." };
     let main = html! {
@@ -49,10 +49,10 @@ fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
             ul .card .rows {
                 @for version in &versions {
                     @let id = version.record.root;
-                    @let facts = version.facts(&|key| console.people.name(key), console.now);
-                    (ui::row(ui::icon_tile(Icon::Folder, StatusTone::Dim), html! { (version.title()) }, render_untrusted_text(&facts), html! {
+                    @let facts = version.format_summary(&|key| console.people.name(key), console.now);
+                    (ui::row(ui::icon_tile(Icon::Folder, StatusTone::Dim), html! { (version.state_label()) }, render_untrusted_text(&facts), html! {
                         @if console.keys.is_some() {
-                            a .button .secondary .small href=(build_url(DOWNLOAD, &[("name", &host), ("version", &id.to_string())])) {
+                            a .button .secondary .small href=(build_url(DOWNLOAD_PATH, &[("name", &host), ("version", &id.to_string())])) {
                                 "Download" span .visually-hidden { " version " (id.short()) }
                             }
                         }
@@ -67,16 +67,16 @@ fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
 }
 
 /// The notice for a name without a site, if versions of an earlier site are kept.
-pub(crate) fn kept_versions(console: &mut Console<'_>, name: &Name) -> Markup {
+pub(crate) fn render_old_versions_notice(console: &mut Console<'_>, name: &Name) -> Markup {
     html! {
-        @if console.client.site_versions(name).is_ok() {
-            (notice(StatusTone::Dim, "This name has no site now, but versions of a site are kept", versions_link(&name.to_host())))
+        @if console.client.require_site_versions(name).is_ok() {
+            (notice(StatusTone::Dim, "This name has no site now, but versions of a site are kept", render_versions_link(&name.to_host())))
         }
     }
 }
 
 /// The previews of proposed sites, the other hosts that they use, and how their files change.
-pub(crate) fn proposed(review: &ChangeReview) -> Markup {
+pub(crate) fn render_proposed_sites(review: &ChangeReview) -> Markup {
     let sites = review.diffs.iter().filter_map(|diff| match &diff.site {
         Some(SiteChange::Published { changes, hosts, .. }) => Some((changes, hosts)),
         _ => None,
@@ -96,7 +96,7 @@ pub(crate) fn proposed(review: &ChangeReview) -> Markup {
                 }
                 @for (changes, hosts) in sites {
                     @if let Some(warning) = diff::explain_missing_file_list(changes) { (notice(StatusTone::Notice, WARNING_HEADING, html! { p { (render_sentence(&warning)) } })) }
-                    (other_hosts(hosts))
+                    (render_other_hosts(hosts))
                     @if let Some(totals) = diff::format_file_totals(changes) { p .dim .small { "Files: " (totals) } }
                 }
                 @if !files.is_empty() { (collapsible("Changed files", render_diff_lines(&files))) }
@@ -106,9 +106,9 @@ pub(crate) fn proposed(review: &ChangeReview) -> Markup {
 }
 
 /// Almost every site has links, so only hosts that it may load from ask for a check.
-fn other_hosts(hosts: &SiteExternalHosts) -> Markup {
+fn render_other_hosts(hosts: &SiteExternalHosts) -> Markup {
     let lines = diff::warn_of_external_hosts(hosts);
-    let only_mentions = matches!(hosts, SiteExternalHosts::Found(found) if found.loaded.count() == 0);
+    let only_mentions = matches!(hosts, SiteExternalHosts::Found(found) if found.loaded.total_count() == 0);
     html! {
         @if only_mentions {
             @for line in &lines { p .dim .small { (render_sentence(line)) } }

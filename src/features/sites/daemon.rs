@@ -19,7 +19,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
 
 use super::{
-    File, Index, Manifest, Part, SiteRefusal,
+    SiteFile, SiteIndex, Manifest, SitePart, SiteRefusal,
     api::{MissingPart, SiteError},
     built_in,
     limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
@@ -35,10 +35,10 @@ use crate::{
 };
 
 /// The sites of a daemon.
-pub(crate) struct Sites {
-    parts: Arc<Parts>,
+pub(crate) struct SiteManager {
+    parts: Arc<PartLoader>,
     /// Open sites, and invalid sites, so that no index is checked for each request.
-    open: Mutex<Cache<SiteRecord, Result<Arc<OpenSite>, SiteRefusal>>>,
+    open: Mutex<SizedLruCache<SiteRecord, Result<Arc<OpenSite>, SiteRefusal>>>,
     /// The versions of open proposals, by the labels of their previews.
     proposed: Mutex<HashMap<String, SiteRecord>>,
     /// The hosted versions whose last fetch failed.
@@ -47,64 +47,64 @@ pub(crate) struct Sites {
 
 /// One version of a site. It stays the same while the name moves on to another version.
 pub(crate) struct OpenSite {
-    parts: Arc<Parts>,
+    parts: Arc<PartLoader>,
     /// The root of the manifest.
     root: Id,
-    index: Index,
-    contents: contents::Contents,
+    index: SiteIndex,
+    contents: contents::LazyRulesAndHosts,
     fetched_parts: AtomicUsize,
 }
 
-impl Sites {
+impl SiteManager {
     /// Starts to keep the sites of the node's pages, on the current runtime.
     pub(crate) fn start(
         runtime: &Spawner,
         node: &Arc<Node>,
         peers: &Arc<PeersHandle>,
-    ) -> Arc<Sites> {
-        let sites = Arc::new(Sites {
-            parts: Arc::new(Parts {
+    ) -> Arc<SiteManager> {
+        let sites = Arc::new(SiteManager {
+            parts: Arc::new(PartLoader {
                 node: node.clone(),
                 peers: peers.clone(),
-                cached: Mutex::new(Cache::new(SITE_CACHED_BYTES_MAX)),
+                cached: Mutex::new(SizedLruCache::new(SITE_CACHED_BYTES_MAX)),
                 verified: verified::VerifiedFiles::new(),
-                fetches: fetches::Fetches::new(),
+                fetches: fetches::PartFetchCoordinator::new(),
             }),
-            open: Mutex::new(Cache::new(SITE_OPEN_BYTES_MAX)),
+            open: Mutex::new(SizedLruCache::new(SITE_OPEN_BYTES_MAX)),
             proposed: Mutex::default(),
             failures: Mutex::default(),
         });
-        hosting::start(runtime, &sites);
+        hosting::start_hosting_tasks(runtime, &sites);
         sites
     }
 
     /// Opens a version. Fetches its manifest and its index if they are missing.
-    pub(crate) async fn open(&self, record: &SiteRecord) -> Result<Arc<OpenSite>, SiteError> {
+    pub(crate) async fn open_version(&self, record: &SiteRecord) -> Result<Arc<OpenSite>, SiteError> {
         if let Some(known) = lock(&self.open).get(record) {
             return Ok(known?);
         }
-        let opened = match Box::pin(self.load(*record)).await {
+        let opened = match Box::pin(self.load_version(*record)).await {
             Ok(site) => Ok(Arc::new(site)),
             Err(SiteError::Invalid(refusal)) => Err(refusal),
             Err(error) => return Err(error),
         };
         let memory =
-            opened.as_ref().map_or(512, |site| site.index.memory() + contents::memory(&site.index));
+            opened.as_ref().map_or(512, |site| site.index.memory_bytes() + contents::estimate_memory_bytes(&site.index));
         lock(&self.open).insert(*record, opened.clone(), memory);
         Ok(opened?)
     }
 
-    async fn load(&self, record: SiteRecord) -> Result<OpenSite, SiteError> {
-        let manifest = self.manifest(&record).await?;
+    async fn load_version(&self, record: SiteRecord) -> Result<OpenSite, SiteError> {
+        let manifest = self.fetch_manifest(&record).await?;
         let parts = self.parts.clone();
-        let get = move |part: Part| parts.clone().get(record.root, part);
+        let get = move |part: SitePart| parts.clone().get_or_fetch(record.root, part);
         let listed = stream::iter(manifest.index.clone()).map(get).buffered(SITE_FETCHES_PER_SITE);
         let listed: Vec<Bytes> = listed.try_collect().await?;
         let index = spawn_blocking(move || {
             let listed: Vec<&[u8]> = listed.iter().map(|bytes| &bytes[..]).collect();
-            Index::admit(&record, &manifest, &listed)
+            SiteIndex::decode_and_check(&record, &manifest, &listed)
         });
-        let index = index.await.map_err(|_| SiteError::stopping())??;
+        let index = index.await.map_err(|_| SiteError::shutting_down())??;
         Ok(OpenSite {
             parts: self.parts.clone(),
             root: record.root,
@@ -114,59 +114,59 @@ impl Sites {
         })
     }
 
-    async fn manifest(&self, record: &SiteRecord) -> Result<Manifest, SiteError> {
-        let (record, part) = (*record, Part::manifest(record)?);
-        let bytes = self.parts.clone().get(record.root, part).await?;
-        let manifest = spawn_blocking(move || Manifest::admit(&record, &bytes));
-        Ok(manifest.await.map_err(|_| SiteError::stopping())??)
+    async fn fetch_manifest(&self, record: &SiteRecord) -> Result<Manifest, SiteError> {
+        let (record, part) = (*record, SitePart::for_manifest(record)?);
+        let bytes = self.parts.clone().get_or_fetch(record.root, part).await?;
+        let manifest = spawn_blocking(move || Manifest::decode_and_check(&record, &bytes));
+        Ok(manifest.await.map_err(|_| SiteError::shutting_down())??)
     }
 
     /// A part of the version whose manifest has the root `site`. Fetches it if it is missing.
-    pub(crate) async fn part(&self, site: Id, part: Part) -> Result<Bytes, SiteError> {
-        self.parts.clone().get(site, part).await
+    pub(crate) async fn fetch_part(&self, site: Id, part: SitePart) -> Result<Bytes, SiteError> {
+        self.parts.clone().get_or_fetch(site, part).await
     }
 
     /// Why a version is invalid, if it was opened recently and is.
-    pub(crate) fn refusal(&self, record: &SiteRecord) -> Option<SiteRefusal> {
+    pub(crate) fn cached_refusal(&self, record: &SiteRecord) -> Option<SiteRefusal> {
         lock(&self.open).get(record)?.err()
     }
 
     /// The version of an open proposal whose preview has this label.
-    pub(crate) fn proposed(&self, label: &str) -> Option<SiteRecord> {
+    pub(crate) fn find_by_preview_label(&self, label: &str) -> Option<SiteRecord> {
         lock(&self.proposed).get(label).copied()
     }
 
-    /// Makes the preview of a proposal available now. Otherwise that takes up to [`SITE_KEEPING_REST`].
-    pub(crate) fn add_proposed(&self, record: SiteRecord) {
+    /// Makes the preview of a proposal available now. Otherwise that takes up to [`SITE_CLEANUP_INTERVAL_MIN`].
+    pub(crate) fn register_preview(&self, record: SiteRecord) {
         lock(&self.proposed).insert(record.preview_label(), record);
     }
 }
 
 impl OpenSite {
-    pub(crate) fn index(&self) -> &Index {
+    pub(crate) fn index(&self) -> &SiteIndex {
         &self.index
     }
 
     /// The verified file of a part. `None` if the part has to be fetched.
-    pub(crate) async fn stored_part(&self, part: Part) -> Option<std::fs::File> {
+    pub(crate) async fn open_stored_part(&self, part: SitePart) -> Option<std::fs::File> {
         let path = self.parts.node.site_store().path(&part);
         self.parts.verified.open(part, path).await
     }
 
     /// How many reads have got their part from a peer.
-    pub(crate) fn fetched_parts(&self) -> usize {
+    pub(crate) fn fetched_part_count(&self) -> usize {
         self.fetched_parts.load(Relaxed)
     }
 
     /// Reads at most `max` bytes of a file, and at most to the end of a part. Empty at the end of the file.
-    pub(crate) async fn read(
+    pub(crate) async fn read_file_range(
         &self,
-        file: &File,
+        file: &SiteFile,
         offset: u64,
         max: usize,
     ) -> Result<Bytes, SiteError> {
-        let Some((part, range)) = self.index.locate(file, offset) else { return Ok(Bytes::new()) };
-        let bytes = match self.parts.local(part).await {
+        let Some((part, range)) = self.index.locate_offset(file, offset) else { return Ok(Bytes::new()) };
+        let bytes = match self.parts.get_local(part).await {
             Some(bytes) => bytes,
             None => {
                 let bytes = Box::pin(self.parts.clone().fetch(self.root, part)).await?;
@@ -188,38 +188,38 @@ impl OpenSite {
 }
 
 /// Gets verified parts from memory, from the disk or from peers.
-struct Parts {
+struct PartLoader {
     node: Arc<Node>,
     peers: Arc<PeersHandle>,
-    cached: Mutex<Cache<Part, Bytes>>,
+    cached: Mutex<SizedLruCache<SitePart, Bytes>>,
     verified: verified::VerifiedFiles,
-    fetches: Arc<fetches::Fetches>,
+    fetches: Arc<fetches::PartFetchCoordinator>,
 }
 
-impl Parts {
+impl PartLoader {
     /// A part of the site whose manifest has the root `site`.
-    async fn get(self: Arc<Self>, site: Id, part: Part) -> Result<Bytes, SiteError> {
-        match self.local(part).await {
+    async fn get_or_fetch(self: Arc<Self>, site: Id, part: SitePart) -> Result<Bytes, SiteError> {
+        match self.get_local(part).await {
             Some(bytes) => Ok(bytes),
             None => Box::pin(self.fetch(site, part)).await,
         }
     }
 
     /// A part from memory or from the disk.
-    async fn local(&self, part: Part) -> Option<Bytes> {
+    async fn get_local(&self, part: SitePart) -> Option<Bytes> {
         if let Some(bytes) = lock(&self.cached).get(&part) {
             return Some(bytes);
         }
-        let bytes = self.stored(part).await?;
-        self.remember(part, &bytes);
+        let bytes = self.read_from_disk(part).await?;
+        self.add_to_cache(part, &bytes);
         Some(bytes)
     }
 
-    fn remember(&self, part: Part, bytes: &Bytes) {
+    fn add_to_cache(&self, part: SitePart, bytes: &Bytes) {
         lock(&self.cached).insert(part, bytes.clone(), bytes.len() + 256);
     }
 
-    async fn stored(&self, part: Part) -> Option<Bytes> {
+    async fn read_from_disk(&self, part: SitePart) -> Option<Bytes> {
         let node = self.node.clone();
         let verified = self.verified.clone();
         let read = move || {
@@ -230,30 +230,30 @@ impl Parts {
     }
 
     /// Fetches a part and stores it if it fits, or joins the running fetch.
-    async fn fetch(self: Arc<Self>, site: Id, part: Part) -> Result<Bytes, SiteError> {
+    async fn fetch(self: Arc<Self>, site: Id, part: SitePart) -> Result<Bytes, SiteError> {
         let parts = self.clone();
         let download = Box::pin(async move { parts.download(site, part).await });
-        let bytes = self.fetches.clone().join(site, part, download).await?;
-        self.remember(part, &bytes);
+        let bytes = self.fetches.clone().join_or_start(site, part, download).await?;
+        self.add_to_cache(part, &bytes);
         Ok(bytes)
     }
 
-    async fn download(&self, site: Id, part: Part) -> Result<Bytes, SiteError> {
+    async fn download(&self, site: Id, part: SitePart) -> Result<Bytes, SiteError> {
         // Another fetch may have ended since the caller looked.
-        if let Some(bytes) = self.stored(part).await {
+        if let Some(bytes) = self.read_from_disk(part).await {
             return Ok(bytes);
         }
 
-        let bytes = match built_in::part(&part) {
+        let bytes = match built_in::find_part(&part) {
             // Peers need a stored copy only if a club has published the same files.
-            Some(bytes) if !self.node.site_store().is_kept(&part.root) => {
+            Some(bytes) if !self.node.site_store().is_retained(&part.root) => {
                 return Ok(Bytes::from_static(bytes));
             }
             Some(bytes) => Bytes::from_static(bytes),
             None => {
                 let peers =
                     self.peers.get().ok_or(SiteError::Unavailable(MissingPart::PeersOff))?;
-                Bytes::from(peers.fetch_part(site, part).await.map_err(SiteError::Unavailable)?)
+                Bytes::from(peers.fetch_site_part(site, part).await.map_err(SiteError::Unavailable)?)
             }
         };
 
@@ -269,15 +269,15 @@ impl Parts {
 }
 
 /// Values with a limit on their memory. The least recently used value is dropped first.
-struct Cache<K, V> {
+struct SizedLruCache<K, V> {
     values: LruCache<K, (V, usize)>,
     bytes: usize,
     bytes_max: usize,
 }
 
-impl<K: Hash + Eq, V: Clone> Cache<K, V> {
-    fn new(bytes_max: usize) -> Cache<K, V> {
-        Cache { values: LruCache::unbounded(), bytes: 0, bytes_max }
+impl<K: Hash + Eq, V: Clone> SizedLruCache<K, V> {
+    fn new(bytes_max: usize) -> SizedLruCache<K, V> {
+        SizedLruCache { values: LruCache::unbounded(), bytes: 0, bytes_max }
     }
 
     fn get(&mut self, key: &K) -> Option<V> {
@@ -297,7 +297,7 @@ impl<K: Hash + Eq, V: Clone> Cache<K, V> {
 
 impl DaemonHandle {
     /// The sites, which are set before any HTTP listener starts.
-    pub(crate) fn sites(&self) -> Option<&Arc<Sites>> {
+    pub(crate) fn sites(&self) -> Option<&Arc<SiteManager>> {
         self.features.cell().get()
     }
 }
@@ -308,7 +308,7 @@ mod tests {
 
     #[test]
     fn the_cache_of_sites_drops_the_oldest_value() {
-        let mut cache = Cache::new(10);
+        let mut cache = SizedLruCache::new(10);
         [(1, 4), (2, 4), (2, 5)].into_iter().for_each(|(key, bytes)| cache.insert(key, key, bytes));
         assert_eq!((cache.get(&1), cache.bytes), (Some(1), 9));
         cache.insert(3, 3, 6);

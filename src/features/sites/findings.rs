@@ -15,28 +15,28 @@ use serde::Serialize;
 
 use self::base_path::BasePathSearch;
 use super::{
-    hosts::{Excerpt, HostSearch, Hosts},
-    layout::{Reader, SourceFile},
+    hosts::{ListExcerpt, HostSearch, ExternalHosts},
+    layout::{ReadRangeFn, SourceFile},
     limits::{SITE_FINDINGS_COUNTED_MAX, SITE_PATH_BYTES_MAX, SITE_RULES_BYTES_MAX},
-    paths::{self, Found},
-    references::{self, Usage, starts_with},
-    rules::{self, HEADERS, IgnoredRule, REDIRECTS, Route, Rules},
+    paths::{self, PathLookup},
+    references::{self, UrlUsage, starts_with_ignore_case},
+    rules::{self, HEADERS_FILE, IgnoredRule, REDIRECTS_FILE, RoutingDecision, SiteRules},
 };
 
 /// The results of the check, also in `site publish --json`.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct Findings {
+pub(crate) struct SiteFindings {
     pub has_start_page: bool,
-    pub hosts: Hosts,
-    pub ignored_rules: Excerpt<IgnoredRule>,
+    pub hosts: ExternalHosts,
+    pub ignored_rules: ListExcerpt<IgnoredRule>,
     /// One link for each missing target.
-    pub broken_links: Excerpt<BadLink>,
+    pub broken_links: ListExcerpt<BadLink>,
     /// One link for each target that exists only in another case.
-    pub wrong_case_links: Excerpt<BadLink>,
+    pub wrong_case_links: ListExcerpt<BadLink>,
     /// Set if the links expect the files below another path.
     pub base_path: Option<BasePath>,
     /// The files that register a service worker, which the gateway refuses.
-    pub service_workers: Excerpt<String>,
+    pub service_workers: ListExcerpt<String>,
     pub misnamed_files: Vec<MisnamedFile>,
 }
 
@@ -57,10 +57,10 @@ pub(crate) struct BadLink {
     pub meant: Option<String>,
 }
 
-impl Findings {
+impl SiteFindings {
     /// Reads the text files. The error is the reader's.
-    pub(crate) fn of(files: &[SourceFile], read: Reader<'_>) -> Result<Findings, String> {
-        let mut findings = Findings::default();
+    pub(crate) fn from_files(files: &[SourceFile], read: ReadRangeFn<'_>) -> Result<SiteFindings, String> {
+        let mut findings = SiteFindings::default();
         let mut rule_file = |name: &str| {
             let mut bytes = Vec::new();
             if let Some(file) = files.iter().find(|file| file.path == name) {
@@ -68,22 +68,22 @@ impl Findings {
             }
             Ok::<_, String>(bytes)
         };
-        let redirects = rule_file(REDIRECTS)?;
-        let headers = rule_file(HEADERS)?;
+        let redirects = rule_file(REDIRECTS_FILE)?;
+        let headers = rule_file(HEADERS_FILE)?;
         let rules =
-            Rules::parse(&redirects, &headers, &mut |rule| findings.ignored_rules.push(rule));
-        let mut links = Links::new(files, &rules);
+            SiteRules::parse(&redirects, &headers, &mut |rule| findings.ignored_rules.push(rule));
+        let mut links = LinkChecker::new(files, &rules);
         let mut hosts = HostSearch::default();
-        findings.has_start_page = links.is_answered("");
+        findings.has_start_page = links.is_path_served("");
         for target in rules.fixed_targets() {
-            links.check(REDIRECTS, "", target, &mut findings);
+            links.check_link(REDIRECTS_FILE, "", target, &mut findings);
         }
         for file in files {
-            if let Some(meant) = rules::meant_name(&file.path) {
+            if let Some(meant) = rules::guess_intended_file_name(&file.path) {
                 findings.misnamed_files.push(MisnamedFile { file: file.path.clone(), meant });
             }
             let path = &*file.path;
-            let name = rules.served_as(&file.path);
+            let name = rules.path_with_served_extension(&file.path);
             let mut bytes = Vec::new();
             if !references::is_text(&name) {
                 continue;
@@ -91,22 +91,22 @@ impl Findings {
             let mut text = None;
             if references::is_searchable(&name, file.size) {
                 read(file, 0..file.size, &mut bytes)?;
-                text = references::text_of(&name, &bytes);
+                text = references::extract_text(&name, &bytes);
             }
             let Some(text) = text else {
                 hosts.unsearched_files += 1;
                 continue;
             };
-            hosts.add(&name, &text);
+            hosts.scan_file(&name, &text);
             if references::registers_service_worker(&name, &text) {
                 findings.service_workers.push(path.to_owned());
             }
             // `None` after a base on another host.
             let mut base = Some(path.to_owned());
-            references::find(&name, &text, &mut |usage, url| match (usage, &base) {
-                (Usage::Base, _) if url.starts_with("//") || url.contains(':') => base = None,
-                (Usage::Base, _) => base = resolve(path, url).or(base.take()),
-                (_, Some(base)) => links.check(path, base, url, &mut findings),
+            references::visit_urls(&name, &text, &mut |usage, url| match (usage, &base) {
+                (UrlUsage::Base, _) if url.starts_with("//") || url.contains(':') => base = None,
+                (UrlUsage::Base, _) => base = resolve_link(path, url).or(base.take()),
+                (_, Some(base)) => links.check_link(path, base, url, &mut findings),
                 (_, None) => {}
             });
         }
@@ -117,8 +117,8 @@ impl Findings {
 }
 
 /// Follows links as the gateway would.
-struct Links<'a> {
-    rules: &'a Rules,
+struct LinkChecker<'a> {
+    rules: &'a SiteRules,
     /// The path of each file, by its composed form in lower case.
     files: HashMap<String, &'a str>,
     /// The targets that were reported.
@@ -126,35 +126,35 @@ struct Links<'a> {
     base_paths: BasePathSearch,
 }
 
-impl<'a> Links<'a> {
-    fn new(files: &'a [SourceFile], rules: &'a Rules) -> Links<'a> {
+impl<'a> LinkChecker<'a> {
+    fn new(files: &'a [SourceFile], rules: &'a SiteRules) -> LinkChecker<'a> {
         let all = || files.iter().map(|file| &*file.path);
-        let plain = all().filter_map(|path| Some(paths::precompressed(path)?.0));
-        let files = plain.chain(all()).map(|path| (folded(path), path)).collect();
-        Links { rules, files, reported: BTreeSet::new(), base_paths: BasePathSearch::default() }
+        let plain = all().filter_map(|path| Some(paths::split_precompressed_path(path)?.0));
+        let files = plain.chain(all()).map(|path| (fold_case(path), path)).collect();
+        LinkChecker { rules, files, reported: BTreeSet::new(), base_paths: BasePathSearch::default() }
     }
 
-    fn find_in_any_case(&self, path: &str) -> Option<&'a str> {
-        self.files.get(&folded(path)).copied()
+    fn find_ignoring_case(&self, path: &str) -> Option<&'a str> {
+        self.files.get(&fold_case(path)).copied()
     }
 
-    fn find(&self, path: &str) -> Option<&'a str> {
-        self.find_in_any_case(path).filter(|file| paths::composed(file) == paths::composed(path))
+    fn find_file(&self, path: &str) -> Option<&'a str> {
+        self.find_ignoring_case(path).filter(|file| paths::normalize_nfc(file) == paths::normalize_nfc(path))
     }
 
-    fn is_answered(&self, path: &str) -> bool {
-        let route = self.rules.route(path, None, &|path| self.find(path));
-        matches!(route, Route::File { status: 200, .. } | Route::Redirect { .. })
+    fn is_path_served(&self, path: &str) -> bool {
+        let route = self.rules.route_path(path, None, &|path| self.find_file(path));
+        matches!(route, RoutingDecision::File { status: 200, .. } | RoutingDecision::Redirect { .. })
     }
 
-    fn check(&mut self, file: &str, base: &str, url: &str, findings: &mut Findings) {
-        let is_on_disk = starts_with(url.as_bytes(), "file:") && url.len() <= SITE_PATH_BYTES_MAX;
-        let Some(target) = resolve(base, url).or_else(|| is_on_disk.then(|| url.to_owned())) else {
+    fn check_link(&mut self, file: &str, base: &str, url: &str, findings: &mut SiteFindings) {
+        let is_on_disk = starts_with_ignore_case(url.as_bytes(), "file:") && url.len() <= SITE_PATH_BYTES_MAX;
+        let Some(target) = resolve_link(base, url).or_else(|| is_on_disk.then(|| url.to_owned())) else {
             return;
         };
-        let has_file = paths::look_up(&target, &|path| self.find(path)).is_some();
+        let has_file = paths::look_up_file(&target, &|path| self.find_file(path)).is_some();
         let is_from_root = url.starts_with('/') || base != file;
-        if is_from_root && !is_on_disk && file != REDIRECTS {
+        if is_from_root && !is_on_disk && file != REDIRECTS_FILE {
             self.count_for_base_path(&target, has_file);
         }
         if has_file
@@ -163,16 +163,16 @@ impl<'a> Links<'a> {
         {
             return;
         }
-        let meant = match paths::look_up(&target, &|path| self.find_in_any_case(path)) {
-            Some(Found::File(_, meant)) => Some(meant.to_owned()),
-            Some(Found::Moved(moved)) => self.file_in_any_case(&moved),
+        let meant = match paths::look_up_file(&target, &|path| self.find_ignoring_case(path)) {
+            Some(PathLookup::File(_, meant)) => Some(meant.to_owned()),
+            Some(PathLookup::Moved(moved)) => self.resolve_ignoring_case(&moved),
             None => None,
         };
-        let list = match self.rules.route(&target, None, &|path| self.find(path)) {
-            Route::Redirect { .. } => return,
+        let list = match self.rules.route_path(&target, None, &|path| self.find_file(path)) {
+            RoutingDecision::Redirect { .. } => return,
             // The fallback of a single-page application answers this path too, but not with the file that is meant.
             _ if meant.is_some() => &mut findings.wrong_case_links,
-            Route::File { status: 200, .. } if !is_on_disk => return,
+            RoutingDecision::File { status: 200, .. } if !is_on_disk => return,
             _ => &mut findings.broken_links,
         };
         list.push(BadLink { file: file.to_owned(), link: url.to_owned(), meant });
@@ -184,24 +184,24 @@ impl<'a> Links<'a> {
             return self.base_paths.add_working_link();
         }
         let mut search = mem::take(&mut self.base_paths);
-        search.add_missing_link(target, self.rules, &|path| self.find(path));
+        search.add_missing_link(target, self.rules, &|path| self.find_file(path));
         self.base_paths = search;
     }
 
-    fn file_in_any_case(&self, path: &str) -> Option<String> {
-        match paths::look_up(path, &|path| self.find_in_any_case(path))? {
-            Found::File(_, file) => Some(file.to_owned()),
-            Found::Moved(_) => None,
+    fn resolve_ignoring_case(&self, path: &str) -> Option<String> {
+        match paths::look_up_file(path, &|path| self.find_ignoring_case(path))? {
+            PathLookup::File(_, file) => Some(file.to_owned()),
+            PathLookup::Moved(_) => None,
         }
     }
 }
 
-fn folded(path: &str) -> String {
-    paths::composed(path).to_lowercase()
+fn fold_case(path: &str) -> String {
+    paths::normalize_nfc(path).to_lowercase()
 }
 
 /// The decoded path for a URL in the document at `base`. `None` if it leaves the site or the document, or is not certain.
-fn resolve(base: &str, url: &str) -> Option<String> {
+fn resolve_link(base: &str, url: &str) -> Option<String> {
     if url.len() > SITE_PATH_BYTES_MAX {
         return None;
     }
@@ -213,7 +213,7 @@ fn resolve(base: &str, url: &str) -> Option<String> {
     if path.is_empty() || has_scheme || path.starts_with("//") || is_uncertain {
         return None;
     }
-    let path = paths::unescape(path).unwrap_or_else(|| path.to_owned());
+    let path = paths::percent_decode(path).unwrap_or_else(|| path.to_owned());
     let (start, path) = path.strip_prefix('/').map_or((base, &*path), |path| ("", path));
     let mut segments: Vec<&str> = start.split('/').collect();
     segments.pop();
@@ -232,13 +232,13 @@ fn resolve(base: &str, url: &str) -> Option<String> {
 
 /// Checks files in memory.
 #[cfg(any(test, feature = "fuzzing"))]
-fn of_bytes(files: &[(&str, &[u8])]) -> Findings {
+fn check_in_memory(files: &[(&str, &[u8])]) -> SiteFindings {
     let source = |(path, bytes): &(&str, &[u8])| SourceFile {
         path: (*path).to_owned(),
         size: bytes.len() as u64,
     };
     let sources: Vec<SourceFile> = files.iter().map(source).collect();
-    let found = Findings::of(&sources, &mut |file, range, out| {
+    let found = SiteFindings::from_files(&sources, &mut |file, range, out| {
         let own = files.iter().filter(|(path, _)| *path == file.path);
         own.for_each(|(_, bytes)| out.extend(&bytes[range.start as usize..range.end as usize]));
         Ok(())
@@ -252,7 +252,7 @@ mod tests {
 
     use super::*;
 
-    fn links(list: &Excerpt<BadLink>) -> Vec<(&str, Option<&str>)> {
+    fn links(list: &ListExcerpt<BadLink>) -> Vec<(&str, Option<&str>)> {
         list.first.iter().map(|bad| (&*bad.link, bad.meant.as_deref())).collect()
     }
 
@@ -262,7 +262,7 @@ mod tests {
         let bad = "gone /a/gone ../Guide.html /A file:///C:/a.png";
         let page =
             |all: &str| all.split(' ').map(|link| format!("<a href={link}>")).collect::<String>();
-        let findings = of_bytes(&[
+        let findings = check_in_memory(&[
             ("_redirects", b"/old /guide\n/lost /nowhere"),
             ("a/gemu\u{308}se.jpg", b""),
             ("a/index.html", (page(good) + &page(bad)).as_bytes()),
@@ -281,18 +281,18 @@ mod tests {
 
     #[test]
     fn a_fallback_does_not_hide_a_wrong_case() {
-        let findings = of_bytes(&[
+        let findings = check_in_memory(&[
             ("_redirects", b"/* /index.html 200"),
             ("index.html", b"<a href=/members/7><img src=logo.png>"),
             ("logo.PNG", b""),
         ]);
-        assert_eq!(findings.broken_links.count(), 0);
+        assert_eq!(findings.broken_links.total_count(), 0);
         assert_eq!(links(&findings.wrong_case_links), [("logo.png", Some("logo.PNG"))]);
     }
 
     #[test]
     fn service_workers_and_misnamed_rules_are_named() {
-        let findings = of_bytes(&[
+        let findings = check_in_memory(&[
             ("_Headers", b""),
             ("_redirects.txt", b""),
             ("a/_redirects.txt", b""),
@@ -316,7 +316,7 @@ mod tests {
         };
         let script = zipped(b"import('https://a.example')");
         let bomb = zipped(&vec![0; 9 << 20]);
-        let hosts = of_bytes(&[("a.js.br", b"x"), ("a.js.gz", &script), ("b.js.gz", &bomb)]).hosts;
+        let hosts = check_in_memory(&[("a.js.br", b"x"), ("a.js.gz", &script), ("b.js.gz", &bomb)]).hosts;
         assert_eq!((hosts.mentioned.first, hosts.unsearched_files), (vec!["a.example".into()], 2));
     }
 }

@@ -13,22 +13,22 @@ pub(crate) fn run(bytes: &[u8]) {
         root: Id::ZERO,
         manifest_bytes: u32::from(*length),
         files: u32::from(*files),
-        bytes: claimed.map_or(0, |manifest| total(&manifest.data)),
+        bytes: claimed.map_or(0, |manifest| total_bytes(&manifest.data)),
     };
-    let admitted = Part::manifest(&record).and_then(|_| Manifest::admit(&record, manifest));
-    let Ok(index) = admitted.and_then(|manifest| Index::admit(&record, &manifest, &[part])) else {
+    let admitted = SitePart::for_manifest(&record).and_then(|_| Manifest::decode_and_check(&record, manifest));
+    let Ok(index) = admitted.and_then(|manifest| SiteIndex::decode_and_check(&record, &manifest, &[part])) else {
         return;
     };
     for (path, file) in index.files() {
         assert!(check_path(path).is_ok() && index.find(path) == Some(*file));
         let mut offset = 0;
-        while let Some((part, range)) = index.locate(file, offset) {
+        while let Some((part, range)) = index.locate_offset(file, offset) {
             assert!(!range.is_empty() && range.end <= part.size as usize);
             offset += range.len() as u64;
         }
         assert_eq!(offset, file.size);
     }
-    assert_eq!(changes::between(None, &index).len(), usize::from(*files));
+    assert_eq!(changes::diff_versions(None, &index).len(), usize::from(*files));
 }
 
 #[cfg(test)]

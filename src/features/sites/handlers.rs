@@ -12,17 +12,17 @@ use futures_util::future::{OptionFuture, join, join_all};
 use tokio::time::timeout;
 
 use super::{
-    Index, Part,
+    SiteIndex, SitePart,
     api::{
-        CopyState, MissingPart, SiteAnswer, SiteError, SitePlace, SiteRequest, SiteRow, SitesReport,
+        SiteCopyState, MissingPart, SiteAnswer, SiteError, SiteLocation, SiteRequest, SiteRow, SitesReport,
     },
     built_in, changes,
-    daemon::{OpenSite, Sites},
+    daemon::{OpenSite, SiteManager},
     limits::{
-        SITE_CHANGES_LISTED, SITE_MANIFEST_BYTES_MAX, SITE_REVIEW_PATIENCE,
-        SITE_REVIEW_REPEAT_PATIENCE, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX,
+        SITE_CHANGES_LISTED_MAX, SITE_MANIFEST_BYTES_MAX, SITE_REVIEW_TIMEOUT,
+        SITE_REVIEW_REPEAT_TIMEOUT, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX,
     },
-    retention::{self, Listed},
+    retention::{self, ListedVersion},
 };
 use crate::{
     api::{
@@ -57,7 +57,7 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
     }
 
     Ok(match request {
-        SiteRequest::Locate(name) => SiteAnswer::Located(place(api.node, &name)?),
+        SiteRequest::Locate(name) => SiteAnswer::Located(locate_site(api.node, &name)?),
         SiteRequest::Begin { page, owner, record, manifest } => {
             let record = SiteRecord::from_rdata(&record.0)
                 .ok_or_else(|| Failure::refused("the SITE record is malformed"))?;
@@ -69,7 +69,7 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
         }
         // Only clients of version 0.5 send this.
         SiteRequest::Set { name, record } => {
-            let page = place(api.node, &name)?.page;
+            let page = locate_site(api.node, &name)?.page;
             let mut changes = vec![change::RecordUpdate::DeleteSet(name.clone(), RecordType::SITE)];
             changes.extend(record.map(|record| change::RecordUpdate::Add {
                 name,
@@ -80,17 +80,17 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
             api.node.apply_updates(&page, changes).map_err(Failure::refused)?;
             SiteAnswer::Stored
         }
-        SiteRequest::List => SiteAnswer::List(report(api)),
-        SiteRequest::Versions(name) => SiteAnswer::Versions(versions::list(api.node, &name)?),
+        SiteRequest::List => SiteAnswer::List(report_sites(api)),
+        SiteRequest::Versions(name) => SiteAnswer::Versions(versions::list_versions(api.node, &name)?),
         SiteRequest::Read { site, root, size, fetch } => {
             let is_valid = (1..=SITE_MANIFEST_BYTES_MAX).contains(&(size as usize));
-            SiteAnswer::Read(versions::read(api, site, Part { root, size }, fetch && is_valid))
+            SiteAnswer::Read(versions::read_part(api, site, SitePart { root, size }, fetch && is_valid))
         }
     })
 }
 
 /// The page that is authoritative for a name.
-fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
+fn locate_site(node: &Node, name: &Name) -> Result<SiteLocation, Failure> {
     let (page, owner) = find_page_and_owner(node, name)?;
     for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
         if let Some(by) =
@@ -100,7 +100,7 @@ fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
             return Err(PlanError::Hidden { name: name.clone(), at, by }.into());
         }
     }
-    Ok(SitePlace {
+    Ok(SiteLocation {
         page: page.page().id(),
         selector: node.name_selector(page.page()),
         sets: page.ratified(&owner).0.into_vec(),
@@ -110,47 +110,47 @@ fn place(node: &Node, name: &Name) -> Result<SitePlace, Failure> {
     })
 }
 
-fn report(api: Api<'_>) -> SitesReport {
+fn report_sites(api: Api<'_>) -> SitesReport {
     let mut listed = api.node.listed_sites();
-    listed.retain(|version| version.proposal.is_some() || !api.node.hides_site(&version.page, &version.record));
+    listed.retain(|version| version.proposal.is_some() || !api.node.is_site_hidden(&version.page, &version.record));
 
     let settings = api.node.site_settings();
     let hosted =
-        retention::to_fetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
-    let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|version| row(api, version, &hosted));
+        retention::select_versions_to_prefetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
+    let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|version| site_row(api, version, &hosted));
     let mut sites: Vec<SiteRow> = rows.collect();
     sites.sort_by(|left, other| (&left.name, &left.proposal).cmp(&(&other.name, &other.proposal)));
     SitesReport {
         sites,
         more: listed.len().saturating_sub(SITE_VERSIONS_MAX),
-        stored_bytes: api.node.site_store().bytes(),
+        stored_bytes: api.node.site_store().total_disk_bytes(),
         max_bytes: Some(settings.bytes_max()).filter(|max| *max < u64::MAX),
     }
 }
 
-fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> {
-    let Listed { page, owner, record, proposal, is_hosted, is_of_subpage } = listed;
+fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Option<SiteRow> {
+    let ListedVersion { page, owner, record, proposal, is_hosted, is_of_subpage } = listed;
     let page = api.node.page(page)?.page().name().clone();
     let name = owner.at(&page).ok()?;
     let store = api.node.site_store();
-    let manifest = store.manifest(record);
+    let manifest = store.read_manifest(record);
     let stored = manifest.iter().flat_map(|manifest| &manifest.data).filter(|part| store.has(part));
     let stored_bytes: u64 = stored.map(|part| u64::from(part.size)).sum();
     let is_built_in = built_in::has_version(record);
     let sites = api.daemon.and_then(DaemonHandle::sites);
-    let error = Part::manifest(record).err().or_else(|| sites?.refusal(record));
+    let error = SitePart::for_manifest(record).err().or_else(|| sites?.cached_refusal(record));
     let copy = match &manifest {
-        _ if error.is_some() => CopyState::Invalid,
-        _ if is_built_in => CopyState::Complete,
-        Some(manifest) if manifest.parts().all(|part| store.has(part)) => CopyState::Complete,
-        _ if hosted.contains(record) => CopyState::Fetching,
-        _ if *is_hosted || *is_of_subpage => CopyState::TooLarge,
-        _ => CopyState::OnDemand,
+        _ if error.is_some() => SiteCopyState::Invalid,
+        _ if is_built_in => SiteCopyState::Complete,
+        Some(manifest) if manifest.parts().all(|part| store.has(part)) => SiteCopyState::Complete,
+        _ if hosted.contains(record) => SiteCopyState::Fetching,
+        _ if *is_hosted || *is_of_subpage => SiteCopyState::TooLarge,
+        _ => SiteCopyState::OnDemand,
     };
     let url = match proposal {
         Some(_) => preview_url(api, *record),
         None => {
-            api.daemon.and_then(DaemonHandle::web).and_then(|web| host::name_url(&name, web.port()))
+            api.daemon.and_then(DaemonHandle::web_address).and_then(|web| host::name_url(&name, web.port()))
         }
     };
     Some(SiteRow {
@@ -170,12 +170,12 @@ fn row(api: Api<'_>, listed: &Listed, hosted: &[SiteRecord]) -> Option<SiteRow> 
 /// The address of the preview of a proposed version. It works as soon as it is shown.
 pub(crate) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     let daemon = api.daemon?;
-    daemon.sites()?.add_proposed(record);
-    Some(host::preview_url(&record.preview_label(), daemon.web()?.port()))
+    daemon.sites()?.register_preview(record);
+    Some(host::preview_url(&record.preview_label(), daemon.web_address()?.port()))
 }
 
 /// The address of the preview of an entry's site, if the change has a new version.
-pub(crate) fn entry_preview(
+pub(crate) fn entry_preview_url(
     api: Api<'_>,
     entry: &crate::api::change::EntryChange,
 ) -> Option<String> {
@@ -183,7 +183,7 @@ pub(crate) fn entry_preview(
 }
 
 /// The versions of a site before and after a proposal.
-struct Proposed {
+struct ProposedSiteVersions {
     before: Option<SiteRecord>,
     after: Option<SiteRecord>,
     is_open: bool,
@@ -196,15 +196,15 @@ pub(crate) fn add_changed_files(
 ) {
     let (sites, proposals): (Vec<_>, Vec<_>) = proposals
         .into_iter()
-        .filter_map(|(page, proposal)| Some((proposed(page, &proposal.id)?, proposal)))
+        .filter_map(|(page, proposal)| Some((find_proposed_versions(page, &proposal.id)?, proposal)))
         .unzip();
-    for (one, site) in proposals.into_iter().zip(compare(api, &sites, SITE_REVIEW_PATIENCE)) {
+    for (one, site) in proposals.into_iter().zip(compute_site_changes(api, &sites, SITE_REVIEW_TIMEOUT)) {
         one.lines.extend(diff::describe_site_change(&site));
     }
 }
 
 /// `None` unless the operation is open or ratified, and changes a site.
-fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
+fn find_proposed_versions(page: &Governance, id: &Id) -> Option<ProposedSiteVersions> {
     let proposal = page.proposal(id)?;
     let Change::SetEntry(set) = &proposal.operation().change else { return None };
     let before = find_records_at_version(page, &set.owner, set.parent).site_record();
@@ -214,28 +214,28 @@ fn proposed(page: &Governance, id: &Id) -> Option<Proposed> {
     }
     let state = page.state(proposal);
     let is_open = matches!(state, State::Open | State::Outvoted(_)) && !page.is_abandoned(proposal);
-    (is_open || state == State::Ratified).then_some(Proposed { before, after, is_open })
+    (is_open || state == State::Ratified).then_some(ProposedSiteVersions { before, after, is_open })
 }
 
 /// Adds the changed files to each of these changes that publishes or removes a site.
-pub(crate) fn compare_sites(
+pub(crate) fn add_site_diffs(
     api: Api<'_>,
     page: &Governance,
     changes: &mut [crate::api::change::ChangeDetails],
 ) {
     let diffs = changes.iter_mut().flat_map(|change| &mut change.diffs);
     let (sites, diffs): (Vec<_>, Vec<_>) =
-        diffs.filter_map(|diff| Some((proposed(page, &diff.id)?, diff))).unzip();
-    let compared = compare(api, &sites, SITE_REVIEW_REPEAT_PATIENCE);
+        diffs.filter_map(|diff| Some((find_proposed_versions(page, &diff.id)?, diff))).unzip();
+    let compared = compute_site_changes(api, &sites, SITE_REVIEW_REPEAT_TIMEOUT);
     diffs.into_iter().zip(compared).for_each(|(diff, site)| diff.site = Some(site));
 }
 
 /// The change of each site. Waits up to `patience` for missing indexes.
-fn compare(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<SiteChange> {
+fn compute_site_changes(api: Api<'_>, proposed: &[ProposedSiteVersions], patience: Duration) -> Vec<SiteChange> {
     let mut compared = compare_files(api, proposed, patience).into_iter();
     let unknown =
         if api.daemon.is_some() { FileChanges::TooManySites } else { FileChanges::NoDaemon };
-    let change = |site: &Proposed| {
+    let change = |site: &ProposedSiteVersions| {
         let Some(after) = site.after else { return SiteChange::Removed };
         let (changes, hosts) =
             compared.next().unwrap_or_else(|| (unknown.clone(), SiteExternalHosts::NotSearched));
@@ -253,7 +253,7 @@ fn compare(api: Api<'_>, proposed: &[Proposed], patience: Duration) -> Vec<SiteC
 /// The changed files of each site with a new version, up to a limit. An open proposal is also searched for other hosts.
 fn compare_files(
     api: Api<'_>,
-    proposed: &[Proposed],
+    proposed: &[ProposedSiteVersions],
     patience: Duration,
 ) -> Vec<(FileChanges, SiteExternalHosts)> {
     let pairs = proposed.iter().filter_map(|site| Some((site.before, site.after?, site.is_open)));
@@ -264,46 +264,46 @@ fn compare_files(
     runtime.spawn(async move {
         let mut opening = Vec::new();
         for (before, after, is_open) in pairs {
-            let before = OptionFuture::from(before.map(|before| open(&sites, before, patience)));
-            opening.push(join(before, open_and_search(&sites, after, is_open, patience)));
+            let before = OptionFuture::from(before.map(|before| open_with_timeout(&sites, before, patience)));
+            opening.push(join(before, open_and_scan_hosts(&sites, after, is_open, patience)));
         }
         let _ = sender.send(join_all(opening).await);
     });
-    let changes = |before: Option<Opened>, after: Opened| match (before.transpose(), after) {
+    let changes = |before: Option<OpenSiteResult>, after: OpenSiteResult| match (before.transpose(), after) {
         (_, Err(error)) => FileChanges::Unreadable(error),
         (Ok(before), Ok(after)) => {
-            files(before.as_deref().map(OpenSite::index), after.index(), false)
+            list_file_changes(before.as_deref().map(OpenSite::index), after.index(), false)
         }
-        (Err(_), Ok(after)) => files(None, after.index(), true),
+        (Err(_), Ok(after)) => list_file_changes(None, after.index(), true),
     };
     let opened = opened.recv().unwrap_or_default().into_iter();
     opened.map(|(before, (after, hosts))| (changes(before, after), hosts)).collect()
 }
 
-type Opened = Result<Arc<OpenSite>, SiteError>;
+type OpenSiteResult = Result<Arc<OpenSite>, SiteError>;
 
-fn late() -> Opened {
+fn timeout_result() -> OpenSiteResult {
     Err(SiteError::Unavailable(MissingPart::Late))
 }
 
-async fn open(sites: &Sites, record: SiteRecord, patience: Duration) -> Opened {
-    timeout(patience, sites.open(&record)).await.unwrap_or_else(|_| late())
+async fn open_with_timeout(sites: &SiteManager, record: SiteRecord, patience: Duration) -> OpenSiteResult {
+    timeout(patience, sites.open_version(&record)).await.unwrap_or_else(|_| timeout_result())
 }
 
 /// Both steps together wait up to `patience`.
-async fn open_and_search(
-    sites: &Sites,
+async fn open_and_scan_hosts(
+    sites: &SiteManager,
     record: SiteRecord,
     is_open: bool,
     patience: Duration,
-) -> (Opened, SiteExternalHosts) {
-    let mut opened = late();
+) -> (OpenSiteResult, SiteExternalHosts) {
+    let mut opened = timeout_result();
     let mut hosts = SiteExternalHosts::NotSearched;
     let steps = async {
-        opened = sites.open(&record).await;
+        opened = sites.open_version(&record).await;
         if is_open && let Ok(site) = opened.clone() {
             hosts = SiteExternalHosts::Pending;
-            if let Some(found) = site.hosts().await {
+            if let Some(found) = site.mentioned_hosts().await {
                 hosts = SiteExternalHosts::Found(Box::new(found));
             }
         }
@@ -312,14 +312,14 @@ async fn open_and_search(
     (opened, hosts)
 }
 
-fn files(before: Option<&Index>, after: &Index, is_old_unreadable: bool) -> FileChanges {
-    let mut changes = changes::between(before, after);
+fn list_file_changes(before: Option<&SiteIndex>, after: &SiteIndex, is_old_unreadable: bool) -> FileChanges {
+    let mut changes = changes::diff_versions(before, after);
     let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
     let [added, changed, removed] =
         [ChangeKind::Added, ChangeKind::Changed, ChangeKind::Removed].map(count);
     // Changed files come first, so that many new files cannot hide them.
     changes.sort_by_key(|change| change.kind != ChangeKind::Changed);
-    let first = changes.iter().take(SITE_CHANGES_LISTED);
+    let first = changes.iter().take(SITE_CHANGES_LISTED_MAX);
     let first = first.map(|change| (change.kind, change.path.to_owned(), change.size)).collect();
     FileChanges::Known { totals: ChangeCounts { added, changed, removed }, first, is_old_unreadable }
 }

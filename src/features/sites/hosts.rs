@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_FINDINGS_LISTED},
+    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_FINDINGS_LISTED_MAX},
     paths,
-    references::{self, Usage, starts_with},
+    references::{self, UrlUsage, starts_with_ignore_case},
 };
 
 /// Bytes of a host name (RFC 1035).
@@ -17,41 +17,41 @@ const HOST_BYTES_MAX: usize = 253;
 
 /// The beginning of a list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Excerpt<T> {
+pub struct ListExcerpt<T> {
     pub first: Vec<T>,
     /// The number of further items.
     pub more: usize,
 }
 
-impl<T> Default for Excerpt<T> {
-    fn default() -> Excerpt<T> {
-        Excerpt { first: Vec::new(), more: 0 }
+impl<T> Default for ListExcerpt<T> {
+    fn default() -> ListExcerpt<T> {
+        ListExcerpt { first: Vec::new(), more: 0 }
     }
 }
 
-impl<T> Excerpt<T> {
+impl<T> ListExcerpt<T> {
     pub(crate) fn push(&mut self, item: T) {
-        if self.first.len() < SITE_FINDINGS_LISTED {
+        if self.first.len() < SITE_FINDINGS_LISTED_MAX {
             self.first.push(item);
         } else {
             self.more += 1;
         }
     }
 
-    pub(crate) fn count(&self) -> usize {
+    pub(crate) fn total_count(&self) -> usize {
         self.first.len() + self.more
     }
 }
 
 /// The hosts in the files of one version. They are sorted, in ASCII and in lower case.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hosts {
+pub struct ExternalHosts {
     /// Pages or style sheets make the browser load from these hosts.
-    pub loaded: Excerpt<String>,
+    pub loaded: ListExcerpt<String>,
     /// The hosts of links, and the hosts in scripts and other text.
-    pub mentioned: Excerpt<String>,
+    pub mentioned: ListExcerpt<String>,
     /// Hosts with another port, from which pages or style sheets try to load. The gateway's policy forbids that.
-    pub blocked: Excerpt<String>,
+    pub blocked: ListExcerpt<String>,
     /// The number of text files that are too large, or are compressed in another format than gzip.
     pub unsearched_files: usize,
 }
@@ -66,32 +66,32 @@ pub(crate) struct HostSearch {
 }
 
 impl HostSearch {
-    pub(crate) fn add(&mut self, path: &str, text: &str) {
-        references::find(path, text, &mut |usage, url| match (usage != Usage::Link)
-            .then(|| authority_of_url(url))
+    pub(crate) fn scan_file(&mut self, path: &str, text: &str) {
+        references::visit_urls(path, text, &mut |usage, url| match (usage != UrlUsage::Link)
+            .then(|| parse_url_authority(url))
             .flatten()
         {
-            Some((host, None)) => insert(&mut self.loaded, host),
-            Some((host, Some(port))) => insert(&mut self.blocked, format!("{host}:{port}")),
+            Some((host, None)) => insert_within_limit(&mut self.loaded, host),
+            Some((host, Some(port))) => insert_within_limit(&mut self.blocked, format!("{host}:{port}")),
             None => {}
         });
         // JSON and regular expressions escape the slashes.
         for slashes in ["//", r"\/\/"] {
             for at in memchr::memmem::find_iter(text.as_bytes(), slashes) {
-                if let Some(host) = mention(&text.as_bytes()[..at], &text[at + slashes.len()..]) {
-                    insert(&mut self.mentioned, host);
+                if let Some(host) = parse_mentioned_host(&text.as_bytes()[..at], &text[at + slashes.len()..]) {
+                    insert_within_limit(&mut self.mentioned, host);
                 }
             }
         }
     }
 
-    pub(crate) fn finish(self) -> Hosts {
+    pub(crate) fn finish(self) -> ExternalHosts {
         let excerpt = |hosts: &mut dyn Iterator<Item = &String>| {
-            let mut excerpt = Excerpt::default();
+            let mut excerpt = ListExcerpt::default();
             hosts.for_each(|host| excerpt.push(host.clone()));
             excerpt
         };
-        Hosts {
+        ExternalHosts {
             loaded: excerpt(&mut self.loaded.iter()),
             mentioned: excerpt(&mut self.mentioned.iter().filter(|host| !self.loaded.contains(*host))),
             blocked: excerpt(&mut self.blocked.iter()),
@@ -100,15 +100,15 @@ impl HostSearch {
     }
 }
 
-fn insert(hosts: &mut BTreeSet<String>, host: String) {
+fn insert_within_limit(hosts: &mut BTreeSet<String>, host: String) {
     if hosts.len() < SITE_FINDINGS_COUNTED_MAX {
         hosts.insert(host);
     }
 }
 
 /// The host after two slashes, if they belong to a URL that a site may load.
-fn mention(before: &[u8], after: &str) -> Option<String> {
-    let follows = |end: &&str| starts_with(&before[before.len().saturating_sub(end.len())..], end);
+fn parse_mentioned_host(before: &[u8], after: &str) -> Option<String> {
+    let follows = |end: &&str| starts_with_ignore_case(&before[before.len().saturating_sub(end.len())..], end);
     let start = ["https:", "wss:", "http:", "\"", "'", "`"].into_iter().find(follows)?;
     // The names of XML namespaces look like URLs, and nothing requests them.
     let near = &before[before.len().saturating_sub(32)..];
@@ -116,25 +116,25 @@ fn mention(before: &[u8], after: &str) -> Option<String> {
     if word.starts_with(b"xmlns") || start == "http:" && after.starts_with("www.w3.org/") {
         return None;
     }
-    let (host, port) = authority(after)?;
+    let (host, port) = parse_authority(after)?;
     (port.is_none() && host.contains(['.', ':'])).then_some(host)
 }
 
 /// The host and port of a URL in a page or a style sheet, as a browser reads them (WHATWG URL, section 4.4).
-fn authority_of_url(url: &str) -> Option<(String, Option<u16>)> {
-    if starts_with(url.as_bytes(), "data:") {
+fn parse_url_authority(url: &str) -> Option<(String, Option<u16>)> {
+    if starts_with_ignore_case(url.as_bytes(), "data:") {
         return None;
     }
-    let url = without_references(url).replace(['\t', '\n', '\r'], "").replace('\\', "/");
+    let url = decode_html_entities(url).replace(['\t', '\n', '\r'], "").replace('\\', "/");
     let url = url.trim_start_matches(|c| c <= ' ');
-    let start = ["https:", "http:", "//"].into_iter().find(|prefix| starts_with(url.as_bytes(), prefix))?;
+    let start = ["https:", "http:", "//"].into_iter().find(|prefix| starts_with_ignore_case(url.as_bytes(), prefix))?;
     let all = url[start.len()..].trim_start_matches('/').split(['/', '?', '#']).next()?;
-    authority(all.rsplit('@').next()?)
+    parse_authority(all.rsplit('@').next()?)
 }
 
 /// Replaces HTML's numeric character references, and the named references that can be part of a URL's authority.
-fn without_references(text: &str) -> String {
-    const NAMED: [(&str, char); 7] = [
+fn decode_html_entities(text: &str) -> String {
+    const NAMED_ENTITIES: [(&str, char); 7] = [
         ("colon;", ':'),
         ("sol;", '/'),
         ("bsol;", '\\'),
@@ -143,9 +143,9 @@ fn without_references(text: &str) -> String {
         ("Tab;", '\t'),
         ("NewLine;", '\n'),
     ];
-    fn reference(piece: &str) -> Option<(char, &str)> {
+    fn parse_entity(piece: &str) -> Option<(char, &str)> {
         let Some(number) = piece.strip_prefix('#') else {
-            return NAMED.iter().find_map(|(name, sign)| Some((*sign, piece.strip_prefix(name)?)));
+            return NAMED_ENTITIES.iter().find_map(|(name, sign)| Some((*sign, piece.strip_prefix(name)?)));
         };
         let (number, radix) = number.strip_prefix(['x', 'X']).map_or((number, 10), |hex| (hex, 16));
         let end = number.find(|c: char| !c.is_digit(radix)).unwrap_or(number.len());
@@ -156,7 +156,7 @@ fn without_references(text: &str) -> String {
     let mut pieces = text.split('&');
     let mut plain = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
-        let (sign, rest) = reference(piece).unwrap_or(('&', piece));
+        let (sign, rest) = parse_entity(piece).unwrap_or(('&', piece));
         plain.push(sign);
         plain.push_str(rest);
     }
@@ -164,7 +164,7 @@ fn without_references(text: &str) -> String {
 }
 
 /// The host at the beginning of a text, and its port unless that is a default port.
-fn authority(text: &str) -> Option<(String, Option<u16>)> {
+fn parse_authority(text: &str) -> Option<(String, Option<u16>)> {
     let text = &text[..text.floor_char_boundary(2 * HOST_BYTES_MAX)];
     let is_bracketed = text.starts_with('[');
     let is_part = |c: char| {
@@ -176,7 +176,7 @@ fn authority(text: &str) -> Option<(String, Option<u16>)> {
         Some((host, port)) => (host, Some(port.parse::<u16>().ok()?)),
         None => (all, None),
     };
-    let host = paths::unescape(host)?;
+    let host = paths::percent_decode(host)?;
     let host = if host.is_ascii() {
         host.to_ascii_lowercase()
     } else {
@@ -193,9 +193,9 @@ fn authority(text: &str) -> Option<(String, Option<u16>)> {
 mod tests {
     use super::*;
 
-    fn search(files: &[(&str, &str)]) -> Hosts {
+    fn search(files: &[(&str, &str)]) -> ExternalHosts {
         let mut search = HostSearch::default();
-        files.iter().for_each(|(path, text)| search.add(path, text));
+        files.iter().for_each(|(path, text)| search.scan_file(path, text));
         search.finish()
     }
 
@@ -232,7 +232,7 @@ mod tests {
     fn many_hosts_are_counted_and_not_listed() {
         let text: String = (0..20_000).map(|n| format!("https://h{n}.example ")).collect();
         let hosts = search(&[("a.txt", &text)]).mentioned;
-        assert_eq!(hosts.first.len(), SITE_FINDINGS_LISTED);
-        assert_eq!(hosts.count(), SITE_FINDINGS_COUNTED_MAX);
+        assert_eq!(hosts.first.len(), SITE_FINDINGS_LISTED_MAX);
+        assert_eq!(hosts.total_count(), SITE_FINDINGS_COUNTED_MAX);
     }
 }

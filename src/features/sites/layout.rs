@@ -7,7 +7,7 @@
 use std::{cmp::Reverse, ops::Range};
 
 use super::{
-    Entry, FORMAT, Manifest, Part, SiteRefusal, is_large, large_hash,
+    SiteIndexEntry, FORMAT_VERSION, Manifest, SitePart, SiteRefusal, is_large, large_file_hash,
     limits::{SITE_INDEX_BYTES_MAX, SITE_PART_BYTES_MAX},
 };
 use crate::{
@@ -15,9 +15,9 @@ use crate::{
     page::{codec, rdata::SiteRecord},
 };
 
-const PART_MAX: u64 = SITE_PART_BYTES_MAX as u64;
+const PART_BYTES_MAX: u64 = SITE_PART_BYTES_MAX as u64;
 /// Bytes of an index part that are reserved for the header of its array.
-const ARRAY_HEADER: u64 = 5;
+const ARRAY_HEADER_BYTES: u64 = 5;
 /// A large file has a possible cut where this many bits of the rolling hash are zero (choice: every 4 KiB).
 const CUT_BITS: u32 = 12;
 /// The shortest distance between two possible cuts of a large file (choice: bounds their number).
@@ -31,17 +31,17 @@ pub(crate) struct SourceFile {
 }
 
 /// Appends a range of a file to a buffer. The error is a message for the user.
-pub(crate) type Reader<'a> =
+pub(crate) type ReadRangeFn<'a> =
     &'a mut dyn FnMut(&SourceFile, Range<u64>, &mut Vec<u8>) -> Result<(), String>;
 
 /// A version of a site, without the bytes of its files.
 #[derive(Debug)]
-pub(crate) struct Layout {
+pub(crate) struct SiteLayout {
     pub record: SiteRecord,
     /// The encoded manifest.
     pub manifest: Vec<u8>,
     /// The parts of the index, then the parts of the data.
-    pub parts: Vec<(Part, PartSource)>,
+    pub parts: Vec<(SitePart, PartSource)>,
 }
 
 /// Where the bytes of a part come from.
@@ -54,7 +54,7 @@ pub(crate) enum PartSource {
 
 impl PartSource {
     /// Reads the bytes of the part.
-    pub(crate) fn read(&self, files: &[SourceFile], read: Reader<'_>) -> Result<Vec<u8>, String> {
+    pub(crate) fn read(&self, files: &[SourceFile], read: ReadRangeFn<'_>) -> Result<Vec<u8>, String> {
         match self {
             PartSource::Index(bytes) => Ok(bytes.clone()),
             PartSource::Files(ranges) => {
@@ -68,22 +68,22 @@ impl PartSource {
     }
 }
 
-impl Layout {
+impl SiteLayout {
     /// Reads and hashes files, which are sorted by path. Large files are read twice.
-    pub(crate) fn of(files: &[SourceFile], read: Reader<'_>) -> Result<Layout, String> {
-        let entry = |file: &SourceFile| Entry {
+    pub(crate) fn from_files(files: &[SourceFile], read: ReadRangeFn<'_>) -> Result<SiteLayout, String> {
+        let entry = |file: &SourceFile| SiteIndexEntry {
             path: file.path.clone(),
             size: file.size,
             hash: Id::hash(&[]),
         };
         let mut builder =
-            Builder { files, entries: files.iter().map(entry).collect(), data: Vec::new() };
+            SiteLayoutBuilder { files, entries: files.iter().map(entry).collect(), data: Vec::new() };
         let filled: Vec<usize> = (0..files.len()).filter(|at| files[*at].size > 0).collect();
         let is_small = |at: &usize| !is_large(files[*at].size);
         for run in filled.chunk_by(|index, next| is_small(index) && is_small(next)) {
             match run {
-                [large] if !is_small(large) => builder.add_large(*large, read)?,
-                small => builder.add_small(small, read)?,
+                [large] if !is_small(large) => builder.add_large_file(*large, read)?,
+                small => builder.add_small_files(small, read)?,
             }
         }
         builder.finish().map_err(|refusal| format!("the site cannot be published: {refusal}"))
@@ -94,25 +94,25 @@ impl Layout {
         let mut hashes = Vec::new();
         for (_, source) in &self.parts {
             let PartSource::Index(bytes) = source else { break };
-            let entries: Vec<Entry> = codec::decode(bytes, SITE_PART_BYTES_MAX).unwrap_or_default();
+            let entries: Vec<SiteIndexEntry> = codec::decode(bytes, SITE_PART_BYTES_MAX).unwrap_or_default();
             hashes.extend(entries.into_iter().map(|entry| (entry.path, entry.hash)));
         }
         hashes
     }
 }
 
-struct Builder<'a> {
+struct SiteLayoutBuilder<'a> {
     files: &'a [SourceFile],
-    entries: Vec<Entry>,
-    data: Vec<(Part, PartSource)>,
+    entries: Vec<SiteIndexEntry>,
+    data: Vec<(SitePart, PartSource)>,
 }
 
-impl Builder<'_> {
+impl SiteLayoutBuilder<'_> {
     /// Adds small files that follow each other. They share parts.
-    fn add_small(&mut self, run: &[usize], read: Reader<'_>) -> Result<(), String> {
+    fn add_small_files(&mut self, run: &[usize], read: ReadRangeFn<'_>) -> Result<(), String> {
         let files = self.files;
         let items = run.iter().map(|at| (files[*at].size, files[*at].path.as_str()));
-        for group in groups(items, PART_MAX) {
+        for group in group_by_size(items, PART_BYTES_MAX) {
             let ranges = run[group.clone()].iter().map(|at| (*at, 0..files[*at].size));
             let bytes = self.add_part(ranges.collect(), read)?;
             let mut rest = &bytes[..];
@@ -126,23 +126,23 @@ impl Builder<'_> {
         Ok(())
     }
 
-    fn add_large(&mut self, at: usize, read: Reader<'_>) -> Result<(), String> {
+    fn add_large_file(&mut self, at: usize, read: ReadRangeFn<'_>) -> Result<(), String> {
         let files = self.files;
         let file = &files[at];
         let mut finder = CutFinder::default();
         let mut bytes = Vec::new();
         for start in (0..file.size).step_by(SITE_PART_BYTES_MAX) {
             bytes.clear();
-            read(file, start..file.size.min(start + PART_MAX), &mut bytes)?;
+            read(file, start..file.size.min(start + PART_BYTES_MAX), &mut bytes)?;
             finder.update(&bytes);
         }
         finder.cuts.retain(|cut| cut.at < file.size);
         let first = self.data.len();
-        for range in split(&finder.cuts, file.size, PART_MAX) {
+        for range in split_at_cut_points(&finder.cuts, file.size, PART_BYTES_MAX) {
             self.add_part(vec![(at, range)], read)?;
         }
-        let parts: Vec<Part> = self.data[first..].iter().map(|(part, _)| *part).collect();
-        self.entries[at].hash = large_hash(&parts);
+        let parts: Vec<SitePart> = self.data[first..].iter().map(|(part, _)| *part).collect();
+        self.entries[at].hash = large_file_hash(&parts);
         Ok(())
     }
 
@@ -150,45 +150,45 @@ impl Builder<'_> {
     fn add_part(
         &mut self,
         ranges: Vec<(usize, Range<u64>)>,
-        read: Reader<'_>,
+        read: ReadRangeFn<'_>,
     ) -> Result<Vec<u8>, String> {
         let source = PartSource::Files(ranges);
         let bytes = source.read(self.files, read)?;
-        self.data.extend(Part::of(&bytes).map(|part| (part, source)));
+        self.data.extend(SitePart::from_bytes(&bytes).map(|part| (part, source)));
         Ok(bytes)
     }
 
-    fn finish(self) -> Result<Layout, SiteRefusal> {
-        let Builder { files, entries, data } = self;
+    fn finish(self) -> Result<SiteLayout, SiteRefusal> {
+        let SiteLayoutBuilder { files, entries, data } = self;
         let items = entries.iter().map(|entry| (codec::encode(entry).len() as u64, &*entry.path));
         let mut parts = Vec::new();
-        for group in groups(items, PART_MAX - ARRAY_HEADER) {
+        for group in group_by_size(items, PART_BYTES_MAX - ARRAY_HEADER_BYTES) {
             let bytes = codec::encode(&entries[group]);
-            parts.extend(Part::of(&bytes).map(|part| (part, PartSource::Index(bytes))));
+            parts.extend(SitePart::from_bytes(&bytes).map(|part| (part, PartSource::Index(bytes))));
         }
-        let list = |parts: &[(Part, PartSource)]| parts.iter().map(|(part, _)| *part).collect();
-        let manifest = Manifest { format: FORMAT, index: list(&parts), data: list(&data) };
-        if super::total(&manifest.index) > SITE_INDEX_BYTES_MAX as u64 {
+        let list = |parts: &[(SitePart, PartSource)]| parts.iter().map(|(part, _)| *part).collect();
+        let manifest = Manifest { format: FORMAT_VERSION, index: list(&parts), data: list(&data) };
+        if super::total_bytes(&manifest.index) > SITE_INDEX_BYTES_MAX as u64 {
             return Err(SiteRefusal::IndexTooLarge);
         }
         let manifest = codec::encode(&manifest);
-        let Part { root, size } = Part::of(&manifest).ok_or(SiteRefusal::TooLarge)?;
+        let SitePart { root, size } = SitePart::from_bytes(&manifest).ok_or(SiteRefusal::TooLarge)?;
         let bytes = files.iter().map(|file| file.size).sum();
         let record = SiteRecord { root, manifest_bytes: size, files: files.len() as u32, bytes };
         parts.extend(data);
-        Ok(Layout { record, manifest, parts })
+        Ok(SiteLayout { record, manifest, parts })
     }
 }
 
 /// A place where a cut is possible.
 #[derive(Clone, Copy, Debug)]
-struct Cut {
+struct CutPoint {
     at: u64,
     rank: u64,
 }
 
 /// Divides `0..length` into ranges of at most `max` bytes. `cuts` are sorted, and lie inside the range.
-fn split(cuts: &[Cut], length: u64, max: u64) -> Vec<Range<u64>> {
+fn split_at_cut_points(cuts: &[CutPoint], length: u64, max: u64) -> Vec<Range<u64>> {
     let mut ranges = Vec::new();
     let mut open = vec![(0..length, cuts)];
     while let Some((range, cuts)) = open.pop() {
@@ -212,24 +212,24 @@ fn split(cuts: &[Cut], length: u64, max: u64) -> Vec<Range<u64>> {
 }
 
 /// Divides items into groups of at most `max` bytes. Each item has a path, and a size from 1 to `max`.
-fn groups<'a>(items: impl Iterator<Item = (u64, &'a str)>, max: u64) -> Vec<Range<usize>> {
+fn group_by_size<'a>(items: impl Iterator<Item = (u64, &'a str)>, max: u64) -> Vec<Range<usize>> {
     let mut starts = Vec::new();
     let mut length = 0;
     for (size, path) in items {
         let hash = Id::hash(&[path.as_bytes()]);
         let rank = hash.as_bytes().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
-        starts.push(Cut { at: length, rank });
+        starts.push(CutPoint { at: length, rank });
         length += size;
     }
     let item_at = |at: u64| starts.partition_point(|start| start.at < at);
-    let ranges = split(starts.get(1..).unwrap_or_default(), length, max);
+    let ranges = split_at_cut_points(starts.get(1..).unwrap_or_default(), length, max);
     ranges.into_iter().map(|range| item_at(range.start)..item_at(range.end)).collect()
 }
 
 /// Finds the possible cuts of a large file with a rolling hash of 64 bytes.
 #[derive(Default)]
 struct CutFinder {
-    cuts: Vec<Cut>,
+    cuts: Vec<CutPoint>,
     position: u64,
     /// The last place where the rolling hash allowed a cut.
     last: u64,
@@ -244,7 +244,7 @@ static BYTE_HASHES: [u64; 256] = {
     let mut n = 0;
     let mut state = 1_u64;
     while n < table.len() {
-        state = (state ^ state >> 29).wrapping_mul(MIX).wrapping_add(1);
+        state = (state ^ state >> 29).wrapping_mul(HASH_MULTIPLIER).wrapping_add(1);
         table[n] = state ^ state >> 32;
         n += 1;
     }
@@ -252,7 +252,7 @@ static BYTE_HASHES: [u64; 256] = {
 };
 
 /// An odd multiplier that mixes bits: 2^64 divided by the golden ratio.
-const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
+const HASH_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 impl CutFinder {
     fn update(&mut self, bytes: &[u8]) {
@@ -263,11 +263,11 @@ impl CutFinder {
             let hash = BYTE_HASHES[*byte as usize];
             position += 1;
             rolling = (rolling << 1).wrapping_add(hash);
-            rank = (rank ^ hash).wrapping_mul(MIX);
+            rank = (rank ^ hash).wrapping_mul(HASH_MULTIPLIER);
             if rolling >> (u64::BITS - CUT_BITS) == 0 && position - self.last >= CUT_DISTANCE_MIN {
                 // A repeating pattern gives one cut.
                 if self.cuts.last().is_none_or(|cut| cut.rank != rank) {
-                    self.cuts.push(Cut { at: position, rank });
+                    self.cuts.push(CutPoint { at: position, rank });
                 }
                 (self.last, rank) = (position, 0);
             }

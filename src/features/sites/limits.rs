@@ -23,14 +23,14 @@ pub(crate) const SITE_CACHED_BYTES_MAX: usize = 16 * MIB;
 /// Disk space that a part counts for at least (the block of most file systems).
 pub(crate) const SITE_PART_DISK_BYTES_MIN: u64 = 4 * KIB as u64;
 /// Previous versions of a name that a node keeps for `revert` (choice: the version before a bad one and its correction).
-pub(crate) const SITE_PREVIOUS_KEPT: usize = 2;
+pub(crate) const SITE_PREVIOUS_VERSIONS_MAX: usize = 2;
 /// How long a node keeps a version that is no longer served or proposed (choice: a holiday).
-pub(crate) const SITE_UNUSED_KEPT: Duration = Duration::from_secs(30 * 86_400);
+pub(crate) const SITE_UNUSED_RETENTION: Duration = Duration::from_secs(30 * 86_400);
 /// How long a version that was published here and is not proposed is never removed for space (choice: time to store it).
-pub(crate) const SITE_DRAFT_NEEDED: Duration = Duration::from_secs(3600);
+pub(crate) const SITE_DRAFT_PROTECTION_PERIOD: Duration = Duration::from_secs(3600);
 /// Changes of a name that are searched for earlier versions of its site (choice: a lookup each).
 pub(crate) const SITE_HISTORY_STEPS_MAX: usize = 32;
-/// Missing parts after which a copy of a site takes only stored parts (choice: each takes [`SITE_SOURCE_PATIENCE`]).
+/// Missing parts after which a copy of a site takes only stored parts (choice: each takes [`SITE_SOURCE_TIMEOUT`]).
 pub(crate) const SITE_COPY_FAILURES_MAX: usize = 3;
 /// Versions of sites that a node keeps track of (choice: a list of less than a megabyte).
 pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
@@ -39,27 +39,27 @@ pub(crate) const SITE_FETCHES_PER_SITE: usize = 4;
 /// Parts that are fetched at a time for all sites (choice: three sites at full speed).
 pub(crate) const SITE_FETCHES_MAX: usize = 24;
 /// Fetches that belong to one version (choice: they fill a connection's window, and leave most fetches to other sites).
-pub(crate) const SITE_FETCHES_OF_ONE_MAX: usize = 8;
+pub(crate) const SITE_FETCHES_PER_VERSION_MAX: usize = 8;
 /// How long a fetch continues without a caller (choice: on a slow line it outlasts the reload of the gateway's error page).
 pub(crate) const SITE_FETCH_LINGER: Duration = Duration::from_secs(20);
 /// How long a visitor waits for a peer that has a part (choice: two rounds of calls to hosts).
-pub(crate) const SITE_SOURCE_PATIENCE: Duration = Duration::from_secs(10);
+pub(crate) const SITE_SOURCE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long after a part its sender gets the next request without being asked what it has (choice: a few round trips).
-pub(crate) const SITE_SOURCE_FRESH: Duration = Duration::from_millis(500);
+pub(crate) const SITE_SOURCE_REUSE_WINDOW: Duration = Duration::from_millis(500);
 /// The pause before peers are asked again for a part that none of them had (choice: a host may be fetching it too).
-pub(crate) const SITE_SOURCE_RETRY: Duration = Duration::from_secs(1);
+pub(crate) const SITE_SOURCE_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Peers that are asked for a part at a time (choice: a few may be silent).
-pub(crate) const SITE_SOURCES_ASKED: usize = 8;
+pub(crate) const SITE_CONCURRENT_SOURCES_MAX: usize = 8;
 /// Versions that a host fetches at a time (choice: most of [`SITE_FETCHES_MAX`] stays free for visitors).
-pub(crate) const SITE_VERSIONS_FETCHED: usize = 2;
+pub(crate) const SITE_CONCURRENT_VERSIONS_MAX: usize = 2;
 /// How long a report about proposals waits for missing indexes (choice: a list of proposals stays quick).
-pub(crate) const SITE_REVIEW_PATIENCE: Duration = Duration::from_secs(2);
+pub(crate) const SITE_REVIEW_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a review waits for missing indexes (choice: the report of its proposals has just waited for them).
-pub(crate) const SITE_REVIEW_REPEAT_PATIENCE: Duration = Duration::from_millis(200);
+pub(crate) const SITE_REVIEW_REPEAT_TIMEOUT: Duration = Duration::from_millis(200);
 /// Proposals of one response whose files are compared (choice: each needs two indexes in memory).
 pub(crate) const SITE_REVIEWS_MAX: usize = 8;
 /// Changed files that the report of a proposal lists (choice: a few screens; the counts are always complete).
-pub(crate) const SITE_CHANGES_LISTED: usize = 100;
+pub(crate) const SITE_CHANGES_LISTED_MAX: usize = 100;
 /// Left-out files, bad links or ignored rules of each kind that a note names (choice: a few lines).
 pub(crate) const SITE_NOTE_ITEMS_MAX: usize = 8;
 /// Bytes of `_redirects`, and of `_headers` (choice: the limit of IPFS gateways, about a thousand rules).
@@ -71,19 +71,19 @@ pub(crate) const SITE_SEARCHED_FILE_BYTES_MAX: u64 = 8 * MIB as u64;
 /// Bytes that a voter's node fetches, and bytes that it reads, to search one version (choice: 13 seconds at 40 Mbit/s).
 pub(crate) const SITE_SEARCHED_BYTES_MAX: u64 = 64 * MIB as u64;
 /// How long that search continues after a look at the proposal (choice: the most bytes arrive in this time).
-pub(crate) const SITE_SEARCH_TIME: Duration = Duration::from_secs(25);
+pub(crate) const SITE_HOST_SCAN_TIMEOUT: Duration = Duration::from_secs(25);
 /// Hosts, links or rules of each kind that are listed (choice: a few lines of hosts).
-pub(crate) const SITE_FINDINGS_LISTED: usize = 30;
+pub(crate) const SITE_FINDINGS_LISTED_MAX: usize = 30;
 /// Different hosts or links of each kind that are counted (choice: a few megabytes of memory).
 pub(crate) const SITE_FINDINGS_COUNTED_MAX: usize = 10_000;
 /// Segments of a base path that publishing recognises (choice: `/GROUP/SUBGROUP/PROJECT/VERSION/`).
 pub(crate) const SITE_BASE_PATH_SEGMENTS_MAX: usize = 4;
 /// The shortest pause between two checks of which sites to keep (choice: votes often come in a row).
-pub(crate) const SITE_KEEPING_REST: Duration = Duration::from_millis(250);
+pub(crate) const SITE_CLEANUP_INTERVAL_MIN: Duration = Duration::from_millis(250);
 /// The longest pause before a host retries an incomplete site (choice: a new peer causes a retry too).
-pub(crate) const SITE_RETRY_MAX: Duration = Duration::from_secs(3600);
+pub(crate) const SITE_RETRY_DELAY_MAX: Duration = Duration::from_secs(3600);
 
 /// How long an unchanged file of a part is sent without being hashed again (choice: it is still in the kernel's cache).
-pub(crate) const SITE_VERIFIED_TIME: Duration = Duration::from_secs(60);
+pub(crate) const SITE_VERIFICATION_TTL: Duration = Duration::from_secs(60);
 /// Parts whose verification is remembered (choice: several gigabytes of files).
 pub(crate) const SITE_VERIFIED_PARTS_MAX: usize = 16_384;

@@ -9,16 +9,16 @@ use std::{
 use tokio::sync::Notify;
 
 use super::{
-    Manifest, Part, built_in,
+    Manifest, SitePart, built_in,
     config::SiteSettings,
-    retention::{self, Listed, Version},
+    retention::{self, ListedVersion, RetainedVersion},
     store::{PartStore, SITE_VERSIONS, SiteStoreError, decode_versions},
 };
 use crate::{
     api::request::Failure,
     content::budget::RetentionPriority,
     demo,
-    features::music::node::Listing,
+    features::music::node::PageEntryIndex,
     governance::{Governance, State, operation::Register},
     hooks::Features,
     id::Id,
@@ -42,9 +42,9 @@ pub(crate) struct SiteState {
     settings: Mutex<SiteSettings>,
     /// Pages that have changed since they were last searched. Lock nothing else while this is locked.
     changed: Mutex<BTreeSet<Id>>,
-    pages: Mutex<Pages>,
+    pages: Mutex<SitesByPage>,
     /// Read at the first use. Lock it before `pages`.
-    kept: Mutex<Option<Kept>>,
+    kept: Mutex<Option<RetainedSites>>,
     /// Notified when a page or the settings have changed.
     wake: Notify,
     /// Notified when a stored part turned out to be damaged.
@@ -52,24 +52,24 @@ pub(crate) struct SiteState {
 }
 
 #[derive(Default)]
-struct Pages {
+struct SitesByPage {
     all: BTreeMap<Id, PageSites>,
     with_sites: BTreeSet<Id>,
 }
 
 struct PageSites {
-    listing: Listing,
-    listed: Vec<Listed>,
+    listing: PageEntryIndex,
+    listed: Vec<ListedVersion>,
 }
 
-struct Kept {
-    versions: Vec<Version>,
+struct RetainedSites {
+    versions: Vec<RetainedVersion>,
     /// The priorities that the store was given last.
     priorities: Option<Vec<(SiteRecord, RetentionPriority)>>,
 }
 
-/// The result of [`Node::tidy_sites`].
-pub(crate) struct SitePlan {
+/// The result of [`Node::update_site_retention`].
+pub(crate) struct SiteHostingPlan {
     /// The versions to fetch in advance.
     pub hosted: Vec<SiteRecord>,
     /// The versions of open proposals.
@@ -96,23 +96,23 @@ impl Node {
     }
 
     /// Notes that a page was added, changed or removed. The node may be locked.
-    pub(crate) fn note_site_change(&self, page: Id) {
+    pub(crate) fn mark_page_sites_changed(&self, page: Id) {
         lock(&self.site_state().changed).insert(page);
         self.site_state().wake.notify_one();
     }
 
-    /// Waits until [`Node::tidy_sites`] may have work.
-    pub(crate) async fn next_site_change(&self) {
+    /// Waits until [`Node::update_site_retention`] may have work.
+    pub(crate) async fn wait_for_site_change(&self) {
         self.site_state().wake.notified().await;
     }
 
     /// Waits until a stored part turns out to be damaged.
-    pub(crate) async fn next_site_damage(&self) {
+    pub(crate) async fn wait_for_site_damage(&self) {
         self.site_state().damage.notified().await;
     }
 
     /// Reads and verifies a stored part.
-    pub(crate) fn read_site_part(&self, part: &Part) -> Option<Vec<u8>> {
+    pub(crate) fn read_site_part(&self, part: &SitePart) -> Option<Vec<u8>> {
         let was_stored = self.site_store().has(part);
         let bytes = self.site_store().read(part);
         if was_stored && !self.site_store().has(part) {
@@ -125,7 +125,7 @@ impl Node {
     /// Stores the verified bytes of a downloaded part.
     pub(crate) fn write_fetched_site_part(
         &self,
-        part: Part,
+        part: SitePart,
         bytes: &[u8],
     ) -> Result<(), SiteStoreError> {
         // An earlier version of a site gives way only within the limit for sites.
@@ -135,14 +135,14 @@ impl Node {
     }
 
     /// Stores the verified bytes of a part.
-    fn write_site_part(&self, part: Part, bytes: &[u8]) -> Result<(), SiteStoreError> {
+    fn write_site_part(&self, part: SitePart, bytes: &[u8]) -> Result<(), SiteStoreError> {
         self.store.check_same_dir()?;
         self.site_store().write(part, bytes, self.site_settings().bytes_max())
     }
 
     /// The served and the proposed versions of all pages.
-    pub(crate) fn listed_sites(&self) -> Vec<Listed> {
-        let Pages { all: pages, with_sites } = &mut *lock(&self.site_state().pages);
+    pub(crate) fn listed_sites(&self) -> Vec<ListedVersion> {
+        let SitesByPage { all: pages, with_sites } = &mut *lock(&self.site_state().pages);
         let changed = mem::take(&mut *lock(&self.site_state().changed));
         for id in changed {
             with_sites.remove(&id);
@@ -151,11 +151,11 @@ impl Node {
                 continue;
             };
             let sites = pages.entry(id).or_insert_with(|| PageSites {
-                listing: Listing::new(page.page().name(), &[RecordType::SITE]),
+                listing: PageEntryIndex::new(page.page().name(), &[RecordType::SITE]),
                 listed: Vec::new(),
             });
             sites.listing.update(&page);
-            sites.listed = list(&page, &sites.listing);
+            sites.listed = list_page_versions(&page, &sites.listing);
             with_sites.extend((!sites.listed.is_empty()).then_some(id));
         }
         let listing = self.pages_for_features_among(with_sites);
@@ -167,28 +167,28 @@ impl Node {
             let is_subpage = !is_hosted && self.is_retained_subpage(&page.page().id());
             all.extend(listed.map(|version| {
                 let is_of_subpage = is_subpage && version.proposal.is_none();
-                Listed { is_hosted, is_of_subpage, ..version.clone() }
+                ListedVersion { is_hosted, is_of_subpage, ..version.clone() }
             }));
         }
         all
     }
 
     /// Whether lists of sites leave out a version. The demonstration's site is listed only until the node has a real page.
-    pub(crate) fn hides_site(&self, page: &Id, record: &SiteRecord) -> bool {
+    pub(crate) fn is_site_hidden(&self, page: &Id, record: &SiteRecord) -> bool {
         is_demonstration_site(page, record)
             && self.pages().iter().any(|held| !held.page().is_demonstration())
     }
 
-    fn kept_sites(&self) -> MutexGuard<'_, Option<Kept>> {
+    fn lock_retained_sites(&self) -> MutexGuard<'_, Option<RetainedSites>> {
         let mut kept = lock(&self.site_state().kept);
         let versions = || decode_versions(&self.store.load(SITE_VERSIONS));
-        kept.get_or_insert_with(|| Kept { versions: versions(), priorities: None });
+        kept.get_or_insert_with(|| RetainedSites { versions: versions(), priorities: None });
         kept
     }
 
     /// The versions of a name that this node keeps, newest first.
-    pub(crate) fn kept_site_versions(&self, page: Id, owner: &Owner) -> Vec<Version> {
-        let kept = self.kept_sites();
+    pub(crate) fn retained_site_versions(&self, page: Id, owner: &Owner) -> Vec<RetainedVersion> {
+        let kept = self.lock_retained_sites();
         let versions = kept.iter().flat_map(|kept| &kept.versions);
         versions
             .filter(|version| version.page == page && version.owner == *owner)
@@ -198,47 +198,47 @@ impl Node {
 
     /// Whether a page has versions that were published here.
     pub(crate) fn has_own_sites(&self, page: &Id) -> bool {
-        let kept = self.kept_sites();
+        let kept = self.lock_retained_sites();
         kept.iter().flat_map(|kept| &kept.versions).any(|version| version.page == *page && version.is_own)
     }
 
     /// Lets the versions that were published here belong to a page's successor, so that they stay in backups.
-    pub(crate) fn carry_site_versions(&self, old: &Id, new: Id) -> Result<(), Failure> {
-        let mut guard = self.kept_sites();
+    pub(crate) fn move_sites_to_successor(&self, old: &Id, new: Id) -> Result<(), Failure> {
+        let mut guard = self.lock_retained_sites();
         let Some(kept) = &mut *guard else { return Ok(()) };
-        let (own, mut versions): (Vec<Version>, Vec<Version>) =
+        let (own, mut versions): (Vec<RetainedVersion>, Vec<RetainedVersion>) =
             kept.versions.iter().cloned().partition(|version| version.page == *old && version.is_own);
         if own.is_empty() {
             return Ok(());
         }
 
         for version in own {
-            let is_same = |other: &&mut Version| {
+            let is_same = |other: &&mut RetainedVersion| {
                 (other.page, &other.owner, other.record) == (new, &version.owner, version.record)
             };
             match versions.iter_mut().find(is_same) {
                 Some(same) => same.is_own = true,
-                None => versions.push(Version { page: new, ..version }),
+                None => versions.push(RetainedVersion { page: new, ..version }),
             }
         }
 
         self.save_site_versions(&versions)?;
-        *kept = Kept { versions, priorities: None };
-        self.note_site_change(new);
+        *kept = RetainedSites { versions, priorities: None };
+        self.mark_page_sites_changed(new);
         Ok(())
     }
 
-    fn save_site_versions(&self, versions: &[Version]) -> Result<(), Failure> {
+    fn save_site_versions(&self, versions: &[RetainedVersion]) -> Result<(), Failure> {
         self.store.save(SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
     }
 
     /// Follows the pages: updates the list of kept versions, and removes the parts of all other versions.
-    pub(crate) fn tidy_sites(&self) -> SitePlan {
+    pub(crate) fn update_site_retention(&self) -> SiteHostingPlan {
         // A page that is still loading would look as if it had no sites.
         self.wait_until_loaded();
         // Without these files it is unknown which sites the user wants.
         let keeps_all = self.store.is_file_lost(SITE_VERSIONS) || !self.are_page_choices_known();
-        let mut kept = self.kept_sites();
+        let mut kept = self.lock_retained_sites();
         let mut listed = self.listed_sites();
         // The program has these files, and a restore replaces only a data directory without sites.
         listed
@@ -246,20 +246,20 @@ impl Node {
         let now = self.time_for_expiry();
         let settings = self.site_settings();
         let hosted =
-            retention::to_fetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
+            retention::select_versions_to_prefetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
         let mut next_expiry = None;
         if let Some(kept) = &mut *kept {
             // It is unknown which sites a page lists that is not loaded, so its versions stay.
-            let (unloaded, loaded): (Vec<Version>, Vec<Version>) =
+            let (unloaded, loaded): (Vec<RetainedVersion>, Vec<RetainedVersion>) =
                 kept.versions.iter().cloned().partition(|version| self.is_damaged(&version.page));
-            let mut versions = retention::update(&loaded, &listed, now);
-            versions.extend(unloaded.into_iter().filter(|version| version.unused().is_none()));
+            let mut versions = retention::update_retained_versions(&loaded, &listed, now);
+            versions.extend(unloaded.into_iter().filter(|version| version.unused_since().is_none()));
             if versions != kept.versions
                 && let Err(error) = self.save_site_versions(&versions)
             {
                 tracing::warn!("{error}");
             }
-            let priority = |version: &Version| {
+            let priority = |version: &RetainedVersion| {
                 if self.is_damaged(&version.page) {
                     RetentionPriority::Needed
                 } else {
@@ -270,14 +270,14 @@ impl Node {
                 versions.iter().map(|version| (version.record, priority(version))).collect();
             if kept.priorities.as_ref() != Some(&priorities) && self.store.check_same_dir().is_ok()
             {
-                self.site_store().keep(&priorities, keeps_all);
+                self.site_store().retain_versions(&priorities, keeps_all);
             }
-            let expiries = versions.iter().filter_map(Version::expires).filter(|at| *at > now);
+            let expiries = versions.iter().filter_map(RetainedVersion::expires_at).filter(|at| *at > now);
             next_expiry = expiries.min().map(|at| at + self.timestamp().since(now));
-            *kept = Kept { versions, priorities: Some(priorities) };
+            *kept = RetainedSites { versions, priorities: Some(priorities) };
         }
         let proposed = listed.iter().filter(|version| version.proposal.is_some()).map(|version| version.record);
-        SitePlan { hosted, proposed: proposed.collect(), next_expiry }
+        SiteHostingPlan { hosted, proposed: proposed.collect(), next_expiry }
     }
 
     /// Begins to store a version that is published here. Returns the roots of the parts that are missing or damaged.
@@ -289,27 +289,27 @@ impl Node {
         manifest_bytes: &[u8],
     ) -> Result<Vec<Id>, Failure> {
         let invalid = |refusal| Failure::refused(format!("the site is invalid: {refusal}"));
-        let part = Part::manifest(&record).map_err(invalid)?;
-        if !part.proves(manifest_bytes) {
+        let part = SitePart::for_manifest(&record).map_err(invalid)?;
+        if !part.matches_bytes(manifest_bytes) {
             return Err(Failure::refused("the site's manifest does not match its record"));
         }
-        let manifest = Manifest::admit(&record, manifest_bytes).map_err(invalid)?;
+        let manifest = Manifest::decode_and_check(&record, manifest_bytes).map_err(invalid)?;
         // Without a daemon, nothing else frees the space of old versions.
-        self.tidy_sites();
+        self.update_site_retention();
         self.site_store()
             .check_space(&manifest, self.site_settings().bytes_max())
             .map_err(Failure::refused)?;
-        if let Some(Kept { versions, priorities }) = &mut *self.kept_sites() {
+        if let Some(RetainedSites { versions, priorities }) = &mut *self.lock_retained_sites() {
             let is_same =
-                |version: &Version| (version.page, &version.owner, version.record) == (page, &owner, record);
+                |version: &RetainedVersion| (version.page, &version.owner, version.record) == (page, &owner, record);
             let old = versions.iter().position(is_same).map(|at| versions.remove(at));
             let was_served = old.is_some_and(|old| old.was_served);
             let unused_since = self.time_for_expiry();
             let is_own = true;
-            versions.insert(0, Version { page, owner, record, is_own, was_served, unused_since });
+            versions.insert(0, RetainedVersion { page, owner, record, is_own, was_served, unused_since });
             *priorities = None;
             self.save_site_versions(versions)?;
-            self.site_store().need(&record, &manifest);
+            self.site_store().mark_version_needed(&record, &manifest);
             self.site_store().read(&part);
             self.write_site_part(part, manifest_bytes).map_err(Failure::refused)?;
         }
@@ -320,7 +320,7 @@ impl Node {
 
     /// Stores a part of a version that [`Node::begin_site_version`] has announced.
     pub(crate) fn add_site_part(&self, bytes: &[u8]) -> Result<(), Failure> {
-        let part = Part::of(bytes).filter(|part| self.site_store().is_kept(&part.root));
+        let part = SitePart::from_bytes(bytes).filter(|part| self.site_store().is_retained(&part.root));
         let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
         self.restore_disk_reserve();
         self.write_site_part(part, bytes).map_err(Failure::refused)
@@ -333,8 +333,8 @@ fn is_demonstration_site(page: &Id, record: &SiteRecord) -> bool {
 }
 
 /// The served and the proposed versions of a page.
-fn list(page: &Governance, listing: &Listing) -> Vec<Listed> {
-    let listed = |owner: &Owner, record, proposal| Listed {
+fn list_page_versions(page: &Governance, listing: &PageEntryIndex) -> Vec<ListedVersion> {
+    let listed = |owner: &Owner, record, proposal| ListedVersion {
         page: page.page().id(),
         owner: owner.clone(),
         record,

@@ -22,14 +22,14 @@ const START_PAGES: [&str; 10] = [
 ];
 
 /// The extensions of precompressed files with their content codings, in the order of preference.
-pub(crate) const CODINGS: [(&str, &str); 3] = [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
+pub(crate) const CONTENT_CODINGS: [(&str, &str); 3] = [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
 
 /// Looks up the file that has exactly this path.
-pub(crate) type Find<'a, T> = &'a dyn Fn(&str) -> Option<T>;
+pub(crate) type FindFileFn<'a, T> = &'a dyn Fn(&str) -> Option<T>;
 
-/// The result of [`look_up`].
+/// The result of [`look_up_file`].
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Found<'a, T> {
+pub(crate) enum PathLookup<'a, T> {
     /// A file, with its path.
     File(Cow<'a, str>, T),
     /// A page whose path has a final slash more or less. Its relative links need that path.
@@ -37,22 +37,22 @@ pub(crate) enum Found<'a, T> {
 }
 
 /// Finds a file, a page without its `.html`, or the start page of a folder.
-pub(crate) fn look_up<'a, T>(path: &'a str, find: Find<'_, T>) -> Option<Found<'a, T>> {
-    let file = |path: String| find(&path).map(|file| Found::File(Cow::Owned(path), file));
+pub(crate) fn look_up_file<'a, T>(path: &'a str, find: FindFileFn<'_, T>) -> Option<PathLookup<'a, T>> {
+    let file = |path: String| find(&path).map(|file| PathLookup::File(Cow::Owned(path), file));
     let start_page =
         |folder: &str| START_PAGES.iter().find_map(|name| file([folder, name].concat()));
     if path.is_empty() {
         return start_page("");
     }
     if let Some(page) = path.strip_suffix('/') {
-        let moved = || find(&format!("{page}.html")).map(|_| Found::Moved(page.to_owned()));
+        let moved = || find(&format!("{page}.html")).map(|_| PathLookup::Moved(page.to_owned()));
         return start_page(path).or_else(moved);
     }
     if let Some(file) = find(path) {
-        return Some(Found::File(Cow::Borrowed(path), file));
+        return Some(PathLookup::File(Cow::Borrowed(path), file));
     }
     let folder = format!("{path}/");
-    file(format!("{path}.html")).or_else(|| start_page(&folder).map(|_| Found::Moved(folder)))
+    file(format!("{path}.html")).or_else(|| start_page(&folder).map(|_| PathLookup::Moved(folder)))
 }
 
 /// The extension of a path, or nothing.
@@ -61,9 +61,9 @@ pub(crate) fn extension(path: &str) -> &str {
 }
 
 /// The path and the content coding of the file that a precompressed file stands for: `app.js` for `app.js.gz`.
-pub(crate) fn precompressed(path: &str) -> Option<(&str, &'static str)> {
+pub(crate) fn split_precompressed_path(path: &str) -> Option<(&str, &'static str)> {
     let (plain, end) = path.rsplit_once('.')?;
-    let (_, coding) = CODINGS.iter().find(|(extension, _)| *extension == end)?;
+    let (_, coding) = CONTENT_CODINGS.iter().find(|(extension, _)| *extension == end)?;
     may_be_precompressed(plain).then_some((plain, *coding))
 }
 
@@ -73,13 +73,13 @@ pub(crate) fn may_be_precompressed(path: &str) -> bool {
 }
 
 /// A path in Unicode's composed form. macOS stores `ü` as two characters, and most editors write one.
-pub(crate) fn composed(path: &str) -> Cow<'_, str> {
+pub(crate) fn normalize_nfc(path: &str) -> Cow<'_, str> {
     if path.is_ascii() || is_nfc(path) { Cow::Borrowed(path) } else { path.nfc().collect() }
 }
 
 /// The path of a request without its first slash, repeated slashes and percent escapes. `None` if no browser sends such a path.
-pub(crate) fn decode(encoded: &str) -> Option<String> {
-    let path = merge_slashes(unescape(encoded.strip_prefix('/')?)?);
+pub(crate) fn decode_request_path(encoded: &str) -> Option<String> {
+    let path = merge_slashes(percent_decode(encoded.strip_prefix('/')?)?);
     (!path.split('/').any(|segment| matches!(segment, "." | ".."))).then_some(path)
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn merge_slashes(mut path: String) -> String {
 }
 
 /// Replaces percent escapes. `None` if an escape is invalid, or stands for a slash or a zero byte.
-pub(crate) fn unescape(encoded: &str) -> Option<String> {
+pub(crate) fn percent_decode(encoded: &str) -> Option<String> {
     for escape in encoded.split('%').skip(1) {
         let digits = escape.get(..2)?;
         let is_hex = digits.bytes().all(|digit| digit.is_ascii_hexdigit());
@@ -104,7 +104,7 @@ pub(crate) fn unescape(encoded: &str) -> Option<String> {
 }
 
 /// Appends text to a URL. Escapes all but letters, digits, the ordinary characters of a path, and the characters of `kept`.
-pub(crate) fn escape(text: &str, kept: &str, url: &mut String) {
+pub(crate) fn percent_encode_into(text: &str, kept: &str, url: &mut String) {
     for byte in text.bytes() {
         let is_kept = b"/-._~!$'()*+,:;=@".contains(&byte) || kept.as_bytes().contains(&byte);
         if byte.is_ascii_alphanumeric() || is_kept {
@@ -121,30 +121,30 @@ mod tests {
 
     #[test]
     fn paths_are_decoded_once_and_stay_inside() {
-        assert_eq!(decode("/a%20b/%C3%BC+%252e.txt").unwrap(), "a b/ü+%2e.txt");
-        assert_eq!(decode("/").unwrap(), "");
-        assert_eq!(decode("///a//b//").unwrap(), "a/b/");
+        assert_eq!(decode_request_path("/a%20b/%C3%BC+%252e.txt").unwrap(), "a b/ü+%2e.txt");
+        assert_eq!(decode_request_path("/").unwrap(), "");
+        assert_eq!(decode_request_path("///a//b//").unwrap(), "a/b/");
         for bad in ["/../a", "/a/%2e%2E/b", "/./a", "/a%2Fb", "/%00", "/%ff", "/%4", "/%+1", "*"] {
-            assert_eq!(decode(bad), None, "{bad}");
+            assert_eq!(decode_request_path(bad), None, "{bad}");
         }
     }
 
     #[test]
     fn a_page_is_found_without_its_file_name() {
         let files = ["INDEX.HTM", "both.html", "both/index.html", "guide.html", "old/default.htm"];
-        let found = |path| look_up(path, &|path| files.contains(&path).then_some(()));
-        let file = |path: &'static str| Some(Found::File(path.into(), ()));
+        let found = |path| look_up_file(path, &|path| files.contains(&path).then_some(()));
+        let file = |path: &'static str| Some(PathLookup::File(path.into(), ()));
         assert_eq!(found(""), file("INDEX.HTM"));
         assert_eq!(found("guide"), file("guide.html"));
         assert_eq!([found("both"), found("both/")], [file("both.html"), file("both/index.html")]);
-        assert_eq!(found("guide/"), Some(Found::Moved("guide".into())));
-        assert_eq!(found("old"), Some(Found::Moved("old/".into())));
+        assert_eq!(found("guide/"), Some(PathLookup::Moved("guide".into())));
+        assert_eq!(found("old"), Some(PathLookup::Moved("old/".into())));
         assert_eq!([found("Guide"), found("/guide"), found("guide.html/")], [None, None, None]);
     }
 
     #[test]
     fn an_archive_is_no_precompressed_file() {
-        assert_eq!(precompressed("a/app.js.br"), Some(("a/app.js", "br")));
-        assert_eq!(["a.tar.gz", "v1.0/notes.gz", "app.js"].map(precompressed), [None; 3]);
+        assert_eq!(split_precompressed_path("a/app.js.br"), Some(("a/app.js", "br")));
+        assert_eq!(["a.tar.gz", "v1.0/notes.gz", "app.js"].map(split_precompressed_path), [None; 3]);
     }
 }

@@ -13,9 +13,9 @@ use futures_util::{
 use tokio::time::{sleep, timeout};
 
 use super::{
-    Part,
+    SitePart,
     api::MissingPart,
-    limits::{SITE_SOURCE_FRESH, SITE_SOURCE_PATIENCE, SITE_SOURCE_RETRY, SITE_SOURCES_ASKED},
+    limits::{SITE_SOURCE_REUSE_WINDOW, SITE_SOURCE_TIMEOUT, SITE_SOURCE_RETRY_DELAY, SITE_CONCURRENT_SOURCES_MAX},
 };
 use crate::{
     clock,
@@ -43,21 +43,21 @@ impl PeersService {
     /// Fetches and verifies a part of the site whose manifest has the root `site`. Works on any runtime.
     ///
     /// # Errors
-    /// Why no peer sent it within [`SITE_SOURCE_PATIENCE`].
-    pub(crate) async fn fetch_part(&self, site: Id, part: Part) -> Result<Vec<u8>, MissingPart> {
+    /// Why no peer sent it within [`SITE_SOURCE_TIMEOUT`].
+    pub(crate) async fn fetch_site_part(&self, site: Id, part: SitePart) -> Result<Vec<u8>, MissingPart> {
         let mut fetch =
-            AbortOnDropTask(self.shared.runtime.spawn(self.shared.clone().fetch_part(site, part)));
+            AbortOnDropTask(self.shared.runtime.spawn(self.shared.clone().fetch_site_part(site, part)));
         (&mut fetch.0).await.unwrap_or(Err(MissingPart::Stopping))
     }
 
     /// Waits until a node connects.
-    pub(crate) async fn next_peer(&self) {
+    pub(crate) async fn wait_for_new_peer(&self) {
         self.shared.introductions.wait_for_next_connection().await;
     }
 }
 
 impl PeersContext {
-    async fn fetch_part(self: Arc<Self>, site: Id, part: Part) -> Result<Vec<u8>, MissingPart> {
+    async fn fetch_site_part(self: Arc<Self>, site: Id, part: SitePart) -> Result<Vec<u8>, MissingPart> {
         let wait = self.transfers.download_throttle_delay(part.size.into(), clock::tick());
         if !wait.is_zero() {
             sleep(wait).await;
@@ -66,27 +66,27 @@ impl PeersContext {
         // A response may trickle for long, so a further attempt joins it from time to time.
         let excluded = Mutex::default();
         let mut attempts = FuturesUnordered::new();
-        attempts.push(self.attempt_part(site, part, &excluded));
+        attempts.push(self.try_peers_for_part(site, part, &excluded));
         loop {
             match timeout(CONTENT_PATIENCE, attempts.next()).await {
                 Ok(Some(result)) if result.is_ok() || attempts.is_empty() => return result,
                 Ok(_) => {}
-                Err(_) => attempts.push(self.attempt_part(site, part, &excluded)),
+                Err(_) => attempts.push(self.try_peers_for_part(site, part, &excluded)),
             }
         }
     }
 
     /// Fetches a part from one peer after the other. `excluded` has the peers that are sending it, or have sent false bytes.
-    async fn attempt_part(
+    async fn try_peers_for_part(
         self: &Arc<Self>,
         site: Id,
-        part: Part,
+        part: SitePart,
         excluded: &Mutex<BTreeSet<PublicKey>>,
     ) -> Result<Vec<u8>, MissingPart> {
         let last = lock(&self.features.get_or_default::<PartSources>().last)
-            .filter(|(_, at)| clock::tick().since(*at) < SITE_SOURCE_FRESH);
+            .filter(|(_, at)| clock::tick().since(*at) < SITE_SOURCE_REUSE_WINDOW);
         if let Some((peer, _)) = last
-            && let Some(bytes) = self.part_from(peer, part, excluded).await
+            && let Some(bytes) = self.fetch_part_from_peer(peer, part, excluded).await
         {
             return Ok(bytes);
         }
@@ -95,23 +95,23 @@ impl PeersContext {
             let mut peers = self.peers_supporting(RequestFamily::Content);
             let connected = peers.len();
             peers.retain(|peer| !lock(excluded).contains(peer));
-            if let Some(bytes) = self.part_from_any(peers, part, excluded).await {
+            if let Some(bytes) = self.fetch_part_from_any_peer(peers, part, excluded).await {
                 return Ok(bytes);
             }
-            if clock::tick().since(begun) >= SITE_SOURCE_PATIENCE {
+            if clock::tick().since(begun) >= SITE_SOURCE_TIMEOUT {
                 return Err(MissingPart::NoSource { connected });
             }
-            self.call_hosts_of_site(site);
+            self.dial_site_hosts(site);
             // A new peer may have it, or a peer may be fetching it too.
-            let _ = timeout(SITE_SOURCE_RETRY, self.introductions.wait_for_next_connection()).await;
+            let _ = timeout(SITE_SOURCE_RETRY_DELAY, self.introductions.wait_for_next_connection()).await;
         }
     }
 
     /// Asks peers whether they have a part, and fetches it from the first peer that does.
-    async fn part_from_any(
+    async fn fetch_part_from_any_peer(
         self: &Arc<Self>,
         peers: Vec<PublicKey>,
-        part: Part,
+        part: SitePart,
         excluded: &Mutex<BTreeSet<PublicKey>>,
     ) -> Option<Vec<u8>> {
         // Each request has a task, so that a peer can say that it does not understand it.
@@ -124,13 +124,13 @@ impl PeersContext {
                 (holding.size == u64::from(part.size) && holding.pieces()?.has(0)).then_some(peer)
             })
         };
-        let mut responses = stream::iter(peers).map(ask).buffer_unordered(SITE_SOURCES_ASKED);
+        let mut responses = stream::iter(peers).map(ask).buffer_unordered(SITE_CONCURRENT_SOURCES_MAX);
         let begun = clock::tick();
         while let Ok(Some(response)) =
             timeout(CONTENT_LATE.saturating_sub(clock::tick().since(begun)), responses.next()).await
         {
             if let Ok(Some(peer)) = response
-                && let Some(bytes) = self.part_from(peer, part, excluded).await
+                && let Some(bytes) = self.fetch_part_from_peer(peer, part, excluded).await
             {
                 return Some(bytes);
             }
@@ -139,10 +139,10 @@ impl PeersContext {
     }
 
     /// Requests a part from one peer, which is excluded meanwhile. A peer that sends false bytes stays excluded.
-    async fn part_from(
+    async fn fetch_part_from_peer(
         &self,
         peer: PublicKey,
-        part: Part,
+        part: SitePart,
         excluded: &Mutex<BTreeSet<PublicKey>>,
     ) -> Option<Vec<u8>> {
         if !lock(excluded).insert(peer) {
@@ -154,7 +154,7 @@ impl PeersContext {
         };
 
         self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
-        let verified = spawn_blocking(move || part.proves(&bytes).then_some(bytes)).await.ok()?;
+        let verified = spawn_blocking(move || part.matches_bytes(&bytes).then_some(bytes)).await.ok()?;
         *lock(&self.features.get_or_default::<PartSources>().last) =
             verified.is_some().then(|| (peer, clock::tick()));
         if verified.is_none() {
@@ -164,7 +164,7 @@ impl PeersContext {
     }
 
     /// The unverified bytes of a part. A busy peer is asked again.
-    async fn request_part(&self, peer: &PublicKey, part: Part) -> Option<Vec<u8>> {
+    async fn request_part(&self, peer: &PublicKey, part: SitePart) -> Option<Vec<u8>> {
         let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
         let begun = clock::tick();
         loop {
@@ -180,11 +180,11 @@ impl PeersContext {
     }
 
     /// Connects to nodes that may have a site for a while, unless that is being done.
-    fn call_hosts_of_site(self: &Arc<Self>, site: Id) {
+    fn dial_site_hosts(self: &Arc<Self>, site: Id) {
         if lock(&self.features.get_or_default::<PartSources>().sought).insert(site) {
             let shared = self.clone();
             self.runtime.spawn(async move {
-                let _ = timeout(SITE_SOURCE_PATIENCE, shared.dial_holders_while_stalled(site, || None)).await;
+                let _ = timeout(SITE_SOURCE_TIMEOUT, shared.dial_holders_while_stalled(site, || None)).await;
                 lock(&shared.features.get_or_default::<PartSources>().sought).remove(&site);
             });
         }

@@ -4,11 +4,11 @@ use std::{borrow::Cow, io::Read};
 
 use flate2::read::MultiGzDecoder;
 
-use super::{encoding::decode, limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS};
+use super::{encoding::decode_text, limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS_FILE};
 
 /// How a document uses a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Usage {
+pub(crate) enum UrlUsage {
     /// The browser requests it by itself.
     Load,
     Link,
@@ -17,60 +17,60 @@ pub(crate) enum Usage {
 }
 
 /// Receives the URLs.
-pub(crate) type Visit<'a> = &'a mut dyn FnMut(Usage, &str);
+pub(crate) type UrlVisitorFn<'a> = &'a mut dyn FnMut(UrlUsage, &str);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Syntax {
+enum FileSyntax {
     Html,
     Css,
     Other,
 }
 
 /// The extension in lower case, without the extension of a precompressed file.
-fn plain_extension(path: &str) -> String {
-    let plain = paths::precompressed(path).map_or(path, |(plain, _)| plain);
+fn uncompressed_extension(path: &str) -> String {
+    let plain = paths::split_precompressed_path(path).map_or(path, |(plain, _)| plain);
     paths::extension(plain).to_ascii_lowercase()
 }
 
 /// `None` unless the file is text that may have URLs.
-fn syntax(path: &str) -> Option<Syntax> {
-    match &*plain_extension(path) {
-        "html" | "htm" | "xhtml" | "svg" => Some(Syntax::Html),
-        "css" => Some(Syntax::Css),
+fn detect_syntax(path: &str) -> Option<FileSyntax> {
+    match &*uncompressed_extension(path) {
+        "html" | "htm" | "xhtml" | "svg" => Some(FileSyntax::Html),
+        "css" => Some(FileSyntax::Css),
         "js" | "mjs" | "cjs" | "json" | "webmanifest" | "xml" | "xsl" | "md" | "txt" => {
-            Some(Syntax::Other)
+            Some(FileSyntax::Other)
         }
-        _ if path == REDIRECTS => Some(Syntax::Other),
+        _ if path == REDIRECTS_FILE => Some(FileSyntax::Other),
         _ => None,
     }
 }
 
 /// Whether a file is a page, a style sheet, a script or other text, also in precompressed form.
 pub(crate) fn is_text(path: &str) -> bool {
-    syntax(path).is_some()
+    detect_syntax(path).is_some()
 }
 
 /// Whether a text file can be searched. Only gzip can be unpacked.
 pub(crate) fn is_searchable(path: &str, size: u64) -> bool {
     size <= SITE_SEARCHED_FILE_BYTES_MAX
-        && paths::precompressed(path).is_none_or(|(_, coding)| coding == "gzip")
+        && paths::split_precompressed_path(path).is_none_or(|(_, coding)| coding == "gzip")
 }
 
 /// The text of a searchable file. `None` if it cannot be unpacked within the limit.
-pub(crate) fn text_of<'a>(path: &str, bytes: &'a [u8]) -> Option<Cow<'a, str>> {
-    if paths::precompressed(path).is_none() {
-        return Some(decode(bytes));
+pub(crate) fn extract_text<'a>(path: &str, bytes: &'a [u8]) -> Option<Cow<'a, str>> {
+    if paths::split_precompressed_path(path).is_none() {
+        return Some(decode_text(bytes));
     }
     let mut plain = Vec::new();
     let mut unpacking = MultiGzDecoder::new(bytes).take(SITE_SEARCHED_FILE_BYTES_MAX + 1);
     let length = unpacking.read_to_end(&mut plain).ok()? as u64;
-    (length <= SITE_SEARCHED_FILE_BYTES_MAX).then(|| Cow::Owned(decode(&plain).into_owned()))
+    (length <= SITE_SEARCHED_FILE_BYTES_MAX).then(|| Cow::Owned(decode_text(&plain).into_owned()))
 }
 
 /// Whether a page or a script has the call that installs a service worker.
 pub(crate) fn registers_service_worker(path: &str, text: &str) -> bool {
-    let is_script = matches!(&*plain_extension(path), "js" | "mjs" | "cjs");
-    if !is_script && syntax(path) != Some(Syntax::Html) {
+    let is_script = matches!(&*uncompressed_extension(path), "js" | "mjs" | "cjs");
+    if !is_script && detect_syntax(path) != Some(FileSyntax::Html) {
         return false;
     }
 
@@ -81,15 +81,15 @@ pub(crate) fn registers_service_worker(path: &str, text: &str) -> bool {
 }
 
 /// Visits the URLs of a page or a style sheet.
-pub(crate) fn find(path: &str, text: &str, visit: Visit<'_>) {
-    match syntax(path) {
-        Some(Syntax::Html) => in_html(text, visit),
-        Some(Syntax::Css) => in_css(text, visit),
+pub(crate) fn visit_urls(path: &str, text: &str, visit: UrlVisitorFn<'_>) {
+    match detect_syntax(path) {
+        Some(FileSyntax::Html) => visit_html_urls(text, visit),
+        Some(FileSyntax::Css) => visit_css_urls(text, visit),
         _ => {}
     }
 }
 
-fn in_html(text: &str, visit: Visit<'_>) {
+fn visit_html_urls(text: &str, visit: UrlVisitorFn<'_>) {
     let mut rest = text;
     while let Some((_, after)) = rest.split_once('<') {
         if let Some(comment) = after.strip_prefix("!--") {
@@ -100,14 +100,14 @@ fn in_html(text: &str, visit: Visit<'_>) {
         if !rest.starts_with(|c: char| c.is_ascii_alphabetic()) {
             continue;
         }
-        let tag = take_until(&mut rest, &ends_name).to_ascii_lowercase();
-        in_attributes(&tag, &mut rest, visit);
+        let tag = take_until(&mut rest, &is_name_terminator).to_ascii_lowercase();
+        visit_attribute_urls(&tag, &mut rest, visit);
         if matches!(&*tag, "script" | "style" | "textarea") {
             let mut ends = rest.match_indices("</").map(|(at, _)| at);
-            let end = ends.find(|at| starts_with(&rest.as_bytes()[at + 2..], &tag));
+            let end = ends.find(|at| starts_with_ignore_case(&rest.as_bytes()[at + 2..], &tag));
             let (content, after) = rest.split_at(end.unwrap_or(rest.len()));
             if tag == "style" {
-                in_css(content, visit);
+                visit_css_urls(content, visit);
             }
             rest = after;
         }
@@ -115,26 +115,26 @@ fn in_html(text: &str, visit: Visit<'_>) {
 }
 
 /// Reads the attributes of a tag, up to its `>`.
-fn in_attributes(tag: &str, rest: &mut &str, visit: Visit<'_>) {
+fn visit_attribute_urls(tag: &str, rest: &mut &str, visit: UrlVisitorFn<'_>) {
     let mut href = None;
     let mut relation = String::new();
-    while let Some((name, value)) = attribute(rest) {
+    while let Some((name, value)) = take_attribute(rest) {
         match &*name.to_ascii_lowercase() {
             "href" | "xlink:href" => href = Some(value),
             "rel" => relation = value.to_ascii_lowercase(),
-            "src" | "poster" | "background" => visit(Usage::Load, value),
-            "data" if tag == "object" => visit(Usage::Load, value),
-            "srcset" => in_source_set(value, visit),
-            "style" => in_css(value, visit),
+            "src" | "poster" | "background" => visit(UrlUsage::Load, value),
+            "data" if tag == "object" => visit(UrlUsage::Load, value),
+            "srcset" => visit_srcset_urls(value, visit),
+            "style" => visit_css_urls(value, visit),
             _ => {}
         }
     }
     let loaded = ["stylesheet", "icon", "preload", "prefetch", "preconnect", "manifest"];
     let usage = match tag {
-        "base" => Usage::Base,
-        "link" if loaded.iter().any(|word| relation.contains(word)) => Usage::Load,
-        "image" | "use" | "script" => Usage::Load,
-        _ => Usage::Link,
+        "base" => UrlUsage::Base,
+        "link" if loaded.iter().any(|word| relation.contains(word)) => UrlUsage::Load,
+        "image" | "use" | "script" => UrlUsage::Load,
+        _ => UrlUsage::Link,
     };
     if let Some(href) = href {
         visit(usage, href);
@@ -142,48 +142,48 @@ fn in_attributes(tag: &str, rest: &mut &str, visit: Visit<'_>) {
 }
 
 /// Takes the name and the value of the next attribute. `None` at the end of the tag.
-fn attribute<'a>(rest: &mut &'a str) -> Option<(&'a str, &'a str)> {
+fn take_attribute<'a>(rest: &mut &'a str) -> Option<(&'a str, &'a str)> {
     take_until(rest, &|c| !c.is_ascii_whitespace() && !matches!(c, '/' | '='));
-    let name = Some(take_until(rest, &ends_name)).filter(|name| !name.is_empty())?;
+    let name = Some(take_until(rest, &is_name_terminator)).filter(|name| !name.is_empty())?;
     let Some(after) = rest.trim_ascii_start().strip_prefix('=') else { return Some((name, "")) };
     *rest = after;
     Some((name, take_value(rest, '>')))
 }
 
-fn ends_name(c: char) -> bool {
+fn is_name_terminator(c: char) -> bool {
     c.is_ascii_whitespace() || matches!(c, '/' | '=' | '>')
 }
 
 /// A `srcset` is a list of URLs with optional sizes. A URL may have commas.
-fn in_source_set(mut rest: &str, visit: Visit<'_>) {
+fn visit_srcset_urls(mut rest: &str, visit: UrlVisitorFn<'_>) {
     loop {
         take_until(&mut rest, &|c| !c.is_ascii_whitespace() && c != ',');
         let url = take_until(&mut rest, &|c| c.is_ascii_whitespace());
         if url.is_empty() {
             return;
         }
-        visit(Usage::Load, url.trim_end_matches(','));
+        visit(UrlUsage::Load, url.trim_end_matches(','));
         if !url.ends_with(',') {
             take_until(&mut rest, &|c| c == ',');
         }
     }
 }
 
-fn in_css(text: &str, visit: Visit<'_>) {
+fn visit_css_urls(text: &str, visit: UrlVisitorFn<'_>) {
     let mut rest = text;
     while let Some(at) = rest.bytes().position(|byte| matches!(byte, b'/' | b'@' | b'u' | b'U')) {
         rest = &rest[at..];
         if let Some(comment) = rest.strip_prefix("/*") {
             rest = comment.split_once("*/").map_or("", |(_, after)| after);
-        } else if starts_with(rest.as_bytes(), "@namespace") {
+        } else if starts_with_ignore_case(rest.as_bytes(), "@namespace") {
             take_until(&mut rest, &|c| c == ';');
-        } else if starts_with(rest.as_bytes(), "url(") {
+        } else if starts_with_ignore_case(rest.as_bytes(), "url(") {
             rest = &rest[4..];
-            visit(Usage::Load, take_value(&mut rest, ')'));
-        } else if starts_with(rest.as_bytes(), "@import") {
+            visit(UrlUsage::Load, take_value(&mut rest, ')'));
+        } else if starts_with_ignore_case(rest.as_bytes(), "@import") {
             rest = rest[7..].trim_ascii_start();
             if rest.starts_with(['"', '\'']) {
-                visit(Usage::Load, take_value(&mut rest, ';'));
+                visit(UrlUsage::Load, take_value(&mut rest, ';'));
             }
         } else {
             rest = &rest[1..];
@@ -209,7 +209,7 @@ fn take_until<'a>(rest: &mut &'a str, ends: &impl Fn(char) -> bool) -> &'a str {
 }
 
 /// Ignores the case of ASCII letters.
-pub(crate) fn starts_with(text: &[u8], start: &str) -> bool {
+pub(crate) fn starts_with_ignore_case(text: &[u8], start: &str) -> bool {
     text.get(..start.len()).is_some_and(|found| found.eq_ignore_ascii_case(start.as_bytes()))
 }
 
@@ -219,7 +219,7 @@ mod tests {
 
     fn found(path: &str, text: &str) -> String {
         let mut all = Vec::new();
-        find(path, text, &mut |usage, url| all.push(format!("{usage:?} {url}")));
+        visit_urls(path, text, &mut |usage, url| all.push(format!("{usage:?} {url}")));
         all.join(", ")
     }
 
@@ -234,8 +234,8 @@ mod tests {
 
     #[test]
     fn text_in_utf_16_is_decoded() {
-        assert_eq!(text_of("a.html", b"\xff\xfe<\0a\0").unwrap(), "<a");
-        assert_eq!(text_of("a.html", b"\xfe\xff\0<\0a").unwrap(), "<a");
+        assert_eq!(extract_text("a.html", b"\xff\xfe<\0a\0").unwrap(), "<a");
+        assert_eq!(extract_text("a.html", b"\xfe\xff\0<\0a").unwrap(), "<a");
     }
 
     #[test]

@@ -18,18 +18,18 @@ use serde::Serialize;
 use super::{
     encoding,
     limits::{SITE_RULE_BYTES_MAX, SITE_RULES_BYTES_MAX},
-    paths::{self, Find, Found},
+    paths::{self, FindFileFn, PathLookup},
 };
 use crate::{id::Id, util::plural::exact_size};
 
-pub(crate) const REDIRECTS: &str = "_redirects";
-pub(crate) const HEADERS: &str = "_headers";
-const NOT_FOUND: &str = "404.html";
+pub(crate) const REDIRECTS_FILE: &str = "_redirects";
+pub(crate) const HEADERS_FILE: &str = "_headers";
+const NOT_FOUND_PAGE: &str = "404.html";
 
 /// Why a line has no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Unsupported {
+pub(crate) enum IgnoredRuleReason {
     #[error("the file is larger than {}, so none of it applies", exact_size(SITE_RULES_BYTES_MAX as u64))]
     LargeFile,
     #[error("the file is not UTF-8, so none of it applies. Save it as UTF-8")]
@@ -66,18 +66,18 @@ pub(crate) struct IgnoredRule {
     pub line: usize,
     /// The beginning of the line.
     pub text: String,
-    pub reason: Unsupported,
+    pub reason: IgnoredRuleReason,
 }
 
 impl IgnoredRule {
-    fn new(file: &'static str, line: usize, text: &str, reason: Unsupported) -> IgnoredRule {
+    fn new(file: &'static str, line: usize, text: &str, reason: IgnoredRuleReason) -> IgnoredRule {
         IgnoredRule { file, line, text: text.chars().take(60).collect(), reason }
     }
 }
 
 /// The response for a path.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Route<'a, T> {
+pub(crate) enum RoutingDecision<'a, T> {
     File { path: Cow<'a, str>, file: T, status: u16 },
     Redirect { status: u16, location: String },
     Nothing,
@@ -85,84 +85,84 @@ pub(crate) enum Route<'a, T> {
 
 /// The rules of one version.
 #[derive(Debug)]
-pub(crate) struct Rules {
-    redirects: Vec<redirects::Redirect>,
-    headers: Vec<headers::Block>,
+pub(crate) struct SiteRules {
+    redirects: Vec<redirects::RedirectRule>,
+    headers: Vec<headers::HeaderBlock>,
     /// The hash of `_headers`.
     headers_hash: Id,
 }
 
-impl Rules {
+impl SiteRules {
     /// Reads both files. Of a file that is too large, the caller needs to pass only one byte more than the limit.
     pub(crate) fn parse(
         redirects: &[u8],
         headers: &[u8],
         ignore: &mut dyn FnMut(IgnoredRule),
-    ) -> Rules {
+    ) -> SiteRules {
         let headers_hash = Id::hash(&[headers]);
-        let mut rules = Rules { redirects: Vec::new(), headers: Vec::new(), headers_hash };
-        each_line(REDIRECTS, redirects, ignore, &mut |_, line| {
-            rules.redirects.push(redirects::Redirect::parse(line)?);
+        let mut rules = SiteRules { redirects: Vec::new(), headers: Vec::new(), headers_hash };
+        for_each_line(REDIRECTS_FILE, redirects, ignore, &mut |_, line| {
+            rules.redirects.push(redirects::RedirectRule::parse(line)?);
             Ok(())
         });
-        let mut reader = headers::Reader::default();
-        each_line(HEADERS, headers, ignore, &mut |number, line| reader.add(number, line));
+        let mut reader = headers::HeadersFileParser::default();
+        for_each_line(HEADERS_FILE, headers, ignore, &mut |number, line| reader.parse_line(number, line));
         reader.replaced.into_iter().for_each(ignore);
         rules.headers = reader.blocks;
         rules
     }
 
     /// Chooses the response for a decoded path. A file comes before every rule that is not forced.
-    pub(crate) fn route<'a, T>(
+    pub(crate) fn route_path<'a, T>(
         &self,
         path: &'a str,
         query: Option<&str>,
-        find: Find<'_, T>,
-    ) -> Route<'a, T> {
-        let found = paths::look_up(path, find);
+        find: FindFileFn<'_, T>,
+    ) -> RoutingDecision<'a, T> {
+        let found = paths::look_up_file(path, find);
         let mut rules = self.redirects.iter().filter(|rule| rule.is_forced || found.is_none());
         let mut composed = None;
         let applied = rules.find_map(|rule| {
-            let path = composed.get_or_insert_with(|| paths::composed(path));
-            let target = rule.apply(path)?;
-            if (300..400).contains(&rule.status) && leads_back(&target, path, find) {
+            let path = composed.get_or_insert_with(|| paths::normalize_nfc(path));
+            let target = rule.target_for_path(path)?;
+            if (300..400).contains(&rule.status) && is_redirect_loop(&target, path, find) {
                 return None;
             }
             Some((rule.status, target))
         });
         let route = match (applied, found) {
-            (Some((status @ 300..400, location)), _) => Some(redirect(status, location, query)),
-            (Some((status, target)), _) => rewrite(&target, status, find),
-            (None, Some(Found::File(path, file))) => Some(Route::File { path, file, status: 200 }),
-            (None, Some(Found::Moved(path))) => {
+            (Some((status @ 300..400, location)), _) => Some(redirect_decision(status, location, query)),
+            (Some((status, target)), _) => rewrite_decision(&target, status, find),
+            (None, Some(PathLookup::File(path, file))) => Some(RoutingDecision::File { path, file, status: 200 }),
+            (None, Some(PathLookup::Moved(path))) => {
                 // The path begins with the name of a file or folder, so the location cannot name another host.
                 let mut location = "/".to_owned();
-                paths::escape(&path, "", &mut location);
-                Some(redirect(301, location, query))
+                paths::percent_encode_into(&path, "", &mut location);
+                Some(redirect_decision(301, location, query))
             }
             (None, None) => None,
         };
         let own_page =
-            || Some(Route::File { path: NOT_FOUND.into(), file: find(NOT_FOUND)?, status: 404 });
-        route.or_else(own_page).unwrap_or(Route::Nothing)
+            || Some(RoutingDecision::File { path: NOT_FOUND_PAGE.into(), file: find(NOT_FOUND_PAGE)?, status: 404 });
+        route.or_else(own_page).unwrap_or(RoutingDecision::Nothing)
     }
 
     /// The targets of `_redirects` that are fixed paths of this site.
     pub(crate) fn fixed_targets(&self) -> impl Iterator<Item = &str> {
-        self.redirects.iter().filter_map(redirects::Redirect::fixed_target)
+        self.redirects.iter().filter_map(redirects::RedirectRule::fixed_target)
     }
 
     /// Sets the site's headers for a request of `path`, which the file at `file_path` answers.
     pub(crate) fn set_headers(&self, path: &str, file_path: &str, response: &mut HeaderMap) {
         if !self.headers.is_empty() {
-            let path = paths::composed(path);
-            let file_path = paths::composed(file_path);
+            let path = paths::normalize_nfc(path);
+            let file_path = paths::normalize_nfc(file_path);
             self.headers.iter().for_each(|block| block.apply(&path, &file_path, response));
         }
     }
 
     /// A path whose extensions say how the file is served, because `_headers` can give any file a type and a coding.
-    pub(crate) fn served_as(&self, path: &str) -> String {
+    pub(crate) fn path_with_served_extension(&self, path: &str) -> String {
         let mut headers = HeaderMap::new();
         self.set_headers(path, path, &mut headers);
         let value = |name: &str| {
@@ -174,8 +174,8 @@ impl Rules {
         let types = [("html", "html"), ("xml", "svg"), ("css", "css"), ("script", "js")];
         let extension = types.into_iter().find(|(word, _)| media_type.contains(word));
         let mut name = extension.map_or(path.to_owned(), |(_, end)| format!("{path}.{end}"));
-        if let Some((end, _)) = paths::CODINGS.iter().find(|(_, known_coding)| *known_coding == coding)
-            && paths::precompressed(&name).is_none()
+        if let Some((end, _)) = paths::CONTENT_CODINGS.iter().find(|(_, known_coding)| *known_coding == coding)
+            && paths::split_precompressed_path(&name).is_none()
         {
             name.extend([".", *end]);
         }
@@ -183,7 +183,7 @@ impl Rules {
     }
 
     /// The hash for a file's entity tag. It changes with `_headers`, because browsers keep the headers of an unchanged file.
-    pub(crate) fn tag(&self, file: Id) -> Id {
+    pub(crate) fn entity_tag_hash(&self, file: Id) -> Id {
         if self.headers.is_empty() {
             return file;
         }
@@ -192,27 +192,27 @@ impl Rules {
 }
 
 /// The name that a file at this path was probably meant to have. Editors add `.txt`, and Windows hides it.
-pub(crate) fn meant_name(path: &str) -> Option<&'static str> {
+pub(crate) fn guess_intended_file_name(path: &str) -> Option<&'static str> {
     let lower = path.to_ascii_lowercase();
     let stem = lower.strip_suffix(".txt").unwrap_or(&lower);
-    [REDIRECTS, HEADERS].into_iter().find(|name| *name == stem && *name != path)
+    [REDIRECTS_FILE, HEADERS_FILE].into_iter().find(|name| *name == stem && *name != path)
 }
 
 /// Passes each trimmed line with its number to `add`, except empty lines and comments.
-fn each_line(
+fn for_each_line(
     file: &'static str,
     bytes: &[u8],
     ignore: &mut dyn FnMut(IgnoredRule),
-    add: &mut dyn FnMut(usize, &str) -> Result<(), Unsupported>,
+    add: &mut dyn FnMut(usize, &str) -> Result<(), IgnoredRuleReason>,
 ) {
     if bytes.len() > SITE_RULES_BYTES_MAX {
-        return ignore(IgnoredRule::new(file, 1, "", Unsupported::LargeFile));
+        return ignore(IgnoredRule::new(file, 1, "", IgnoredRuleReason::LargeFile));
     }
 
-    let text = encoding::decode(bytes).replace("\r\n", "\n");
+    let text = encoding::decode_text(bytes).replace("\r\n", "\n");
     // UTF-16 without a byte order mark, or UTF-32.
     if text.chars().take(2).any(|c| c == '\0') {
-        return ignore(IgnoredRule::new(file, 1, "", Unsupported::Encoding));
+        return ignore(IgnoredRule::new(file, 1, "", IgnoredRuleReason::Encoding));
     }
 
     let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
@@ -227,37 +227,37 @@ fn each_line(
 }
 
 /// Whether a redirect returns to the composed `path`: directly, or by the redirect that adds or removes a final slash.
-fn leads_back<T>(location: &str, path: &str, find: Find<'_, T>) -> bool {
-    let Some(target) = path_of(location) else { return false };
-    let is_same = |other: &str| paths::composed(other) == path;
+fn is_redirect_loop<T>(location: &str, path: &str, find: FindFileFn<'_, T>) -> bool {
+    let Some(target) = decode_target_path(location) else { return false };
+    let is_same = |other: &str| paths::normalize_nfc(other) == path;
     is_same(&target)
-        || matches!(paths::look_up(&target, find), Some(Found::Moved(moved)) if is_same(&moved))
+        || matches!(paths::look_up_file(&target, find), Some(PathLookup::Moved(moved)) if is_same(&moved))
 }
 
 /// The decoded path of a rule's target. `None` for another host.
-fn path_of(target: &str) -> Option<String> {
-    paths::decode(target.split(['?', '#']).next()?)
+fn decode_target_path(target: &str) -> Option<String> {
+    paths::decode_request_path(target.split(['?', '#']).next()?)
 }
 
 /// The request's query is passed on, unless the location has its own.
-fn redirect<'a, T>(status: u16, mut location: String, query: Option<&str>) -> Route<'a, T> {
+fn redirect_decision<'a, T>(status: u16, mut location: String, query: Option<&str>) -> RoutingDecision<'a, T> {
     let end = location.find('#').unwrap_or(location.len());
     if let Some(query) = query.filter(|_| !location[..end].contains('?')) {
         location.insert_str(end, &format!("?{query}"));
     }
-    Route::Redirect { status, location }
+    RoutingDecision::Redirect { status, location }
 }
 
 /// Serves the file at another URL of the site. No further rule applies, so rules cannot loop.
-fn rewrite<'a, T>(target: &str, status: u16, find: Find<'_, T>) -> Option<Route<'a, T>> {
-    let file_at = |path: &str| match paths::look_up(path, find)? {
-        Found::File(path, file) => Some(Ok((path.into_owned(), file))),
-        Found::Moved(path) => Some(Err(path)),
+fn rewrite_decision<'a, T>(target: &str, status: u16, find: FindFileFn<'_, T>) -> Option<RoutingDecision<'a, T>> {
+    let file_at = |path: &str| match paths::look_up_file(path, find)? {
+        PathLookup::File(path, file) => Some(Ok((path.into_owned(), file))),
+        PathLookup::Moved(path) => Some(Err(path)),
     };
-    let path = path_of(target)?;
+    let path = decode_target_path(target)?;
     let (path, file) = match file_at(&path)? {
         Ok(found) => found,
         Err(moved) => file_at(&moved)?.ok()?,
     };
-    Some(Route::File { path: path.into(), file, status })
+    Some(RoutingDecision::File { path: path.into(), file, status })
 }

@@ -17,9 +17,9 @@ use std::{
 };
 
 use super::{
-    Manifest, Part,
+    Manifest, SitePart,
     limits::{SITE_MANIFEST_BYTES_MAX, SITE_PART_DISK_BYTES_MIN},
-    retention::Version,
+    retention::RetainedVersion,
 };
 use crate::{
     content::budget::{self, ItemKind, NoSpace, RetentionPriority, StoredItem},
@@ -60,14 +60,14 @@ pub(crate) enum SiteStoreError {
 /// The parts of sites in one data directory.
 pub(crate) struct PartStore {
     dir: PathBuf,
-    state: Mutex<State>,
+    state: Mutex<PartStoreState>,
     /// Numbers temporary files.
     writes: AtomicU64,
 }
 
 #[derive(Default)]
-struct State {
-    parts: HashMap<Id, Stored>,
+struct PartStoreState {
+    parts: HashMap<Id, StoredPartInfo>,
     /// The parts of the versions that are kept, also the missing parts.
     kept: HashMap<Id, RetentionPriority>,
     /// Whether `kept` was computed from the pages.
@@ -79,9 +79,9 @@ struct State {
 }
 
 #[derive(Clone, Copy)]
-struct Stored {
+struct StoredPartInfo {
     size: u32,
-    /// The value of [`State::uses`] at the last use.
+    /// The value of [`PartStoreState::uses`] at the last use.
     used: u64,
 }
 
@@ -89,12 +89,12 @@ fn disk_bytes(size: u32) -> u64 {
     u64::from(size).max(SITE_PART_DISK_BYTES_MIN)
 }
 
-impl State {
-    fn insert(&mut self, part: Part) {
+impl PartStoreState {
+    fn insert(&mut self, part: SitePart) {
         self.remove(&part.root);
         self.uses += 1;
         self.bytes += disk_bytes(part.size);
-        self.parts.insert(part.root, Stored { size: part.size, used: self.uses });
+        self.parts.insert(part.root, StoredPartInfo { size: part.size, used: self.uses });
     }
 
     fn remove(&mut self, root: &Id) {
@@ -106,7 +106,7 @@ impl State {
     }
 
     fn items(&self) -> Vec<StoredItem> {
-        let item = |(root, stored): (&Id, &Stored)| StoredItem {
+        let item = |(root, stored): (&Id, &StoredPartInfo)| StoredItem {
             priority: self.priority(root),
             kind: ItemKind::SitePart,
             used: stored.used,
@@ -121,13 +121,13 @@ impl PartStore {
     /// Lists the stored parts, and removes interrupted writes. The directory is created with the first part.
     pub(crate) fn open(data_dir: &Path) -> PartStore {
         let dir = data_dir.join(SITES_DIR);
-        let mut state = State::default();
+        let mut state = PartStoreState::default();
         let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten();
         for file in entries(&dir).flat_map(|folder| entries(&folder.path())) {
             let root = file.file_name().to_str().and_then(Id::from_hex);
             let size = file.metadata().ok().and_then(|meta| u32::try_from(meta.len()).ok());
             match root.zip(size) {
-                Some((root, size)) => state.insert(Part { root, size }),
+                Some((root, size)) => state.insert(SitePart { root, size }),
                 None => drop(fs::remove_file(file.path())),
             }
         }
@@ -135,7 +135,7 @@ impl PartStore {
     }
 
     /// The disk space of all parts.
-    pub(crate) fn bytes(&self) -> u64 {
+    pub(crate) fn total_disk_bytes(&self) -> u64 {
         lock(&self.state).bytes
     }
 
@@ -159,22 +159,22 @@ impl PartStore {
     }
 
     /// The stored part with this root.
-    pub(crate) fn find(&self, root: &Id) -> Option<Part> {
-        lock(&self.state).parts.get(root).map(|stored| Part { root: *root, size: stored.size })
+    pub(crate) fn find(&self, root: &Id) -> Option<SitePart> {
+        lock(&self.state).parts.get(root).map(|stored| SitePart { root: *root, size: stored.size })
     }
 
     /// Whether a part is stored. Its bytes are not checked.
-    pub(crate) fn has(&self, part: &Part) -> bool {
+    pub(crate) fn has(&self, part: &SitePart) -> bool {
         self.find(&part.root) == Some(*part)
     }
 
     /// Reads and verifies a part. A damaged part is removed.
-    pub(crate) fn read(&self, part: &Part) -> Option<Vec<u8>> {
+    pub(crate) fn read(&self, part: &SitePart) -> Option<Vec<u8>> {
         if !self.has(part) {
             return None;
         }
-        let bytes = match read_file(&self.dir, &part.root) {
-            Ok(bytes) => Some(bytes).filter(|bytes| part.proves(bytes)),
+        let bytes = match read_part_file(&self.dir, &part.root) {
+            Ok(bytes) => Some(bytes).filter(|bytes| part.matches_bytes(bytes)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             // The file may be intact: the process may have too many open files.
             Err(_) => return None,
@@ -189,17 +189,17 @@ impl PartStore {
     }
 
     /// Where a part is stored, if it is. The caller has to verify the file.
-    pub(crate) fn path(&self, part: &Part) -> PathBuf {
-        path(&self.dir, &part.root)
+    pub(crate) fn path(&self, part: &SitePart) -> PathBuf {
+        part_path(&self.dir, &part.root)
     }
 
     /// The manifest of a version, if it is stored and valid.
-    pub(crate) fn manifest(&self, record: &SiteRecord) -> Option<Manifest> {
-        Manifest::admit(record, &self.read(&Part::manifest(record).ok()?)?).ok()
+    pub(crate) fn read_manifest(&self, record: &SiteRecord) -> Option<Manifest> {
+        Manifest::decode_and_check(record, &self.read(&SitePart::for_manifest(record).ok()?)?).ok()
     }
 
     /// Stores the verified bytes of a part, within `max` bytes for all parts. Only a needed part is synced.
-    pub(crate) fn write(&self, part: Part, bytes: &[u8], max: u64) -> Result<(), SiteStoreError> {
+    pub(crate) fn write(&self, part: SitePart, bytes: &[u8], max: u64) -> Result<(), SiteStoreError> {
         let is_needed = {
             let mut state = lock(&self.state);
             // Two hashes of a part's tree, as 64 bytes, have the part's root too. They must not replace the part.
@@ -220,7 +220,7 @@ impl PartStore {
             }
             state.priority(&part.root) == RetentionPriority::Needed
         };
-        let path = path(&self.dir, &part.root);
+        let path = part_path(&self.dir, &part.root);
         let folder = path.parent().unwrap_or(&self.dir);
         let new = path.with_extension(self.writes.fetch_add(1, Ordering::Relaxed).to_string());
         let write = || {
@@ -238,8 +238,8 @@ impl PartStore {
         Ok(write().inspect_err(|_| drop(fs::remove_file(&new)))?)
     }
 
-    /// Marks a version's manifest and parts as needed, until the next [`PartStore::keep`].
-    pub(crate) fn need(&self, record: &SiteRecord, manifest: &Manifest) {
+    /// Marks a version's manifest and parts as needed, until the next [`PartStore::retain_versions`].
+    pub(crate) fn mark_version_needed(&self, record: &SiteRecord, manifest: &Manifest) {
         let roots = manifest.parts().map(|part| part.root).chain([record.root]);
         lock(&self.state).kept.extend(roots.map(|root| (root, RetentionPriority::Needed)));
     }
@@ -257,17 +257,17 @@ impl PartStore {
     }
 
     /// Whether a part belongs to a version that is kept.
-    pub(crate) fn is_kept(&self, root: &Id) -> bool {
+    pub(crate) fn is_retained(&self, root: &Id) -> bool {
         lock(&self.state).kept.contains_key(root)
     }
 
     /// Removes all parts that belong to none of these versions. With `keeps_all` they stay until their space is needed.
-    pub(crate) fn keep(&self, versions: &[(SiteRecord, RetentionPriority)], keeps_all: bool) {
+    pub(crate) fn retain_versions(&self, versions: &[(SiteRecord, RetentionPriority)], keeps_all: bool) {
         let mut kept: HashMap<Id, RetentionPriority> = HashMap::new();
         for (record, priority) in versions {
-            let manifest = self.manifest(record);
-            let is_unreadable = |part: Part| self.has(&part) && self.read(&part).is_none();
-            if manifest.is_none() && Part::manifest(record).is_ok_and(is_unreadable) {
+            let manifest = self.read_manifest(record);
+            let is_unreadable = |part: SitePart| self.has(&part) && self.read(&part).is_none();
+            if manifest.is_none() && SitePart::for_manifest(record).is_ok_and(is_unreadable) {
                 // A passing read error must not delete a site.
                 return;
             }
@@ -290,20 +290,20 @@ impl PartStore {
         state.is_planned = true;
     }
 
-    fn remove(&self, state: &mut State, root: &Id) {
+    fn remove(&self, state: &mut PartStoreState, root: &Id) {
         state.remove(root);
         // A file that stays is found at the next start, and removed then.
-        let _ = fs::remove_file(path(&self.dir, root));
+        let _ = fs::remove_file(part_path(&self.dir, root));
     }
 }
 
-fn path(dir: &Path, root: &Id) -> PathBuf {
+fn part_path(dir: &Path, root: &Id) -> PathBuf {
     let name = root.to_string();
     dir.join(&name[..2]).join(name)
 }
 
-fn read_file(dir: &Path, root: &Id) -> io::Result<Vec<u8>> {
-    let file = File::open(path(dir, root))?;
+fn read_part_file(dir: &Path, root: &Id) -> io::Result<Vec<u8>> {
+    let file = File::open(part_path(dir, root))?;
     let size = file.metadata()?.len().min(SITE_MANIFEST_BYTES_MAX as u64);
     // A response to a peer adds one octet.
     let mut bytes = Vec::with_capacity(size as usize + 1);
@@ -312,11 +312,11 @@ fn read_file(dir: &Path, root: &Id) -> io::Result<Vec<u8>> {
 }
 
 /// The versions in the content of the file `sites/versions`.
-pub(crate) fn decode_versions(content: &[u8]) -> Vec<Version> {
+pub(crate) fn decode_versions(content: &[u8]) -> Vec<RetainedVersion> {
     codec::decode(content, NOTE_BYTES_MAX).unwrap_or_default()
 }
 
-fn read_versions(dir: &Path) -> Vec<Version> {
+fn read_versions(dir: &Path) -> Vec<RetainedVersion> {
     match FileOnDisk::read(&RealDisk, &dir.join(SITE_VERSIONS_FILE), SITE_VERSIONS) {
         FileOnDisk::Sound(bytes) => decode_versions(&bytes[atomic_file::HEAD_BYTES..]),
         FileOnDisk::Lost(_) => Vec::new(),
@@ -332,9 +332,9 @@ pub(crate) fn backup_paths(data_dir: &Path) -> Vec<String> {
 pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
     let dir = data_dir.join(SITES_DIR);
     let mut roots = BTreeSet::new();
-    for Version { record, .. } in read_versions(&dir).iter().filter(|version| version.is_own) {
-        let bytes = read_file(&dir, &record.root).unwrap_or_default();
-        let manifest = Manifest::admit(record, &bytes).ok();
+    for RetainedVersion { record, .. } in read_versions(&dir).iter().filter(|version| version.is_own) {
+        let bytes = read_part_file(&dir, &record.root).unwrap_or_default();
+        let manifest = Manifest::decode_and_check(record, &bytes).ok();
         roots.extend(manifest.iter().flat_map(Manifest::parts).map(|part| part.root));
         roots.insert(record.root);
     }
@@ -366,12 +366,12 @@ mod tests {
     #[test]
     fn a_damaged_part_is_removed_when_it_is_read() {
         let dir = tempfile::tempdir().unwrap();
-        let part = Part::of(b"hello").unwrap();
+        let part = SitePart::from_bytes(b"hello").unwrap();
         PartStore::open(dir.path()).write(part, b"hello", u64::MAX).unwrap();
         let store = PartStore::open(dir.path());
         assert_eq!(store.read(&part).unwrap(), b"hello");
-        fs::write(path(&store.dir, &part.root), b"jello").unwrap();
-        assert_eq!((store.read(&part), store.has(&part), store.bytes()), (None, false, 0));
+        fs::write(part_path(&store.dir, &part.root), b"jello").unwrap();
+        assert_eq!((store.read(&part), store.has(&part), store.total_disk_bytes()), (None, false, 0));
     }
 
     #[test]
@@ -380,18 +380,18 @@ mod tests {
         let store = PartStore::open(dir.path());
         let [cached, previous, first, second, third] = ["a", "b", "c", "d", "e"].map(site);
         write(&store, &previous, 24 * KIB).unwrap();
-        store.keep(&[(previous.record, RetentionPriority::Previous)], false);
+        store.retain_versions(&[(previous.record, RetentionPriority::Previous)], false);
         write(&store, &cached, 24 * KIB).unwrap();
         for (site, gone) in [(&first, &cached), (&second, &previous)] {
             assert!(has(&store, gone));
-            store.need(&site.record, &site.manifest());
+            store.mark_version_needed(&site.record, &site.manifest());
             write(&store, site, 24 * KIB).unwrap();
             assert!(has(&store, site) && !has(&store, gone));
         }
-        store.need(&third.record, &third.manifest());
+        store.mark_version_needed(&third.record, &third.manifest());
         assert!(matches!(write(&store, &third, 24 * KIB), Err(SiteStoreError::Full(_))));
-        store.keep(&[(second.record, RetentionPriority::Cached)], false);
-        assert_eq!((PartStore::open(dir.path()).bytes(), has(&store, &second)), (12 * KIB, true));
+        store.retain_versions(&[(second.record, RetentionPriority::Cached)], false);
+        assert_eq!((PartStore::open(dir.path()).total_disk_bytes(), has(&store, &second)), (12 * KIB, true));
     }
 
     #[test]
@@ -401,8 +401,8 @@ mod tests {
         let bytes = vec![7; 32 * 1024];
         let leaf = *Id::hash(&[&bytes[..16 * 1024]]).as_bytes();
         let forged = [leaf, leaf].concat();
-        let part = Part::of(&bytes).unwrap();
-        let twin = Part::of(&forged).unwrap();
+        let part = SitePart::from_bytes(&bytes).unwrap();
+        let twin = SitePart::from_bytes(&forged).unwrap();
         assert_eq!(part.root, twin.root);
         for (part, bytes) in [(twin, &forged), (part, &bytes), (twin, &forged)] {
             store.write(part, bytes, u64::MAX).unwrap();

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    changes::between,
-    layout::{Layout, SourceFile},
+    changes::diff_versions,
+    layout::{SiteLayout, SourceFile},
     *,
 };
 use crate::page::change::ChangeKind;
@@ -12,7 +12,7 @@ use crate::page::change::ChangeKind;
 /// A version with the bytes of all its parts, including the manifest.
 pub(crate) struct Built {
     pub record: SiteRecord,
-    pub parts: BTreeMap<Part, Vec<u8>>,
+    pub parts: BTreeMap<SitePart, Vec<u8>>,
 }
 
 impl Built {
@@ -27,29 +27,29 @@ impl Built {
             out.extend_from_slice(&bytes[&*file.path][range.start as usize..range.end as usize]);
             Ok(())
         };
-        let Layout { record, manifest, parts } = Layout::of(&files, &mut read).unwrap();
+        let SiteLayout { record, manifest, parts } = SiteLayout::from_files(&files, &mut read).unwrap();
         let parts =
             parts.iter().map(|(part, source)| (*part, source.read(&files, &mut read).unwrap()));
         Built {
             record,
-            parts: parts.chain([(Part::manifest(&record).unwrap(), manifest)]).collect(),
+            parts: parts.chain([(SitePart::for_manifest(&record).unwrap(), manifest)]).collect(),
         }
     }
 
     pub(crate) fn manifest(&self) -> Manifest {
-        Manifest::admit(&self.record, &self.parts[&Part::manifest(&self.record).unwrap()]).unwrap()
+        Manifest::decode_and_check(&self.record, &self.parts[&SitePart::for_manifest(&self.record).unwrap()]).unwrap()
     }
 
-    fn index(&self) -> Index {
+    fn index(&self) -> SiteIndex {
         let manifest = self.manifest();
         let parts: Vec<&[u8]> = manifest.index.iter().map(|part| &self.parts[part][..]).collect();
-        Index::admit(&self.record, &manifest, &parts).unwrap()
+        SiteIndex::decode_and_check(&self.record, &manifest, &parts).unwrap()
     }
 
-    fn read(&self, index: &Index, path: &str) -> Vec<u8> {
+    fn read(&self, index: &SiteIndex, path: &str) -> Vec<u8> {
         let file = index.find(path).unwrap();
         let mut bytes = Vec::new();
-        while let Some((part, range)) = index.locate(&file, bytes.len() as u64) {
+        while let Some((part, range)) = index.locate_offset(&file, bytes.len() as u64) {
             bytes.extend_from_slice(&self.parts[&part][range]);
         }
         bytes
@@ -92,7 +92,7 @@ fn every_file_of_a_site_is_read_back() {
     for (path, bytes) in files {
         assert!(site.read(&index, path) == bytes, "{path}");
     }
-    assert!(site.parts.iter().all(|(part, bytes)| part.proves(bytes)));
+    assert!(site.parts.iter().all(|(part, bytes)| part.matches_bytes(bytes)));
     assert_eq!(index.find("index.html").unwrap().hash, Id::hash(&[b"hello"]));
     assert_eq!(["b", "Index.html", "b/../a"].map(|path| index.find(path)), [None; 3]);
     assert_eq!(["b", "a", "b/l"].map(|path| index.is_folder(path)), [true, false, false]);
@@ -103,23 +103,23 @@ fn every_file_of_a_site_is_read_back() {
 #[test]
 fn a_false_site_index_is_refused() {
     let admit = |entries: &[(&str, u64)], data: &[u32], files: usize| {
-        let entry = |(path, size): &(&str, u64)| Entry {
+        let entry = |(path, size): &(&str, u64)| SiteIndexEntry {
             path: (*path).to_owned(),
             size: *size,
             hash: Id::ZERO,
         };
         let bytes = codec::encode(&entries.iter().map(entry).collect::<Vec<_>>());
-        let data: Vec<Part> =
-            data.iter().map(|size| Part { root: Id::ZERO, size: *size }).collect();
+        let data: Vec<SitePart> =
+            data.iter().map(|size| SitePart { root: Id::ZERO, size: *size }).collect();
         let record = SiteRecord {
             root: Id::ZERO,
             manifest_bytes: 1,
             files: files as u32,
-            bytes: total(&data),
+            bytes: total_bytes(&data),
         };
-        let manifest = Manifest { format: FORMAT, index: Vec::new(), data };
-        let manifest = Manifest::admit(&record, &codec::encode(&manifest))?;
-        Index::admit(&record, &manifest, &[&bytes]).map(drop)
+        let manifest = Manifest { format: FORMAT_VERSION, index: Vec::new(), data };
+        let manifest = Manifest::decode_and_check(&record, &codec::encode(&manifest))?;
+        SiteIndex::decode_and_check(&record, &manifest, &[&bytes]).map(drop)
     };
     assert_eq!(admit(&[("a", 1), ("b", 1)], &[2], 2), Ok(()));
     for (paths, why) in [
@@ -144,7 +144,7 @@ fn a_false_site_index_is_refused() {
     assert_eq!(admit(&[("a", u64::from(full) + 1)], &[full, 1], 1), Err(SiteRefusal::File));
     assert_eq!(admit(&[("a", u64::from(full) + 1)], &[full + 1], 1), Err(SiteRefusal::Manifest));
     let many = SiteRecord { root: Id::ZERO, manifest_bytes: 1, files: 100_000, bytes: 1 };
-    assert_eq!(Part::manifest(&many), Err(SiteRefusal::TooLarge));
+    assert_eq!(SitePart::for_manifest(&many), Err(SiteRefusal::TooLarge));
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn a_change_among_many_site_files_moves_little() {
     let before = before.index();
     let after = after.index();
     let changes: Vec<_> =
-        between(Some(&before), &after).iter().map(|change| (change.path, change.kind)).collect();
+        diff_versions(Some(&before), &after).iter().map(|change| (change.path, change.kind)).collect();
     let removed = ("page-000", ChangeKind::Removed);
     let added = ("page-000-new", ChangeKind::Added);
     assert_eq!(changes, [removed, added, ("page-001", ChangeKind::Changed)]);

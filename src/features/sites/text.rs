@@ -8,7 +8,7 @@ use super::{
         error::{SiteActionError, SiteNote},
     },
     findings::{BadLink, BasePath, MisnamedFile},
-    hosts::Excerpt,
+    hosts::ListExcerpt,
     limits::SITE_NOTE_ITEMS_MAX,
     rules::IgnoredRule,
 };
@@ -32,7 +32,7 @@ use crate::{
 };
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: FileLossConsequences = &[
+pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["sites/versions"], "Backups leave out your sites, until you run `djdns site publish` again"),
     (&["sites/*/*"], "They are fetched again, if a peer has them"),
     (&["sites/versions.damaged-*"], "Nothing happens"),
@@ -42,7 +42,7 @@ pub(crate) const FILE_LOSSES: FileLossConsequences = &[
 const PATH_CHARS_MAX: usize = 80;
 
 impl SiteVersion {
-    pub(crate) fn title(&self) -> &'static str {
+    pub(crate) fn state_label(&self) -> &'static str {
         match self.state {
             VersionState::Served => "The current version",
             VersionState::Previous => "An earlier version",
@@ -52,7 +52,7 @@ impl SiteVersion {
     }
 
     /// Its author, size and age. `name` gives the name for a key.
-    pub(crate) fn facts(&self, name: &dyn Fn(&str) -> String, now: Timestamp) -> String {
+    pub(crate) fn format_summary(&self, name: &dyn Fn(&str) -> String, now: Timestamp) -> String {
         let mut facts =
             Vec::from_iter(self.author.as_deref().map(|key| format!("by {}", name(key))));
         facts.extend([counted(self.record.files, "file"), size(self.record.bytes)]);
@@ -167,20 +167,20 @@ impl SiteNote<'_> {
                     format!("{file}, line {line}{text}: {reason}")
                 };
                 let what = agree(
-                    rules.count(),
+                    rules.total_count(),
                     "rule is not supported, and has",
                     "rules are not supported, and have",
                 );
-                advice!("{} {what} no effect:", rules.count(); "{}", items(rules, &rule))
+                advice!("{} {what} no effect:", rules.total_count(); "{}", format_item_lines(rules, &rule))
             }
             SiteNote::BrokenLinks(links) => {
-                let what = agree(links.count(), "link leads", "links lead");
-                advice!("{} {what} nowhere:", links.count(); "{}", items(links, &link))
+                let what = agree(links.total_count(), "link leads", "links lead");
+                advice!("{} {what} nowhere:", links.total_count(); "{}", format_item_lines(links, &format_bad_link))
             }
             SiteNote::WrongCaseLinks(links) => advice!(
                 "{} {} only where case is ignored, and not in the published site:",
-                links.count(), agree(links.count(), "link works", "links work");
-                "{}", items(links, &link)
+                links.total_count(), agree(links.total_count(), "link works", "links work");
+                "{}", format_item_lines(links, &format_bad_link)
             ),
             SiteNote::BuiltFor(BasePath { path, rule }) => advice!(
                 "this site was built for the base path {path}, so its links miss their files";
@@ -188,9 +188,9 @@ impl SiteNote<'_> {
             ),
             SiteNote::ServiceWorkers(files) => advice!(
                 "{} {} a service worker, which the gateway refuses:",
-                files.count(), agree(files.count(), "file registers", "files register");
+                files.total_count(), agree(files.total_count(), "file registers", "files register");
                 "{}\nA worker would outlast the vote that replaces the site. The site gets no offline mode and no push messages",
-                items(files, &|file: &String| truncate_with_length(file.clone(), PATH_CHARS_MAX))
+                format_item_lines(files, &|file: &String| truncate_with_length(file.clone(), PATH_CHARS_MAX))
             ),
             SiteNote::Misnamed(MisnamedFile { file, meant }) => advice!(
                 "the rules in {file} have no effect, because of the file's name";
@@ -200,16 +200,16 @@ impl SiteNote<'_> {
     }
 }
 
-fn link(BadLink { file, link, meant }: &BadLink) -> String {
+fn format_bad_link(BadLink { file, link, meant }: &BadLink) -> String {
     let cut = |path: &String| truncate_with_length(path.clone(), PATH_CHARS_MAX);
     let meant = meant.as_ref().map(|meant| format!(", but the file is {}", cut(meant)));
     format!("{} in {}{}", cut(link), cut(file), meant.unwrap_or_default())
 }
 
 /// An indented line for each of the first items.
-fn items<T>(all: &Excerpt<T>, describe: &dyn Fn(&T) -> String) -> String {
+fn format_item_lines<T>(all: &ListExcerpt<T>, describe: &dyn Fn(&T) -> String) -> String {
     let first = all.first.iter().take(SITE_NOTE_ITEMS_MAX).map(describe);
-    let more = all.count().saturating_sub(SITE_NOTE_ITEMS_MAX);
+    let more = all.total_count().saturating_sub(SITE_NOTE_ITEMS_MAX);
     let lines = first.chain((more > 0).then(|| format!("and {more} more")));
     joined(lines.map(|line| "  ".to_owned() + &sanitize(&line).replace('\n', " ")), "\n")
 }

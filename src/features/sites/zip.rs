@@ -7,20 +7,20 @@ use std::collections::TryReserveError;
 use crate::time;
 
 /// The flag for names in UTF-8.
-const UTF8: u16 = 1 << 11;
+const UTF8_FLAG: u16 = 1 << 11;
 /// Version 2.0 of the format.
-const VERSION: u16 = 20;
+const FORMAT_VERSION: u16 = 20;
 /// Made on Unix. Otherwise some programs read the names in a code page of MS-DOS.
-const MADE_BY: u16 = 3 << 8 | VERSION;
+const VERSION_MADE_BY: u16 = 3 << 8 | FORMAT_VERSION;
 /// A regular file that everyone may read.
-const MODE: u32 = 0o100_644 << 16;
+const FILE_MODE: u32 = 0o100_644 << 16;
 const LOCAL_HEADER_BYTES: usize = 30;
 const DIRECTORY_HEADER_BYTES: usize = 46;
 /// Bytes for the end of the archive and for a note.
 const SPARE_BYTES: usize = 1 << 20;
 
 /// An archive in memory.
-pub(crate) struct Zip {
+pub(crate) struct ZipWriter {
     bytes: Vec<u8>,
     directory: Vec<u8>,
     files: u16,
@@ -28,12 +28,12 @@ pub(crate) struct Zip {
     modified: [u16; 2],
 }
 
-impl Zip {
+impl ZipWriter {
     /// Reserves the memory for files with these lengths of their paths and these sizes. `now` is in seconds since 1970.
     pub(crate) fn new(
         files: impl Iterator<Item = (usize, u64)>,
         now: u64,
-    ) -> Result<Zip, TryReserveError> {
+    ) -> Result<ZipWriter, TryReserveError> {
         let headers = |path| (LOCAL_HEADER_BYTES + DIRECTORY_HEADER_BYTES + 2 * path) as u64;
         let total: u64 = files.map(|(path, size)| headers(path) + size).sum();
         let mut bytes = Vec::new();
@@ -42,11 +42,11 @@ impl Zip {
         let (year, month, day) = time::to_calendar(now).to_calendar_date();
         let date = ((year.clamp(1980, 2107) - 1980) as u16) << 9 | (month as u16) << 5 | day as u16;
         let time = ((now / 3600 % 24) << 11 | (now / 60 % 60) << 5) as u16;
-        Ok(Zip { bytes, directory: Vec::new(), files: 0, modified: [time, date] })
+        Ok(ZipWriter { bytes, directory: Vec::new(), files: 0, modified: [time, date] })
     }
 
     /// Adds a file, whose bytes `append` appends. If `append` returns false, the file is left out. Returns that result.
-    pub(crate) fn add<E>(
+    pub(crate) fn add_file<E>(
         &mut self,
         path: &str,
         append: impl FnOnce(&mut Vec<u8>) -> Result<bool, E>,
@@ -61,15 +61,15 @@ impl Zip {
         let crc = crc32fast::hash(&self.bytes[data..]);
         let size = (self.bytes.len() - data) as u32;
         let shared = [
-            shorts(&[VERSION, UTF8, 0, self.modified[0], self.modified[1]]),
-            longs(&[crc, size, size]),
-            shorts(&[path.len() as u16, 0]),
+            encode_u16s(&[FORMAT_VERSION, UTF8_FLAG, 0, self.modified[0], self.modified[1]]),
+            encode_u32s(&[crc, size, size]),
+            encode_u16s(&[path.len() as u16, 0]),
         ]
         .concat();
         let header = [b"PK\x03\x04", &shared[..], path.as_bytes()].concat();
         self.bytes[start..data].copy_from_slice(&header);
-        let place = [shorts(&[0, 0, 0]), longs(&[MODE, start as u32])].concat();
-        let entry = [b"PK\x01\x02", &shorts(&[MADE_BY])[..], &shared, &place, path.as_bytes()];
+        let place = [encode_u16s(&[0, 0, 0]), encode_u32s(&[FILE_MODE, start as u32])].concat();
+        let entry = [b"PK\x01\x02", &encode_u16s(&[VERSION_MADE_BY])[..], &shared, &place, path.as_bytes()];
         self.directory.extend(entry.concat());
         self.files += 1;
         Ok(true)
@@ -77,18 +77,18 @@ impl Zip {
 
     /// The bytes of the whole archive.
     pub(crate) fn finish(self) -> Vec<u8> {
-        let Zip { mut bytes, directory, files, .. } = self;
-        let place = longs(&[directory.len() as u32, bytes.len() as u32]);
+        let ZipWriter { mut bytes, directory, files, .. } = self;
+        let place = encode_u32s(&[directory.len() as u32, bytes.len() as u32]);
         bytes.extend(directory);
-        bytes.extend([b"PK\x05\x06", &shorts(&[0, 0, files, files])[..], &place, &[0, 0]].concat());
+        bytes.extend([b"PK\x05\x06", &encode_u16s(&[0, 0, files, files])[..], &place, &[0, 0]].concat());
         bytes
     }
 }
 
-fn shorts(numbers: &[u16]) -> Vec<u8> {
+fn encode_u16s(numbers: &[u16]) -> Vec<u8> {
     numbers.iter().flat_map(|number| number.to_le_bytes()).collect()
 }
 
-fn longs(numbers: &[u32]) -> Vec<u8> {
+fn encode_u32s(numbers: &[u32]) -> Vec<u8> {
     numbers.iter().flat_map(|number| number.to_le_bytes()).collect()
 }

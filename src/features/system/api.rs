@@ -118,13 +118,13 @@ pub enum FileState {
 pub(crate) enum NameserverProblem {
     /// The service's daemon does not answer. With `is_cut_off`, the previous nameservers do not replace it.
     ServiceDown {
-        outage: Outage,
+        outage: OutageCause,
         is_cut_off: bool,
         unit: String,
     },
     /// The daemon answers again. `at` is in seconds since 1970 (UTC).
     Restarted {
-        outage: Outage,
+        outage: OutageCause,
         at: u64,
         unit: String,
     },
@@ -183,10 +183,10 @@ pub(crate) enum NameserverProblem {
     },
     RelaySilent,
     /// The user has not been told of these networks yet.
-    NetworksCutOff(Box<CutOff>),
+    NetworksCutOff(Box<CutOffNetworks>),
     /// The engine's file `settings` names the relay, and the machine's nameserver may run in a container.
     EngineCircle {
-        engine: Engine,
+        engine: ContainerEngine,
         settings: String,
     },
 
@@ -220,7 +220,7 @@ impl NameserverProblem {
 
 /// Why the service's daemon has stopped answering.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Outage {
+pub(crate) enum OutageCause {
     Stopped,
     Hung,
     Killed { signal: String },
@@ -229,7 +229,7 @@ pub(crate) enum Outage {
 
 /// A container engine. Each has its own settings, and its own way to restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Engine {
+pub(crate) enum ContainerEngine {
     Docker,
     DockerSnap,
     Podman,
@@ -237,15 +237,15 @@ pub(crate) enum Engine {
 
 /// An engine's network from which containers cannot reach the relay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ContainerNetwork {
-    pub engine: Engine,
+pub(crate) struct BlockedContainerNetwork {
+    pub engine: ContainerEngine,
     pub name: String,
-    pub barrier: Barrier,
+    pub barrier: RelayBarrier,
 }
 
 /// What stands between a network and the relay. Containers in macvlan and ipvlan networks cannot reach their own host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Barrier {
+pub(crate) enum RelayBarrier {
     Macvlan,
     Ipvlan,
     Firewall,
@@ -253,9 +253,9 @@ pub(crate) enum Barrier {
 
 /// Networks of one engine whose containers are given the relay, and cannot reach it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CutOff {
-    pub engine: Engine,
-    pub networks: Vec<ContainerNetwork>,
+pub(crate) struct CutOffNetworks {
+    pub engine: ContainerEngine,
+    pub networks: Vec<BlockedContainerNetwork>,
     /// The engine's file, if it names the relay for all containers. Otherwise resolv.conf does.
     pub settings: Option<String>,
     /// A nameserver that these containers can use.
@@ -263,7 +263,7 @@ pub(crate) struct CutOff {
 }
 
 /// A next step for the user. The platform decides how a command gets its privileges.
-pub(crate) enum Advice {
+pub(crate) enum SystemAdvice {
     Off(Platform),
     Paused(Platform),
     Interrupted(Platform),
@@ -312,16 +312,16 @@ pub(crate) enum Advice {
     // Containers. `settings` is the engine's file.
     ContainersFollow,
     RestartContainers {
-        engines: Vec<Engine>,
+        engines: Vec<ContainerEngine>,
     },
     /// With `has_own`, the engine's settings name other servers.
     ContainersNeedOption {
-        engine: Engine,
+        engine: ContainerEngine,
         has_own: bool,
     },
-    NetworksCutOff(CutOff),
+    NetworksCutOff(CutOffNetworks),
     EngineKeepsLine {
-        engine: Engine,
+        engine: ContainerEngine,
         settings: &'static str,
     },
 
@@ -389,21 +389,21 @@ pub(crate) enum Advice {
     HttpsPortsMissing {
         labels: Vec<String>,
     },
-    HttpsTakesPorts(NoRedirect),
+    HttpsTakesPorts(PortRedirectBlocker),
     HttpsHoldsPorts {
         labels: Vec<String>,
     },
 }
 
 /// Why the gateway on Linux cannot leave ports 80 and 443 to a web server. `Display` gives the remedy.
-pub(crate) enum NoRedirect {
+pub(crate) enum PortRedirectBlocker {
     NftMissing,
     NftRefuses { cause: String },
     OlderDaemon,
 }
 
 /// The event that ends a pause on Linux.
-pub(crate) enum PauseEnd {
+pub(crate) enum PauseEndTrigger {
     /// Nothing, because the root is the directory of a test.
     User,
     LastingTimer,
@@ -441,7 +441,7 @@ pub(crate) enum SystemError {
     ServiceAsRoot,
     OtherSetup { platform: Platform, data_dir: String, config: String },
     RecordDamaged { platform: Platform, path: PathBuf },
-    EnableFailed { platform: Platform, cause: String, roll_back: RollBack },
+    EnableFailed { platform: Platform, cause: String, roll_back: RollbackOutcome },
     DisableFailed { platform: Platform, cause: String },
     ServedByService(Platform),
 
@@ -457,7 +457,7 @@ pub(crate) enum SystemError {
 
 /// The result of undoing a failed installation of the service.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum RollBack {
+pub(crate) enum RollbackOutcome {
     RunsAsBefore,
     Removed,
     /// The service is removed, and the daemon that it was to replace does not run.

@@ -10,9 +10,9 @@ use clap::{Args, Subcommand, ValueEnum, builder::BoolishValueParser};
 use serde_json::json;
 
 use super::client::{
-    NameserverOptions, ServiceChoices, SystemChange, SystemOptions, SystemPlan,
+    NameserverOptions, LinuxServiceOptions, SystemChange, SystemOptions, SystemPlan,
     https::{HttpsOptions, ports},
-    service::{self, Service},
+    service::{self, ServiceKind},
     systemd,
 };
 use crate::{
@@ -41,32 +41,32 @@ pub(crate) mod runner;
 /// On Windows and macOS only the names in pages are sent to djdns.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system enable --dry-run\n  djdns system status")]
-pub(crate) struct System {
+pub(crate) struct SystemCommand {
     #[command(subcommand)]
-    what: Action,
+    what: SystemSubcommand,
     /// Work on a directory that looks like a machine, and run no commands
     #[arg(long, global = true, value_name = "DIR", env = "DJDNS_SYSTEM_ROOT", hide = true)]
     root: Option<PathBuf>,
 }
 
 #[derive(Subcommand)]
-enum Action {
-    Enable(Enable),
-    Disable(Disable),
-    Status(Status),
-    Pause(Pause),
-    Resume(Resume),
-    Https(Https),
+enum SystemSubcommand {
+    Enable(SystemEnableCommand),
+    Disable(SystemDisableCommand),
+    Status(SystemStatusCommand),
+    Pause(SystemPauseCommand),
+    Resume(SystemResumeCommand),
+    Https(SystemHttpsCommand),
     #[command(hide = true)]
-    Routes(Routes),
+    Routes(SystemRoutesCommand),
     #[command(hide = true)]
-    Guard(Guard),
+    Guard(SystemGuardCommand),
     #[command(hide = true)]
-    Relay(Relay),
+    Relay(SystemRelayCommand),
     #[command(hide = true)]
-    Update(Update),
+    Update(SystemUpdateCommand),
     #[command(hide = true)]
-    Prepare(Prepare),
+    Prepare(SystemPrepareCommand),
 }
 
 /// Make djdns the nameserver of this machine.
@@ -93,7 +93,7 @@ enum Action {
 #[command(
     after_help = "EXAMPLE\n  djdns system enable --dry-run\n  djdns system enable\n  djdns system enable --split --domain ct"
 )]
-struct Enable {
+struct SystemEnableCommand {
     /// Send only page names to djdns, whatever your settings are; on Linux it needs systemd-resolved
     #[arg(long)]
     split: bool,
@@ -102,16 +102,16 @@ struct Enable {
     all: bool,
     /// A domain of your pages; may be repeated [default: the domains of the daemon]. The service needs this
     /// only for a public domain that your pages may replace
-    #[arg(long, value_name = "NAME", value_parser = domain)]
+    #[arg(long, value_name = "NAME", value_parser = parse_domain)]
     domain: Vec<Name>,
     /// Let programs find short names below this page name, so that `ssh nas` reaches nas.ourclub; may be repeated. Only on Linux
-    #[arg(long, value_name = "NAME", value_parser = domain)]
+    #[arg(long, value_name = "NAME", value_parser = parse_domain)]
     search: Vec<Name>,
     /// Undo --search
     #[arg(long, conflicts_with = "search")]
     no_search: bool,
     /// Install no service, and use the daemon at this address; may be repeated. Only on Linux
-    #[arg(long, value_name = "ADDR", value_parser = address)]
+    #[arg(long, value_name = "ADDR", value_parser = parse_address)]
     address: Vec<SocketAddr>,
     /// Whether the previous nameservers replace a stopped service: yes or no. Only on Linux [default: yes, unless
     /// you have configured encrypted upstreams or validation]
@@ -133,7 +133,7 @@ struct Enable {
 /// It removes the service. Your pages and keys stay.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system disable --dry-run\n  djdns system disable")]
-struct Disable {
+struct SystemDisableCommand {
     /// Also restore files that were edited since
     #[arg(long)]
     force: bool,
@@ -145,7 +145,7 @@ struct Disable {
 /// Show the nameservers of this machine, and the files that djdns changed.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system status --json")]
-struct Status {}
+struct SystemStatusCommand {}
 
 /// Restore the nameservers from before djdns for a while.
 ///
@@ -153,7 +153,7 @@ struct Status {}
 /// does. `djdns system enable` ends the pause at any time.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system pause 10m --dry-run\n  djdns system pause 10m")]
-struct Pause {
+struct SystemPauseCommand {
     /// Length or end of the pause: 10m, 2h, 1d, 2027-01-15T08:30:00Z
     #[arg(value_name = "DURATION")]
     duration: String,
@@ -175,7 +175,7 @@ struct Pause {
 /// and `disable` restores the DHCP client's file. A resolv.conf that you edited yourself stays.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system status\n  djdns system resume")]
-struct Resume {
+struct SystemResumeCommand {
     /// Wait for the end of the pause
     #[arg(long)]
     wait: bool,
@@ -200,9 +200,9 @@ struct Resume {
     after_help = "EXAMPLE\n  djdns system https --off --dry-run\n  djdns system https ourclub\n  \
                         djdns system https --off ourclub"
 )]
-struct Https {
+struct SystemHttpsCommand {
     /// The last label of the names: `ourclub` for www.ourclub
-    #[arg(value_name = "LABEL", value_parser = label, required_unless_present_any = ["off", "address", "ports"])]
+    #[arg(value_name = "LABEL", value_parser = parse_label, required_unless_present_any = ["off", "address", "ports"])]
     labels: Vec<Name>,
     /// Remove the roots of these labels, or of all labels
     #[arg(long)]
@@ -221,23 +221,23 @@ struct Https {
     yes: bool,
     /// Control the helper that opens ports 80 and 443 for the daemon
     #[arg(long, value_name = "ACTION", hide = true, conflicts_with_all = ["labels", "off", "address", "dry_run"])]
-    ports: Option<Ports>,
+    ports: Option<PortHelperAction>,
 }
 
 /// Keep the routes equal to the suffixes of the service's pages. `djdns system enable` installs this as a service.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system routes")]
-struct Routes {}
+struct SystemRoutesCommand {}
 
 /// Make djdns the nameserver while the service answers. `djdns system enable` installs this as a service.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system guard")]
-struct Guard {}
+struct SystemGuardCommand {}
 
 /// Pass the queries of containers to this machine's nameserver. `djdns system enable` installs this as a service.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system relay")]
-struct Relay {
+struct SystemRelayCommand {
     /// Only print whether the relay answers in this network namespace
     #[arg(long)]
     check: bool,
@@ -246,28 +246,28 @@ struct Relay {
 /// Give the service a copy of this program, and restart it. The installers and `djdns serve --restart` run this.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system update")]
-struct Update {}
+struct SystemUpdateCommand {}
 
 /// Create the data directory. `djdns system enable` runs this as the service's user.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system prepare")]
-struct Prepare {}
+struct SystemPrepareCommand {}
 
 #[derive(Clone, Copy, ValueEnum)]
-enum Ports {
+enum PortHelperAction {
     Serve,
     Start,
     Stop,
 }
 
 /// The most labels for which `system enable` offers https (choice: a person is in a few clubs).
-const OFFERS_MAX: usize = 3;
+const HTTPS_OFFERS_MAX: usize = 3;
 
-fn label(text: &str) -> Result<Name, String> {
+fn parse_label(text: &str) -> Result<Name, String> {
     args::parse_name(text.trim_start_matches("*.")).map_err(|refusal| refusal.to_string())
 }
 
-fn domain(text: &str) -> Result<Name, String> {
+fn parse_domain(text: &str) -> Result<Name, String> {
     let bare = text.trim_start_matches('~').trim_start_matches("*.");
     let name = args::parse_name(bare).map_err(|refusal| refusal.to_string())?;
     if !crate::config::patterns::is_ordinary(&name) {
@@ -281,7 +281,7 @@ fn domain(text: &str) -> Result<Name, String> {
     }
 }
 
-fn address(text: &str) -> Result<SocketAddr, String> {
+fn parse_address(text: &str) -> Result<SocketAddr, String> {
     let ip = text.trim_matches(['[', ']']).parse::<IpAddr>().map(|ip| SocketAddr::new(ip, 53));
     let whole = ip.or_else(|_| text.parse());
     whole.map_err(|_| {
@@ -289,7 +289,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
     })
 }
 
-impl System {
+impl SystemCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.run_as_this_user(context) {
             Err(ClientError::RootRequired) => elevate::run_as_root(context),
@@ -303,37 +303,37 @@ impl System {
         let options = |force| SystemOptions { force, root: root.clone(), program: program.clone() };
         // On Linux only `status` and `https` have JSON output.
         let is_json = context.json && options(false).platform() != Platform::Linux;
-        let show_plan = |plan| if is_json { show_json_plan(plan) } else { show_plan(plan) };
-        let report = |change| if is_json { report_json(change) } else { report(change) };
+        let show_plan = |plan| if is_json { print_plan_json(plan) } else { print_plan(plan) };
+        let report = |change| if is_json { print_change_json(change) } else { print_change(change) };
         let change = match self.what {
-            Action::Routes(_) => {
-                let (log, follow) = service::route_service(&options(false))?;
-                return runner::run(Service::Routes, log, follow);
+            SystemSubcommand::Routes(_) => {
+                let (log, follow) = service::prepare_route_service(&options(false))?;
+                return runner::run_as_service(ServiceKind::Routes, log, follow);
             }
-            Action::Guard(_) => return systemd::run_guard(&options(false)),
-            Action::Relay(Relay { check: true }) => {
+            SystemSubcommand::Guard(_) => return systemd::run_guard(&options(false)),
+            SystemSubcommand::Relay(SystemRelayCommand { check: true }) => {
                 return output::print_json(&systemd::relay_answers());
             }
-            Action::Relay(_) => return systemd::run_relay(&options(false)),
-            Action::Update(_) => {
+            SystemSubcommand::Relay(_) => return systemd::run_relay(&options(false)),
+            SystemSubcommand::Update(_) => {
                 context.show_note(match context.system_update(&options(false))? {
                     true => "the service runs this version of djdns",
                     false => "nothing to update: the service is not installed",
                 });
                 return Ok(());
             }
-            Action::Prepare(_) => {
+            SystemSubcommand::Prepare(_) => {
                 context.allow_creating_data_dir();
                 return context.node_status().map(drop);
             }
-            Action::Status(_) => {
+            SystemSubcommand::Status(_) => {
                 let status = context.system_status(&options(false))?;
                 return match context.json {
                     true => output::print_json(&status),
                     false => output::print(&output::sanitize(&status.to_string())),
                 };
             }
-            Action::Enable(Enable {
+            SystemSubcommand::Enable(SystemEnableCommand {
                 split,
                 all,
                 domain,
@@ -346,26 +346,26 @@ impl System {
             }) => {
                 let nameserver = NameserverOptions { split, domains: domain, addresses: address };
                 let search = (no_search || !search.is_empty()).then_some(search);
-                let choices = ServiceChoices { fallback, all, search };
+                let choices = LinuxServiceOptions { fallback, all, search };
                 if dry_run {
-                    return show_plan(Some(context.plan_system_enable_with(
+                    return show_plan(Some(context.plan_enable_with_service(
                         &nameserver,
                         choices,
                         &options(force),
                     )?));
                 }
-                report(context.system_enable_with(&nameserver, choices, &options(force)))?;
+                report(context.system_enable_with_service(&nameserver, choices, &options(force)))?;
                 return if is_json { Ok(()) } else { offer_https(context, &options(false)) };
             }
-            Action::Https(https) => {
+            SystemSubcommand::Https(https) => {
                 let options = options(https.force);
                 return https.run(context, &options);
             }
-            Action::Disable(Disable { force, dry_run: true }) => {
+            SystemSubcommand::Disable(SystemDisableCommand { force, dry_run: true }) => {
                 return show_plan(context.plan_system_disable(&options(force))?);
             }
-            Action::Disable(Disable { force, .. }) => context.system_disable(&options(force)),
-            Action::Pause(Pause { duration, force, dry_run }) => {
+            SystemSubcommand::Disable(SystemDisableCommand { force, .. }) => context.system_disable(&options(force)),
+            SystemSubcommand::Pause(SystemPauseCommand { duration, force, dry_run }) => {
                 let now = clock::now();
                 let until = time::when(&duration, now).map_err(ClientError::invalid)?;
                 if until <= now {
@@ -376,10 +376,10 @@ impl System {
                 }
                 context.system_pause(until, &options(force))
             }
-            Action::Resume(Resume { wait: true }) => {
+            SystemSubcommand::Resume(SystemResumeCommand { wait: true }) => {
                 context.system_resume_after_pause(&options(false))
             }
-            Action::Resume(_) => {
+            SystemSubcommand::Resume(_) => {
                 // systemd sets this variable for its units (systemd.exec(5)), and some terminals inherit it.
                 let is_unit =
                     read_env_var("INVOCATION_ID").is_some() && !std::io::stdin().is_terminal();
@@ -390,12 +390,12 @@ impl System {
     }
 }
 
-impl Https {
+impl SystemHttpsCommand {
     fn run(self, context: &CommandContext, options: &SystemOptions) -> Result<()> {
         match self.ports {
-            Some(Ports::Serve) => return ports::serve(),
-            Some(Ports::Start) => return ports::start(options.program()),
-            Some(Ports::Stop) => return ports::stop(),
+            Some(PortHelperAction::Serve) => return ports::run_port_helper(),
+            Some(PortHelperAction::Start) => return ports::start_port_helper(options.program()),
+            Some(PortHelperAction::Stop) => return ports::stop_port_helper(),
             None => {}
         }
         let https = HttpsOptions { labels: self.labels, address: self.address };
@@ -407,12 +407,12 @@ impl Https {
             return match plan {
                 _ if context.json => output::print_json(&json!({ "plan": plan })),
                 None => output::print("nothing would change: https is not enabled\n"),
-                plan => show_plan(plan),
+                plan => print_plan(plan),
             };
         }
         let change = match self.off {
             true => context.system_https_off(&https.labels, options),
-            false => context.system_https_with(&https, options, !self.yes && !context.json),
+            false => context.enable_https(&https, options, !self.yes && !context.json),
         };
         match change {
             Ok(SystemChange::HttpsEnabled { labels, address, already }) if context.json => {
@@ -423,16 +423,16 @@ impl Https {
             Ok(SystemChange::HttpsDisabled { labels }) if context.json => {
                 output::print_json(&json!({ "removed": labels }))
             }
-            change => report(change),
+            change => print_change(change),
         }
     }
 }
 
-fn report(change: Result<SystemChange>) -> Result<()> {
-    output::print(&(describe(&change?) + "\n"))
+fn print_change(change: Result<SystemChange>) -> Result<()> {
+    output::print(&(describe_change(&change?) + "\n"))
 }
 
-fn report_json(change: Result<SystemChange>) -> Result<()> {
+fn print_change_json(change: Result<SystemChange>) -> Result<()> {
     output::print_json(&match change? {
         SystemChange::Enabled { addresses, domains, already } => {
             json!({ "addresses": addresses, "domains": domains, "already": already })
@@ -443,20 +443,20 @@ fn report_json(change: Result<SystemChange>) -> Result<()> {
     })
 }
 
-fn show_json_plan(plan: Option<SystemPlan>) -> Result<()> {
+fn print_plan_json(plan: Option<SystemPlan>) -> Result<()> {
     output::print_json(&json!({ "plan": plan }))
 }
 
 /// Asks whether to enable https for the user's pages. Without a terminal it only names the command.
 fn offer_https(context: &mut CommandContext, options: &SystemOptions) -> Result<()> {
-    for name in context.system_https_candidates(options).into_iter().take(OFFERS_MAX) {
+    for name in context.system_https_candidates(options).into_iter().take(HTTPS_OFFERS_MAX) {
         let label = name.to_string().trim_end_matches('.').to_owned();
         let question = format!(
             "Open sites and services below `{label}` by https? This installs a root certificate for that label only"
         );
         if context.may_ask(QuestionKind::Consent) && context.confirm(&question)? {
             let https = HttpsOptions { labels: vec![name], address: None };
-            report(context.system_https(&https, options))?;
+            print_change(context.system_https(&https, options))?;
         } else {
             let command = https_command(&label);
             context.show_note(format!(
@@ -467,7 +467,7 @@ fn offer_https(context: &mut CommandContext, options: &SystemOptions) -> Result<
     Ok(())
 }
 
-fn show_plan(plan: Option<SystemPlan>) -> Result<()> {
+fn print_plan(plan: Option<SystemPlan>) -> Result<()> {
     let Some(plan) = plan else {
         return output::print("nothing would change: this machine does not use djdns\n");
     };
@@ -476,7 +476,7 @@ fn show_plan(plan: Option<SystemPlan>) -> Result<()> {
     plan.obstacle.map_or(Ok(()), refusal)
 }
 
-fn describe(change: &SystemChange) -> String {
+fn describe_change(change: &SystemChange) -> String {
     match change {
         SystemChange::Enabled { addresses, .. } if addresses.is_empty() => {
             "the service is installed, but no names are routed to it yet".to_owned()
@@ -489,7 +489,7 @@ fn describe(change: &SystemChange) -> String {
         SystemChange::Disabled { already, https } => {
             let restored =
                 (!already).then(|| "the nameservers from before djdns are restored".to_owned());
-            let lines: Vec<String> = restored.into_iter().chain(https_is_off(https)).collect();
+            let lines: Vec<String> = restored.into_iter().chain(https_disabled_message(https)).collect();
             match lines.is_empty() {
                 true => "nothing to undo: this machine does not use djdns".to_owned(),
                 false => lines.join("\n"),
@@ -502,7 +502,7 @@ fn describe(change: &SystemChange) -> String {
                 labels.join(", ")
             )
         }
-        SystemChange::HttpsDisabled { labels } => https_is_off(labels)
+        SystemChange::HttpsDisabled { labels } => https_disabled_message(labels)
             .unwrap_or_else(|| "nothing to undo: https is not enabled".to_owned()),
         SystemChange::Paused { until, ending } => {
             format!("paused until {}. {ending}", time::date(*until))
@@ -511,7 +511,7 @@ fn describe(change: &SystemChange) -> String {
     }
 }
 
-fn https_is_off(labels: &[String]) -> Option<String> {
+fn https_disabled_message(labels: &[String]) -> Option<String> {
     let is_off = || format!("https is off for {}: root and key are removed", labels.join(", "));
     (!labels.is_empty()).then(is_off)
 }

@@ -32,10 +32,10 @@ pub(crate) mod show;
 pub(crate) mod systemd;
 mod writer;
 
-use apply::{Done, Due};
-use files::{Root, Thing};
-use plan::{DesiredSetup, Plan};
-use service::Machine;
+use apply::{ApplyOutcome, ResumeAction};
+use files::{FilesystemRoot, PathEntry};
+use plan::{DesiredSetup, SetupPlan};
+use service::ServiceMachineState;
 use systemd::ServiceRecord;
 
 use crate::{
@@ -48,8 +48,8 @@ use crate::{
     clock,
     config::patterns,
     features::system::{
-        api::{Advice, SystemError, SystemStatus},
-        limits::LEASE_DELAY,
+        api::{SystemAdvice, SystemError, SystemStatus},
+        limits::DHCP_LEASE_SAVE_DELAY,
     },
     os::{platform::Platform, privileges},
     page::name::Name,
@@ -84,7 +84,7 @@ pub struct NameserverOptions {
 
 /// The options of `enable` for which the released [`NameserverOptions`] has no fields.
 #[derive(Clone, Default)]
-pub(crate) struct ServiceChoices {
+pub(crate) struct LinuxServiceOptions {
     /// Whether the previous nameservers may replace a stopped service.
     pub fallback: Option<bool>,
     /// Send all names to djdns, also where the pages' domains could be routed.
@@ -93,7 +93,7 @@ pub(crate) struct ServiceChoices {
     pub search: Option<Vec<Name>>,
 }
 
-impl ServiceChoices {
+impl LinuxServiceOptions {
     fn check(&self, has_service: bool, options: &SystemOptions) -> Result<()> {
         if self.search.is_some() && !has_service {
             return Err(ClientError::invalid(SystemError::SearchWithoutService));
@@ -177,27 +177,27 @@ pub struct SystemPlan {
 }
 
 impl SystemOptions {
-    fn root(&self) -> Root {
-        Root::new(self.root.as_deref().unwrap_or(Path::new("/")))
+    fn root(&self) -> FilesystemRoot {
+        FilesystemRoot::new(self.root.as_deref().unwrap_or(Path::new("/")))
     }
 
     /// The root directory, if this process may change it.
-    fn writable_root(&self) -> Result<Root> {
+    fn writable_root(&self) -> Result<FilesystemRoot> {
         let root = self.root();
-        match !root.is_real() || privileges::is_root() {
+        match !root.is_real_machine() || privileges::is_root() {
             true => Ok(root),
             false => Err(ClientError::RootRequired),
         }
     }
 
     /// The machine, if it has Windows or macOS.
-    fn machine(&self) -> Result<Option<Machine>> {
-        Machine::of(self.root())
+    fn windows_or_macos_machine(&self) -> Result<Option<ServiceMachineState>> {
+        ServiceMachineState::detect(self.root())
     }
 
-    /// [`SystemOptions::machine`], if this process may change it.
-    fn writable_machine(&self) -> Result<Option<Machine>> {
-        Machine::of(self.writable_root()?)
+    /// [`SystemOptions::windows_or_macos_machine`], if this process may change it.
+    fn writable_machine(&self) -> Result<Option<ServiceMachineState>> {
+        ServiceMachineState::detect(self.writable_root()?)
     }
 
     /// The system of the machine, or of the directory of a test.
@@ -216,18 +216,18 @@ impl Client {
     /// # Errors
     /// If the machine's files cannot be read.
     pub fn system_status(&self, options: &SystemOptions) -> Result<SystemStatus> {
-        if let Some(machine) = options.machine()? {
-            return service::status(&machine, clock::now());
+        if let Some(machine) = options.windows_or_macos_machine()? {
+            return service::collect_status(&machine, clock::now());
         }
         let root = options.root();
-        let mut status = show::status(&root, clock::now())?;
+        let mut status = show::collect_status(&root, clock::now())?;
         match ServiceRecord::load(&root)? {
-            Some(record) => systemd::add_service(&mut status, &root, &record, clock::now()),
-            None if root.is_real() => problem::add_without_service(self, &mut status, &root),
+            Some(record) => systemd::add_service_status(&mut status, &root, &record, clock::now()),
+            None if root.is_real_machine() => problem::add_advice_without_service(self, &mut status, &root),
             None => {}
         }
-        status.advice.extend(firefox::problem(&root).map(|advice| advice.to_string()));
-        https::add_https(&mut status, &root)?;
+        status.advice.extend(firefox::diagnose_policy_file(&root).map(|advice| advice.to_string()));
+        https::add_https_status(&mut status, &root)?;
         Ok(status)
     }
 
@@ -243,14 +243,14 @@ impl Client {
         nameserver: &NameserverOptions,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
-        self.system_enable_with(nameserver, ServiceChoices::default(), options)
+        self.system_enable_with_service(nameserver, LinuxServiceOptions::default(), options)
     }
 
     /// [`Client::system_enable`] with the choices that only the service on Linux has.
-    pub(crate) fn system_enable_with(
+    pub(crate) fn system_enable_with_service(
         &self,
         nameserver: &NameserverOptions,
-        choices: ServiceChoices,
+        choices: LinuxServiceOptions,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
         let has_service = nameserver.wants_service(self, options)?;
@@ -268,39 +268,39 @@ impl Client {
             return Ok(change);
         }
 
-        let daemon = if root.is_real() { probe::daemon(self) } else { None };
+        let daemon = if root.is_real_machine() { probe::query_daemon_status(self) } else { None };
         let served = daemon.as_ref().map_or(Vec::new(), |(_, domains)| domains.clone());
-        let desired = nameserver.desired(&root, choices.all, served.clone())?;
+        let desired = nameserver.to_desired_setup(&root, choices.all, served.clone())?;
         let domains = [served, desired.domains.clone()].concat();
         if let Some((status, served)) = &daemon {
             // The other server would pass for djdns at the default address.
             if nameserver.addresses.is_empty()
-                && !root.has(record::RECORD)
-                && let Some(problem) = other_server::in_place_of(&root, status, served)
+                && !root.exists(record::RECORD_FILE)
+                && let Some(problem) = other_server::port_53_taken_problem(&root, status, served)
             {
                 return Err(ClientError::refused(problem));
             }
-            check_port(nameserver, &desired, &status.dns, options)?;
+            check_daemon_has_dns_port(nameserver, &desired, &status.dns, options)?;
         }
-        may_enable(&root, &desired)?;
+        check_can_enable(&root, &desired)?;
         if let Some((status, _)) = daemon {
             self.show_note(format!("djdns has {} pages: {}", status.pages, status.health));
         }
 
-        let change = enable(self, &root, desired, options.force)?;
+        let change = enable_nameserver(self, &root, desired, options.force)?;
         firefox::enable_and_report(self, &root, &domains, false);
-        if root.is_real() {
-            self.warn(Advice::DependsOnDaemon { has_systemd: systemd::is_available(&root) });
+        if root.is_real_machine() {
+            self.warn(SystemAdvice::DependsOnDaemon { has_systemd: systemd::is_available(&root) });
         }
         Ok(change)
     }
 
     /// Gives the service a copy of [`SystemOptions::program`], and restarts it. Returns false if there is no service.
     pub(crate) fn system_update(&self, options: &SystemOptions) -> Result<bool> {
-        let program = service::program(options)?;
+        let program = service::program_to_install(options)?;
         match options.writable_machine()? {
-            Some(machine) => service::update(self, &machine, &program),
-            None => systemd::update(self, &options.writable_root()?, &program),
+            Some(machine) => service::update_program(self, &machine, &program),
+            None => systemd::update_program(self, &options.writable_root()?, &program),
         }
     }
 
@@ -313,34 +313,34 @@ impl Client {
         nameserver: &NameserverOptions,
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
-        self.plan_system_enable_with(nameserver, ServiceChoices::default(), options)
+        self.plan_enable_with_service(nameserver, LinuxServiceOptions::default(), options)
     }
 
-    pub(crate) fn plan_system_enable_with(
+    pub(crate) fn plan_enable_with_service(
         &self,
         nameserver: &NameserverOptions,
-        choices: ServiceChoices,
+        choices: LinuxServiceOptions,
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
         let has_service = nameserver.wants_service(self, options)?;
         choices.check(has_service, options)?;
-        if let Some(machine) = options.machine()? {
+        if let Some(machine) = options.windows_or_macos_machine()? {
             return service::plan_enable(self, &machine, nameserver, options);
         }
         let root = options.root();
         if has_service {
             return systemd::plan_enable(self, &root, nameserver, choices, options);
         }
-        let daemon = if root.is_real() { probe::daemon(self) } else { None };
-        let desired = nameserver.desired(
+        let daemon = if root.is_real_machine() { probe::query_daemon_status(self) } else { None };
+        let desired = nameserver.to_desired_setup(
             &root,
             choices.all,
             daemon.map(|(_, domains)| domains).unwrap_or_default(),
         )?;
-        let (record, mut plan) = apply::planned(&root, &desired)?;
+        let (record, mut plan) = apply::plan_enable(&root, &desired)?;
         plan.files.extend(firefox::plan_enable(&root, &desired.domains));
-        let obstacle = may_enable(&root, &desired).err().map(|error| error.to_string());
-        Ok(SystemPlan { obstacle, ..SystemPlan::of(&root, &record.manager, &plan) })
+        let obstacle = check_can_enable(&root, &desired).err().map(|error| error.to_string());
+        Ok(SystemPlan { obstacle, ..SystemPlan::from_plan(&root, &record.manager, &plan) })
     }
 
     /// Restores the nameservers that the machine used before djdns, and undoes [`Client::system_https`]. It removes
@@ -367,22 +367,22 @@ impl Client {
             self.plan_system_https_off(&[], options)?;
         }
 
-        let had_service = systemd::is_available(&root) && systemd::has_traces(&root);
+        let had_service = systemd::is_available(&root) && systemd::has_installed_files(&root);
         if had_service {
             systemd::disable(self, &root, options.force, starts_daemon)?;
         }
 
-        if plain::original_of(&root.text(detect::RESOLV_CONF)).is_some() {
+        if plain::recover_original_text(&root.read_text(detect::RESOLV_CONF)).is_some() {
             // A VPN may have put back the only file that still names the network's servers.
-            apply::adopt(&root, false)?;
-            systemd::repair(&root)?;
+            apply::adopt_resolv_conf(&root, false)?;
+            systemd::repair_stale_resolv_conf(&root)?;
         }
-        let done = apply::disable(&root, options.force, &mut runner(self, &root))?;
+        let done = apply::disable(&root, options.force, &mut make_command_runner(self, &root))?;
         let https = self.turn_https_off(&root, &[], options);
         if let Err(error) = firefox::disable(&root) {
             self.warn(format!("the policies of Firefox were not restored\n{error}"));
         }
-        finish(self, &done)?;
+        report_outcome(self, &done)?;
         Ok(SystemChange::Disabled { already: done.already && !had_service, https: https? })
     }
 
@@ -399,13 +399,13 @@ impl Client {
     /// # Errors
     /// If a file was edited or cannot be read.
     pub fn plan_system_disable(&self, options: &SystemOptions) -> Result<Option<SystemPlan>> {
-        if let Some(machine) = options.machine()? {
+        if let Some(machine) = options.windows_or_macos_machine()? {
             return service::plan_disable(&machine, options);
         }
         let mut plan = self.plan_system_pause(options)?;
 
         let root = options.root();
-        if systemd::is_available(&root) && systemd::has_traces(&root) {
+        if systemd::is_available(&root) && systemd::has_installed_files(&root) {
             systemd::plan_disable(&root, options.force, plan.get_or_insert_default())?;
         }
 
@@ -415,7 +415,7 @@ impl Client {
             plan.commands.extend(https.commands);
             plan.notes.extend(https.notes);
         } else if let Some(file) = firefox::plan_disable(&root) {
-            plan.get_or_insert_default().files.push(SystemPlan::file(&file));
+            plan.get_or_insert_default().files.push(SystemPlan::to_planned_file(&file));
         }
         Ok(plan)
     }
@@ -425,12 +425,12 @@ impl Client {
     /// # Errors
     /// If a file was edited or cannot be read.
     pub fn plan_system_pause(&self, options: &SystemOptions) -> Result<Option<SystemPlan>> {
-        if let Some(machine) = options.machine()? {
+        if let Some(machine) = options.windows_or_macos_machine()? {
             return service::plan_pause(&machine);
         }
         let root = options.root();
-        let undone = apply::undone(&root, options.force)?;
-        Ok(undone.map(|(record, plan)| SystemPlan::of(&root, &record.manager, &plan)))
+        let undone = apply::plan_disable(&root, options.force)?;
+        Ok(undone.map(|(record, plan)| SystemPlan::from_plan(&root, &record.manager, &plan)))
     }
 
     /// Restores the previous nameservers until a time, in seconds since 1970 (UTC).
@@ -442,18 +442,18 @@ impl Client {
             return service::pause(self, &machine, until);
         }
         let root = options.writable_root()?;
-        if let Some(record) = systemd::complete_record(&root)? {
+        if let Some(record) = systemd::load_completed_record(&root)? {
             return systemd::pause(&root, record, until);
         }
 
         let mut ending = "";
         let mut schedule = || {
-            ending = later::schedule(&root, options.program(), until)?.sentence();
+            ending = later::schedule_resume(&root, options.program(), until)?.describe();
             Ok(())
         };
         let done =
-            apply::pause(&root, until, options.force, &mut runner(self, &root), &mut schedule)?;
-        finish(self, &done).map(|()| SystemChange::Paused { until, ending })
+            apply::pause(&root, until, options.force, &mut make_command_runner(self, &root), &mut schedule)?;
+        report_outcome(self, &done).map(|()| SystemChange::Paused { until, ending })
     }
 
     /// Makes djdns the nameserver again after a pause, or after a DHCP client replaced resolv.conf.
@@ -477,7 +477,7 @@ impl Client {
 
     fn resume_nameserver(
         &self,
-        root: &Root,
+        root: &FilesystemRoot,
         early: bool,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
@@ -486,30 +486,30 @@ impl Client {
         }
 
         // Only a person can say that an unknown writer is no VPN.
-        match apply::other_writer(root)? {
-            Some(server) if writer::is_of_vpn(root, &server) => {}
-            Some(_) if early => apply::adopt(root, true)?,
-            Some(_) => clock::pause(LEASE_DELAY),
+        match apply::find_foreign_nameserver(root)? {
+            Some(server) if writer::is_vpn_server(root, &server) => {}
+            Some(_) if early => apply::adopt_resolv_conf(root, true)?,
+            Some(_) => clock::pause(DHCP_LEASE_SAVE_DELAY),
             None => {}
         }
 
-        match apply::due(root, clock::now())? {
-            Due::Nothing => Ok(SystemChange::NothingDue),
-            Due::Later(_) if early => {
-                let Some(record) = record::Record::load(root)? else {
+        match apply::next_resume_action(root, clock::now())? {
+            ResumeAction::Nothing => Ok(SystemChange::NothingDue),
+            ResumeAction::Later(_) if early => {
+                let Some(record) = record::ChangeRecord::load(root)? else {
                     return Ok(SystemChange::NothingDue);
                 };
-                may_enable(root, &record.desired)?;
-                enable(self, root, record.desired, false)
+                check_can_enable(root, &record.desired)?;
+                enable_nameserver(self, root, record.desired, false)
             }
-            Due::Later(until) => {
-                let ending = later::schedule(root, options.program(), until)?.sentence();
+            ResumeAction::Later(until) => {
+                let ending = later::schedule_resume(root, options.program(), until)?.describe();
                 Ok(SystemChange::Paused { until, ending })
             }
-            Due::Enable(desired) => {
-                may_enable(root, &desired)?;
-                apply::adopt(root, false)?;
-                enable(self, root, desired, false)
+            ResumeAction::Enable(desired) => {
+                check_can_enable(root, &desired)?;
+                apply::adopt_resolv_conf(root, false)?;
+                enable_nameserver(self, root, desired, false)
             }
         }
     }
@@ -526,11 +526,11 @@ impl Client {
         }
         let root = options.writable_root()?;
         loop {
-            later::wait(&root)?;
+            later::wait_for_pause_end(&root)?;
             if let Ok(change) = self.resume_nameserver(&root, false, options) {
                 return Ok(change);
             }
-            clock::pause(later::AGAIN);
+            clock::pause(later::RETRY_DELAY);
         }
     }
 }
@@ -538,7 +538,7 @@ impl Client {
 /// Updates and restarts the service of the client's data directory. Returns false if there is none.
 pub(crate) fn restart_service(client: &Client, program: &Path) -> Result<bool> {
     let data_dir = client.data_dir()?;
-    if !service::serves(&data_dir) && !systemd::serves(&data_dir) {
+    if !service::serves_data_dir(&data_dir) && !systemd::serves_data_dir(&data_dir) {
         return Ok(false);
     }
 
@@ -557,15 +557,15 @@ pub(crate) fn restart_service(client: &Client, program: &Path) -> Result<bool> {
 }
 
 /// Refuses a second daemon for the data directory of the service. Otherwise it could take the lock while the service restarts.
-pub(crate) fn check_not_served(data_dir: &Path) -> Result<()> {
-    if systemd::runs(data_dir) {
+pub(crate) fn check_no_service_for_data_dir(data_dir: &Path) -> Result<()> {
+    if systemd::unit_runs_data_dir(data_dir) {
         return Err(SystemError::ServedByService(Platform::Linux).into());
     }
-    service::check_not_served(data_dir)
+    service::check_no_service_for_data_dir(data_dir)
 }
 
 /// Explains the usual reason why nothing answers at the default address. `dns` has the daemon's addresses.
-fn check_port(
+fn check_daemon_has_dns_port(
     nameserver: &NameserverOptions,
     desired: &DesiredSetup,
     dns: &[String],
@@ -575,7 +575,7 @@ fn check_port(
         && desired
             .addresses
             .iter()
-            .any(|address| address.port() == 53 && probe::silence(*address).is_some());
+            .any(|address| address.port() == 53 && probe::diagnose_no_response(*address).is_some());
     if !needs_port || dns.iter().any(|address| address.ends_with(":53")) {
         return Ok(());
     }
@@ -598,12 +598,12 @@ impl NameserverOptions {
             return Ok(is_installed);
         }
 
-        let held = record::Record::load(&root)?;
-        Ok(held.is_none_or(|held| systemd::can_convert(client, &held.desired.addresses)))
+        let held = record::ChangeRecord::load(&root)?;
+        Ok(held.is_none_or(|held| systemd::can_convert_to_service(client, &held.desired.addresses)))
     }
 
     /// The domains without their final dots.
-    fn domain_texts(&self) -> Result<Vec<String>> {
+    fn domain_strings(&self) -> Result<Vec<String>> {
         let domain = |name: &Name| match patterns::is_ordinary(name) && *name != Name::root() {
             true => Ok(name.to_string().trim_end_matches('.').to_owned()),
             false => Err(ClientError::invalid(format!("`{name}` is not a domain"))),
@@ -612,15 +612,15 @@ impl NameserverOptions {
     }
 
     /// Fills in the defaults. `served` has the domains of the running daemon.
-    fn desired(&self, root: &Root, all: bool, served: Vec<String>) -> Result<DesiredSetup> {
+    fn to_desired_setup(&self, root: &FilesystemRoot, all: bool, served: Vec<String>) -> Result<DesiredSetup> {
         let is_default = !self.split && self.domains.is_empty() && self.addresses.is_empty();
-        if is_default && let Some(record) = record::Record::load(root)? {
+        if is_default && let Some(record) = record::ChangeRecord::load(root)? {
             return Ok(DesiredSetup { split: record.desired.split && !all, ..record.desired });
         }
-        let domains = self.domain_texts()?;
+        let domains = self.domain_strings()?;
         Ok(DesiredSetup {
             addresses: if self.addresses.is_empty() {
-                addresses(root)
+                default_addresses(root)
             } else {
                 self.addresses.clone()
             },
@@ -633,29 +633,29 @@ impl NameserverOptions {
     }
 }
 
-fn enable(
+fn enable_nameserver(
     client: &Client,
-    root: &Root,
+    root: &FilesystemRoot,
     desired: DesiredSetup,
     force: bool,
 ) -> Result<SystemChange> {
-    let done = apply::enable(root, &desired, force, &mut runner(client, root))?;
-    if root.is_real()
+    let done = apply::enable(root, &desired, force, &mut make_command_runner(client, root))?;
+    if root.is_real_machine()
         && !done.already
-        && let Err(why) = probe::by_system(&desired)
+        && let Err(why) = probe::check_system_resolver(&desired)
     {
-        let back = apply::disable(root, true, &mut runner(client, root))?;
+        let back = apply::disable(root, true, &mut make_command_runner(client, root))?;
 
         return Err(SystemError::NoResponseAfterChange { cause: why, failed: back.failed }.into());
     }
-    finish(client, &done)?;
+    report_outcome(client, &done)?;
     let domains = if desired.split { desired.domains } else { Vec::new() };
     Ok(SystemChange::Enabled { addresses: desired.addresses, domains, already: done.already })
 }
 
 impl SystemStatus {
     /// Whether programs of this machine ask the server at one of these addresses. `None` if that is unknown.
-    pub(crate) fn asks(&self, servers: &[String]) -> Option<bool> {
+    pub(crate) fn uses_nameserver_at(&self, servers: &[String]) -> Option<bool> {
         let mut servers = servers.iter().filter_map(|server| server.parse::<SocketAddr>().ok());
         if Platform::CURRENT != Platform::Linux {
             // A socket for all addresses is reached by loopback.
@@ -671,39 +671,39 @@ impl SystemStatus {
     }
 
     /// Whether the names that go to djdns include names below a top-level label.
-    pub(crate) fn sends_label(&self, label: &str) -> bool {
+    pub(crate) fn routes_label_to_djdns(&self, label: &str) -> bool {
         !self.split || self.domains.iter().any(|domain| https::top_label(domain) == label)
     }
 }
 
-fn may_enable(root: &Root, desired: &DesiredSetup) -> Result<()> {
-    if root.is_real() { probe::check(desired) } else { Ok(()) }
+fn check_can_enable(root: &FilesystemRoot, desired: &DesiredSetup) -> Result<()> {
+    if root.is_real_machine() { probe::check_djdns_resolves(desired) } else { Ok(()) }
 }
 
 /// The default addresses: 127.0.0.1, and ::1 if a server answers there.
-fn addresses(root: &Root) -> Vec<SocketAddr> {
+fn default_addresses(root: &FilesystemRoot) -> Vec<SocketAddr> {
     let v6 = SocketAddr::from((Ipv6Addr::LOCALHOST, 53));
     let mut addresses = vec![SocketAddr::from(([127, 0, 0, 1], 53))];
-    if root.is_real() && probe::ask(v6, "localhost").is_ok() {
+    if root.is_real_machine() && probe::query_a_rcode(v6, "localhost").is_ok() {
         addresses.push(v6);
     }
     addresses
 }
 
 /// Whether systemd runs on this machine; always true for the directory of a test.
-fn has_services(root: &Root) -> bool {
-    !root.is_real() || root.has("/run/systemd/system")
+fn has_systemd(root: &FilesystemRoot) -> bool {
+    !root.is_real_machine() || root.exists("/run/systemd/system")
 }
 
 /// Runs commands on the real machine. For the directory of a test, only reports them.
-fn runner(client: &Client, root: &Root) -> impl FnMut(&[Vec<String>]) -> Vec<String> {
-    let is_real = root.is_real();
-    let has_services = has_services(root);
+fn make_command_runner(client: &Client, root: &FilesystemRoot) -> impl FnMut(&[Vec<String>]) -> Vec<String> {
+    let is_real = root.is_real_machine();
+    let has_services = has_systemd(root);
     move |commands| {
         if is_real {
-            let (run, skipped) = plan::runnable(commands, has_services);
+            let (run, skipped) = plan::partition_runnable_commands(commands, has_services);
             skipped.iter().for_each(|why| client.show_hint(why));
-            return probe::run(&run);
+            return probe::run_commands(&run);
         }
         for command in commands {
             client.show_note(format!(
@@ -715,7 +715,7 @@ fn runner(client: &Client, root: &Root) -> impl FnMut(&[Vec<String>]) -> Vec<Str
     }
 }
 
-fn finish(client: &Client, done: &Done) -> Result<()> {
+fn report_outcome(client: &Client, done: &ApplyOutcome) -> Result<()> {
     for note in &done.notes {
         client.show_hint(note);
     }
@@ -730,15 +730,15 @@ fn finish(client: &Client, done: &Done) -> Result<()> {
 }
 
 impl SystemPlan {
-    fn file((path, thing): &(String, Thing)) -> (PathBuf, Option<Vec<String>>) {
-        (PathBuf::from(path), (*thing != Thing::Absent).then(|| thing.lines()))
+    fn to_planned_file((path, thing): &(String, PathEntry)) -> (PathBuf, Option<Vec<String>>) {
+        (PathBuf::from(path), (*thing != PathEntry::Absent).then(|| thing.lines()))
     }
 
-    fn of(root: &Root, manager: &str, plan: &Plan) -> SystemPlan {
-        let (commands, skipped) = plan::runnable(&plan.commands, has_services(root));
+    fn from_plan(root: &FilesystemRoot, manager: &str, plan: &SetupPlan) -> SystemPlan {
+        let (commands, skipped) = plan::partition_runnable_commands(&plan.commands, has_systemd(root));
         SystemPlan {
             manager: manager.to_owned(),
-            files: plan.files.iter().map(SystemPlan::file).collect(),
+            files: plan.files.iter().map(SystemPlan::to_planned_file).collect(),
             commands,
             steps: Vec::new(),
             notes: plan.notes.iter().cloned().chain(skipped).collect(),

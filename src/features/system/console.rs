@@ -10,10 +10,10 @@ use crate::{
 };
 
 /// The directories in which `sudo` finds a program on every distribution.
-const ROOT_PATH: [&str; 2] = ["/usr/bin", "/usr/sbin"];
+const SUDO_SEARCH_DIRS: [&str; 2] = ["/usr/bin", "/usr/sbin"];
 
 /// The set-up on which the commands depend.
-struct Setup {
+struct SetupCommandContext {
     platform: Platform,
     /// How root starts this program.
     program: String,
@@ -28,17 +28,17 @@ struct Setup {
 }
 
 /// `None` without a daemon, or if the machine's resolver is unknown.
-pub(crate) fn machine(client: &mut Client) -> Option<MachineDnsSetup> {
+pub(crate) fn inspect_machine(client: &mut Client) -> Option<MachineDnsSetup> {
     let status = client.status_of_any_version().ok()?;
     let options = SystemOptions::default();
     let system = client.system_status(&options).ok()?;
-    let asks_djdns = system.asks(&status.dns)?;
+    let asks_djdns = system.uses_nameserver_at(&status.dns)?;
     let has_port_53 = status.dns.iter().any(|address| address.ends_with(":53"));
     let (data_dir, from) = client.data_dir_with_source().ok()?;
     let labels = client.system_https_candidates(&options);
     // The administrator of Windows may be another user, who has another default.
     let names_dir = from != DEFAULT_DIR_SOURCE || Platform::CURRENT == Platform::Windows;
-    let setup = Setup {
+    let setup = SetupCommandContext {
         platform: Platform::CURRENT,
         program: env::current_exe().ok()?.to_str()?.to_owned(),
         data_dir: names_dir.then(|| data_dir.display().to_string()),
@@ -48,21 +48,21 @@ pub(crate) fn machine(client: &mut Client) -> Option<MachineDnsSetup> {
         labels: labels.iter().map(Name::to_host).collect(),
     };
     let mut https_labels = client.https_report().ok()?.map_or(Vec::new(), |report| report.labels);
-    https_labels.retain(|label| asks_djdns && system.sends_label(label));
-    Some(MachineDnsSetup { asks_djdns, https_labels, root_line: setup.line() })
+    https_labels.retain(|label| asks_djdns && system.routes_label_to_djdns(label));
+    Some(MachineDnsSetup { asks_djdns, https_labels, root_line: setup.to_command_line() })
 }
 
-impl Setup {
+impl SetupCommandContext {
     /// The commands, which are empty if nothing is missing.
-    fn line(&self) -> String {
+    fn to_command_line(&self) -> String {
         if self.asks_djdns {
             // `system enable` asks about https itself, and its answer may have been no.
             let labels = self.labels.iter().map(String::as_str);
             let words: Vec<&str> = ["https"].into_iter().chain(labels).collect();
-            return if self.labels.is_empty() { String::new() } else { self.as_root(&words) };
+            return if self.labels.is_empty() { String::new() } else { self.format_root_command(&words) };
         }
 
-        let enable = self.as_root(&["enable"]);
+        let enable = self.format_root_command(&["enable"]);
         if self.has_services || self.has_port_53 {
             return enable;
         }
@@ -74,9 +74,9 @@ impl Setup {
     }
 
     /// A subcommand of `djdns system`.
-    fn as_root(&self, words: &[&str]) -> String {
+    fn format_root_command(&self, words: &[&str]) -> String {
         let program = Path::new(&self.program);
-        let is_in_path = ROOT_PATH.iter().any(|dir| program == Path::new(dir).join("djdns"));
+        let is_in_path = SUDO_SEARCH_DIRS.iter().any(|dir| program == Path::new(dir).join("djdns"));
         let mut line = vec!["sudo", if is_in_path { "djdns" } else { &self.program }, "system"];
         line.extend(words);
         line.extend(self.data_dir.iter().flat_map(|dir| ["--data-dir", dir.as_str()]));
@@ -100,8 +100,8 @@ mod tests {
 
     #[test]
     fn the_line_for_root_fits_the_machine() {
-        let check = |change: &dyn Fn(&mut Setup), expect: &str| {
-            let mut setup = Setup {
+        let check = |change: &dyn Fn(&mut SetupCommandContext), expect: &str| {
+            let mut setup = SetupCommandContext {
                 platform: Platform::Linux,
                 program: "/usr/bin/djdns".to_owned(),
                 data_dir: None,
@@ -111,7 +111,7 @@ mod tests {
                 labels: vec!["ourclub".to_owned()],
             };
             change(&mut setup);
-            assert_eq!(setup.line().replace('\'', ""), expect);
+            assert_eq!(setup.to_command_line().replace('\'', ""), expect);
         };
         let allow = "sudo setcap cap_net_bind_service=+ep /usr/bin/djdns";
         let enable = "sudo djdns system enable";

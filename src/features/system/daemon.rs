@@ -16,7 +16,7 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
-use super::limits::{ROUTED_SUFFIXES_MAX, ROUTES_INTERVAL, SERVICE_POLL_INTERVAL};
+use super::limits::{ROUTED_SUFFIXES_MAX, ROUTES_UPDATE_INTERVAL, SERVICE_POLL_INTERVAL};
 use crate::{
     api::{
         problem::{Problem, ProblemKind},
@@ -35,7 +35,7 @@ use crate::{
 };
 
 /// The name of the file, in the daemon's directory of the service.
-pub(crate) const FILE: &str = "suffixes";
+pub(crate) const SUFFIX_LIST_FILE: &str = "suffixes";
 
 /// On Linux, the files beside it with the cause of the daemon's failure, and with how systemd saw the daemon end.
 pub(crate) const ERROR_FILE: &str = "error";
@@ -45,7 +45,7 @@ pub(crate) const ENDED_FILE: &str = "ended";
 pub(crate) const SERVICE_DIR_VARIABLE: &str = "DJDNS_SERVICE_DIR";
 
 /// The lines for [`SuffixList::needs`]. They are no valid suffixes.
-const NEEDS: [&str; 3] = ["!protected", "!encrypted", "!all"];
+const RESOLVER_NEEDS_LINES: [&str; 3] = ["!protected", "!encrypted", "!all"];
 
 /// The line for [`SuffixList::with_relay`].
 const RELAY_LINE: &str = "!relay";
@@ -58,7 +58,7 @@ pub(crate) const COMMON_SUFFIX: &str = "djdns.alt";
 pub(crate) struct SuffixList {
     /// Always a loopback address.
     pub address: SocketAddr,
-    /// Each passes [`is_suffix`].
+    /// Each passes [`is_valid_suffix`].
     pub suffixes: Vec<String>,
     pub needs: ResolverRequirements,
     /// Whether resolv.conf may list the containers' relay. A daemon before 0.7 would take the relay for its upstream.
@@ -77,11 +77,11 @@ impl SuffixList {
         }
 
         let [is_protected, is_encrypted, wants_all_names] =
-            NEEDS.map(|need| lines.clone().any(|line| line == need));
+            RESOLVER_NEEDS_LINES.map(|need| lines.clone().any(|line| line == need));
         let needs = ResolverRequirements { is_protected, is_encrypted, wants_all_names };
         let with_relay = lines.clone().any(|line| line == RELAY_LINE);
 
-        let suffixes = lines.filter(|line| is_suffix(line)).take(ROUTED_SUFFIXES_MAX);
+        let suffixes = lines.filter(|line| is_valid_suffix(line)).take(ROUTED_SUFFIXES_MAX);
         Some(SuffixList {
             address,
             suffixes: suffixes.map(str::to_owned).collect(),
@@ -90,11 +90,11 @@ impl SuffixList {
         })
     }
 
-    fn text(&self) -> String {
+    fn to_text(&self) -> String {
         let ResolverRequirements { is_protected, is_encrypted, wants_all_names } = self.needs;
 
         let mut text = format!("{}\n{}\n", self.address, self.suffixes.join("\n"));
-        for (line, is_set) in NEEDS.iter().zip([is_protected, is_encrypted, wants_all_names]) {
+        for (line, is_set) in RESOLVER_NEEDS_LINES.iter().zip([is_protected, is_encrypted, wants_all_names]) {
             if is_set {
                 text += &format!("{line}\n");
             }
@@ -107,7 +107,7 @@ impl SuffixList {
 }
 
 /// Whether a text is a domain in lower case without a final dot. Such a text is safe as a file name, and is never the root.
-pub(crate) fn is_suffix(text: &str) -> bool {
+pub(crate) fn is_valid_suffix(text: &str) -> bool {
     let is_allowed = |c: u8| c.is_ascii_lowercase() || c.is_ascii_digit() || b"-_".contains(&c);
     let is_label = |label: &str| (1..=63).contains(&label.len()) && label.bytes().all(is_allowed);
     let is_number = |label: &str| label.bytes().all(|c| c.is_ascii_digit());
@@ -117,7 +117,7 @@ pub(crate) fn is_suffix(text: &str) -> bool {
 }
 
 /// The names of the trusted pages, then the domains that are served from the root page.
-fn of_pages(view: &View, anchors: &Anchors) -> Vec<String> {
+fn collect_page_suffixes(view: &View, anchors: &Anchors) -> Vec<String> {
     let text = |name: &Name| name.to_string().trim_end_matches('.').to_owned();
     let root = anchors.get(&Name::root()).and_then(|id| view.page(id));
     let owners = root.into_iter().flat_map(PageView::nodes).map(PackedName::owner);
@@ -140,7 +140,7 @@ fn of_pages(view: &View, anchors: &Anchors) -> Vec<String> {
     top_level.order_by_key(|suffix| (suffix.contains('.'), suffix.clone()));
     top_level.dedup();
     let all = [COMMON_SUFFIX.to_owned()].into_iter().chain(anchors.keys().map(text));
-    all.chain(top_level).filter(|suffix| is_suffix(suffix)).take(ROUTED_SUFFIXES_MAX).collect()
+    all.chain(top_level).filter(|suffix| is_valid_suffix(suffix)).take(ROUTED_SUFFIXES_MAX).collect()
 }
 
 /// The names of single addresses share the route of their subnet, a /24 or a /64.
@@ -155,7 +155,7 @@ fn routed_zone(entry: &Name) -> Name {
 }
 
 /// The address at which this machine reaches the daemon. Port 53 comes first, because Windows can use no other port.
-pub(crate) fn local_address(bound: &[SocketAddr]) -> Option<SocketAddr> {
+pub(crate) fn loopback_dns_address(bound: &[SocketAddr]) -> Option<SocketAddr> {
     let local = bound.iter().map(|address| match (address.ip().is_unspecified(), address) {
         (true, SocketAddr::V4(_)) => (Ipv4Addr::LOCALHOST, address.port()).into(),
         (true, SocketAddr::V6(_)) => (Ipv6Addr::LOCALHOST, address.port()).into(),
@@ -166,29 +166,29 @@ pub(crate) fn local_address(bound: &[SocketAddr]) -> Option<SocketAddr> {
 }
 
 /// Keeps the file current. Removes it when dropped.
-pub(crate) struct Publisher {
+pub(crate) struct SuffixListPublisher {
     stop: mpsc::Sender<()>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Publisher {
+impl SuffixListPublisher {
     /// `bound` has the daemon's addresses for DNS.
     ///
     /// # Errors
     /// If this machine cannot reach any of them by loopback.
-    pub(crate) fn start(node: Arc<Node>, bound: &[SocketAddr], file: PathBuf) -> io::Result<Publisher> {
-        let address = local_address(bound).ok_or_else(|| {
+    pub(crate) fn start(node: Arc<Node>, bound: &[SocketAddr], file: PathBuf) -> io::Result<SuffixListPublisher> {
+        let address = loopback_dns_address(bound).ok_or_else(|| {
             io::Error::other(
                 "the service needs a loopback address for DNS\n\
                  Add one to `dns` in the configuration, or remove that setting",
             )
         })?;
         let (stop, stopped) = mpsc::channel();
-        let mut writer = Writer { node, address, file, current: None, has_failed: false };
+        let mut writer = SuffixListWriter { node, address, file, current: None, has_failed: false };
         let follow = move || {
             loop {
                 let has_started = writer.update();
-                let interval = if has_started { ROUTES_INTERVAL } else { SERVICE_POLL_INTERVAL };
+                let interval = if has_started { ROUTES_UPDATE_INTERVAL } else { SERVICE_POLL_INTERVAL };
                 if stopped.recv_timeout(interval) != Err(RecvTimeoutError::Timeout) {
                     // If this fails, the routes stay until the next start.
                     let _ = fs::remove_file(&writer.file);
@@ -197,18 +197,18 @@ impl Publisher {
             }
         };
         let thread = thread::Builder::new().name("suffixes".to_owned()).spawn(follow)?;
-        Ok(Publisher { stop, thread: Some(thread) })
+        Ok(SuffixListPublisher { stop, thread: Some(thread) })
     }
 }
 
-impl Drop for Publisher {
+impl Drop for SuffixListPublisher {
     fn drop(&mut self) {
         let _ = self.stop.send(());
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }
 
-struct Writer {
+struct SuffixListWriter {
     node: Arc<Node>,
     address: SocketAddr,
     file: PathBuf,
@@ -217,7 +217,7 @@ struct Writer {
     has_failed: bool,
 }
 
-impl Writer {
+impl SuffixListWriter {
     /// Returns false while the daemon has not read its settings.
     fn update(&mut self) -> bool {
         let Some(daemon) = attached::api_for_node(&self.node).daemon else { return false };
@@ -231,14 +231,14 @@ impl Writer {
         let view = self.node.view().load_full();
         let suffixes = match &self.current {
             Some((list, seen)) if Arc::ptr_eq(seen, &view) => list.suffixes.clone(),
-            _ => of_pages(&view, &self.node.anchors()),
+            _ => collect_page_suffixes(&view, &self.node.anchors()),
         };
         let list = SuffixList { address: self.address, suffixes, needs, with_relay: true };
 
         let is_written = self.current.take().is_some_and(|(written, _)| written == list);
-        let result = match is_written && renew(&self.file).is_ok() {
+        let result = match is_written && touch_file(&self.file).is_ok() {
             true => Ok(()),
-            false => write_public(&self.file, &list.text()),
+            false => write_public(&self.file, &list.to_text()),
         };
         self.current = result.is_ok().then_some((list, view));
 
@@ -250,12 +250,12 @@ impl Writer {
             tracing::warn!("{}", Problem::new(kind.clone()));
         }
         self.has_failed = failure.is_some();
-        self.node.record_task_result(FILE, failure);
+        self.node.record_task_result(SUFFIX_LIST_FILE, failure);
     }
 }
 
 /// Sets the file's date. Only the guard on Linux reads it, and there the file is in memory.
-fn renew(file: &Path) -> io::Result<()> {
+fn touch_file(file: &Path) -> io::Result<()> {
     if Platform::CURRENT != Platform::Linux {
         return Ok(());
     }
@@ -289,7 +289,7 @@ mod tests {
             format!("127.0.0.1:53\nct\n.\n\n../hosts\na/b\n*\nUp\na b\n{long}\n1.2\nff.ct\n");
         let list = SuffixList::parse(text.as_bytes()).unwrap();
         assert_eq!(list.suffixes, ["ct", "ff.ct"]);
-        assert_eq!(SuffixList::parse(list.text().as_bytes()), Some(list));
+        assert_eq!(SuffixList::parse(list.to_text().as_bytes()), Some(list));
         for head in
             [&b""[..], b"192.0.2.1:53", b"0.0.0.0:53", b"127.0.0.1:0", b"127.0.0.1", b"\xff"]
         {
@@ -313,7 +313,7 @@ mod tests {
         let entries = ["www.ct", "com", "*", "ourclub"].map(entry);
         let view = View::new().with_page(meta, entries).with_anchor(&root, id);
         let anchors = [".", "ourclub", "org"].map(|name| (Name::parse(name).unwrap(), id));
-        let mut suffixes = of_pages(&view, &anchors.into());
+        let mut suffixes = collect_page_suffixes(&view, &anchors.into());
         suffixes.sort();
         assert_eq!(suffixes, ["ct", "djdns.alt", "org", "ourclub"]);
     }
@@ -323,8 +323,8 @@ mod tests {
         let (node, ..) = crate::node::freshness::tests::home();
         let dir = tempfile::tempdir().unwrap();
         let address = "127.0.0.1:53".parse().unwrap();
-        let file = dir.path().join("new").join(FILE);
-        let mut writer = Writer {
+        let file = dir.path().join("new").join(SUFFIX_LIST_FILE);
+        let mut writer = SuffixListWriter {
             node: node.clone(),
             address,
             file: file.clone(),
@@ -345,7 +345,7 @@ mod tests {
     fn port_53_of_loopback_is_preferred() {
         let check = |bound: &[&str], expect: Option<&str>| {
             let bound: Vec<SocketAddr> = bound.iter().map(|text| text.parse().unwrap()).collect();
-            assert_eq!(local_address(&bound).map(|found| found.to_string()).as_deref(), expect);
+            assert_eq!(loopback_dns_address(&bound).map(|found| found.to_string()).as_deref(), expect);
         };
         check(&["127.0.0.1:5300", "[::1]:53", "0.0.0.0:53"], Some("127.0.0.1:53"));
         check(&["192.0.2.1:53", "[::]:5300"], Some("[::1]:5300"));

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::api::{
-    Advice, FileState, HttpsStatus, NameserverProblem, NoRedirect, Outage, PauseEnd, RollBack,
+    SystemAdvice, FileState, HttpsStatus, NameserverProblem, PortRedirectBlocker, OutageCause, PauseEndTrigger, RollbackOutcome,
     ServiceStatus, SystemError, SystemState, SystemStatus,
 };
 use crate::{
@@ -23,7 +23,7 @@ mod containers;
 mod other_server;
 
 /// How the user runs a subcommand of `djdns system`. Except on Windows, the command itself asks for the password.
-fn command(platform: Platform, words: &str) -> String {
+fn format_system_command(platform: Platform, words: &str) -> String {
     match platform {
         Platform::Linux | Platform::MacOs => format!("`djdns system {words}`"),
         Platform::Windows => format!("`djdns system {words}` as administrator"),
@@ -31,7 +31,7 @@ fn command(platform: Platform, words: &str) -> String {
 }
 
 /// On Windows a daemon that this process started would have administrator rights.
-fn own_daemon(platform: Platform) -> &'static str {
+fn start_daemon_hint(platform: Platform) -> &'static str {
     match platform {
         Platform::Windows => {
             "\nTo run your own daemon, run `djdns serve --background` without administrator rights"
@@ -41,24 +41,24 @@ fn own_daemon(platform: Platform) -> &'static str {
 }
 
 /// The command that makes the https setup have these labels.
-fn https(labels: &[String]) -> String {
+fn format_https_command(labels: &[String]) -> String {
     let labels = if labels.is_empty() { "--off".into() } else { labels.join(" ") };
     https_command(&labels)
 }
 
-impl Display for Advice {
+impl Display for SystemAdvice {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        use Advice::*;
-        let enable = |platform: &Platform| command(*platform, "enable");
+        use SystemAdvice::*;
+        let enable = |platform: &Platform| format_system_command(*platform, "enable");
         f.write_str(&match self {
             Off(Platform::Linux) => "`djdns system enable` makes djdns the nameserver".into(),
             Off(platform) => format!("{} installs the service", enable(platform)),
             Paused(Platform::Linux) => "`djdns system enable` ends the pause".into(),
-            Paused(platform) => format!("{} ends the pause", command(*platform, "resume")),
+            Paused(platform) => format!("{} ends the pause", format_system_command(*platform, "resume")),
             Interrupted(platform) => format!(
                 "a change was interrupted\nFinish it with {}, or undo it with {}",
                 enable(platform),
-                command(*platform, "disable")
+                format_system_command(*platform, "disable")
             ),
 
             PauseOver => {
@@ -155,7 +155,7 @@ impl Display for Advice {
                 "containers that were started while djdns was the nameserver may resolve no names now\n\
                  Restart them{}\n\
                  A container with `--dns {CONTAINER_NAMESERVER}` has to be created again without that option",
-                joined(engines.iter().map(|engine| format!(" with `{}`", engine.restart_containers())), ", and")
+                joined(engines.iter().map(|engine| format!(" with `{}`", engine.container_restart_command())), ", and")
             ),
             ContainersNeedOption { engine, has_own } => {
                 let cause = match has_own {
@@ -174,14 +174,14 @@ impl Display for Advice {
                 "{}'s containers resolve no names, because they still ask djdns\n\
                  Remove {CONTAINER_NAMESERVER} from {settings}\n{}",
                 engine.name(),
-                engine.restart()
+                engine.engine_restart_hint()
             ),
 
             ServiceStopped(platform) => {
                 format!("a service is not running. Start it with {}", enable(platform))
             }
             ServiceRemoved(platform) => {
-                format!("the service is removed. Your pages and keys stay{}", own_daemon(*platform))
+                format!("the service is removed. Your pages and keys stay{}", start_daemon_hint(*platform))
             }
             NoRoutes(platform) => {
                 format!("the service has set no routes. Read its log, or run {}", enable(platform))
@@ -213,7 +213,7 @@ impl Display for Advice {
                     "not routed, because the public DNS or a local network may have these names: {}\n\
                      To let a page replace them for all users, run {}",
                     domains.join(", "),
-                    command(*platform, &format!("enable{split}{}", joined(options, "")))
+                    format_system_command(*platform, &format!("enable{split}{}", joined(options, "")))
                 )
             }
 
@@ -255,21 +255,21 @@ impl Display for Advice {
                 labels.join(", ")
             ),
             HttpsUntrusted { labels } => {
-                format!("this machine no longer trusts a root of djdns\n{} installs it again", https(labels))
+                format!("this machine no longer trusts a root of djdns\n{} installs it again", format_https_command(labels))
             }
             RootLeft { name, cause } => format!(
                 "the root {name} is still installed. Its key is deleted, so it can sign nothing\n{cause}\n\
                  Remove it in the system's list of certificates, where its name begins with \"djdns root\""
             ),
             HttpsInterrupted { labels } => {
-                format!("a change of https was not finished\nRun {}", https(labels))
+                format!("a change of https was not finished\nRun {}", format_https_command(labels))
             }
             HttpsFilesRemoved { labels } => {
-                format!("files for https were removed\n{} writes them again", https(labels))
+                format!("files for https were removed\n{} writes them again", format_https_command(labels))
             }
             HttpsPortsMissing { labels } => format!(
                 "the gateway's address or its port helper is missing\nRun {}",
-                https(labels)
+                format_https_command(labels)
             ),
             HttpsTakesPorts(cause) => format!(
                 "https takes ports 80 and 443, so a web server on all addresses cannot start\n{cause}"
@@ -277,22 +277,22 @@ impl Display for Advice {
             HttpsHoldsPorts { labels } => format!(
                 "https holds ports 80 and 443, so a web server on all addresses cannot start\n\
                  To share the ports, install the package nftables and run {}",
-                https(labels)
+                format_https_command(labels)
             ),
         })
     }
 }
 
-impl Display for NoRedirect {
+impl Display for PortRedirectBlocker {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            NoRedirect::NftMissing => f.write_str(
+            PortRedirectBlocker::NftMissing => f.write_str(
                 "To share the ports, install the package nftables and run this command again",
             ),
-            NoRedirect::NftRefuses { cause } => {
+            PortRedirectBlocker::NftRefuses { cause } => {
                 write!(f, "Sharing the ports needs an nftables rule, which this system refuses: {cause}")
             }
-            NoRedirect::OlderDaemon => f.write_str(
+            PortRedirectBlocker::OlderDaemon => f.write_str(
                 "To share the ports, update the daemon with `djdns serve --restart` and run this command again",
             ),
         }
@@ -313,14 +313,14 @@ impl NameserverProblem {
                     true => "no name resolves",
                     false => "page names do not resolve. Other names do",
                 };
-                let down = advice!("the service {}, so {effect}", outage.clause());
+                let down = advice!("the service {}, so {effect}", outage.describe());
                 let down = match outage {
-                    Outage::Stopped => down.then(&format!("Start it with {ENABLE}")),
-                    Outage::Failed { cause } => {
+                    OutageCause::Stopped => down.then(&format!("Start it with {ENABLE}")),
+                    OutageCause::Failed { cause } => {
                         down.then(cause).then("It starts by itself when you have fixed that")
                     }
-                    Outage::Hung | Outage::Killed { .. } => {
-                        down.then(&format!("systemd restarts it. Its log: {}", journal(unit)))
+                    OutageCause::Hung | OutageCause::Killed { .. } => {
+                        down.then(&format!("systemd restarts it. Its log: {}", format_journalctl_command(unit)))
                     }
                 };
                 match is_cut_off {
@@ -331,8 +331,8 @@ impl NameserverProblem {
                 }
             }
             Restarted { outage, at, unit } => advice!(
-                "the service {} at {}, and runs again", outage.clause(), date(*at);
-                "Its log: {}", journal(unit)
+                "the service {} at {}, and runs again", outage.describe(), date(*at);
+                "Its log: {}", format_journalctl_command(unit)
             ),
             GuardStopped => advice!(
                 "the guard of the service does not run, so nothing makes djdns the nameserver";
@@ -406,7 +406,7 @@ impl NameserverProblem {
 
             RelayStopped { unit } => advice!(
                 "containers may resolve no names, because their nameserver does not run";
-                "Start it with {ENABLE}. If that fails, read its log: {}", journal(unit)
+                "Start it with {ENABLE}. If that fails, read its log: {}", format_journalctl_command(unit)
             ),
             RelaySilent => advice!(
                 "containers may resolve no names, because their nameserver {CONTAINER_NAMESERVER} does not answer";
@@ -418,7 +418,7 @@ impl NameserverProblem {
             EngineCircle { engine, settings } => advice!(
                 "programs get no answers for internet names, perhaps because queries go in a circle";
                 "{} tells all containers to ask this machine's nameserver, also that server's own container\n\
-                 Remove {CONTAINER_NAMESERVER} from {settings}\n{}", engine.name(), engine.restart()
+                 Remove {CONTAINER_NAMESERVER} from {settings}\n{}", engine.name(), engine.engine_restart_hint()
             ),
 
             Fragile => advice!(
@@ -432,7 +432,7 @@ impl NameserverProblem {
                 };
                 let remedy = match without_port {
                     _ if *has_systemd => format!("{ENABLE} installs a service that runs it"),
-                    Some(program) => allow_port(program),
+                    Some(program) => format_setcap_hint(program),
                     None => "Start it with `djdns serve --background`".to_owned(),
                 };
                 advice!(
@@ -444,44 +444,44 @@ impl NameserverProblem {
     }
 }
 
-impl Outage {
-    fn clause(&self) -> String {
+impl OutageCause {
+    fn describe(&self) -> String {
         match self {
-            Outage::Stopped => "is stopped".to_owned(),
-            Outage::Hung => "stopped responding".to_owned(),
-            Outage::Killed { signal } => format!("was killed by the signal {signal}"),
-            Outage::Failed { .. } => "failed".to_owned(),
+            OutageCause::Stopped => "is stopped".to_owned(),
+            OutageCause::Hung => "stopped responding".to_owned(),
+            OutageCause::Killed { signal } => format!("was killed by the signal {signal}"),
+            OutageCause::Failed { .. } => "failed".to_owned(),
         }
     }
 }
 
-fn journal(unit: &str) -> String {
+fn format_journalctl_command(unit: &str) -> String {
     format!("`sudo journalctl -n 50 -u {}`", shell_quote(unit))
 }
 
 /// Without systemd, only this gives a user's daemon port 53.
-fn allow_port(program: &str) -> String {
+fn format_setcap_hint(program: &str) -> String {
     format!(
         "Run `sudo setcap cap_net_bind_service=+ep {}`, and then `djdns serve --restart`",
         shell_quote(program)
     )
 }
 
-impl PauseEnd {
-    pub(crate) fn sentence(self) -> &'static str {
+impl PauseEndTrigger {
+    pub(crate) fn describe(self) -> &'static str {
         match self {
-            PauseEnd::User => {
+            PauseEndTrigger::User => {
                 "No timer is set for a test directory. End the pause with `djdns system enable`"
             }
-            PauseEnd::Service => "The service ends the pause, also after a restart",
-            PauseEnd::Unsaved => {
+            PauseEndTrigger::Service => "The service ends the pause, also after a restart",
+            PauseEndTrigger::Unsaved => {
                 "That time could not be saved, so only `djdns system enable` or a restart ends the pause"
             }
-            PauseEnd::LastingTimer => "A systemd timer ends the pause, also after a restart",
-            PauseEnd::Timer => {
+            PauseEndTrigger::LastingTimer => "A systemd timer ends the pause, also after a restart",
+            PauseEndTrigger::Timer => {
                 "A systemd timer ends the pause. After a restart, run `djdns system resume`"
             }
-            PauseEnd::Process => {
+            PauseEndTrigger::Process => {
                 "A background process ends the pause. After a restart, run `djdns system resume`"
             }
         }
@@ -500,7 +500,7 @@ impl Display for SystemError {
             PortNotAllowed { program } => format!(
                 "the daemon does not have port 53, so nothing was changed\n\
                  systemd does not run here, so there is no service that may use the port\n{}",
-                allow_port(program)
+                format_setcap_hint(program)
             ),
             CannotResolve { address, name } => format!(
                 "djdns at {address} cannot resolve `{name}` (SERVFAIL), so nothing was changed\n\
@@ -567,44 +567,44 @@ impl Display for SystemError {
             OtherSetup { platform, data_dir, config } => format!(
                 "the service is already set up for another data directory or configuration\n\
                  It uses {data_dir} and {config}\nRun {} first",
-                command(*platform, "disable")
+                format_system_command(*platform, "disable")
             ),
             RecordDamaged { platform, path } => format!(
                 "the record of the service is damaged, or is from another version of djdns\n\
                  It is {}\nTo remove the service without it, run {}",
                 path.display(),
-                command(*platform, "disable --force")
+                format_system_command(*platform, "disable --force")
             ),
             EnableFailed { platform, cause, roll_back } => match roll_back {
-                RollBack::RunsAsBefore => format!("{cause}\nThe service runs as before"),
-                RollBack::Removed => {
-                    format!("{cause}\nThe changes were undone{}", own_daemon(*platform))
+                RollbackOutcome::RunsAsBefore => format!("{cause}\nThe service runs as before"),
+                RollbackOutcome::Removed => {
+                    format!("{cause}\nThe changes were undone{}", start_daemon_hint(*platform))
                 }
-                RollBack::DaemonStopped => format!(
+                RollbackOutcome::DaemonStopped => format!(
                     "{cause}\nThe changes were undone, but your daemon does not run\n\
                      To start it, run `djdns serve --background`"
                 ),
-                RollBack::StillDown => {
+                RollbackOutcome::StillDown => {
                     format!("{cause}\nThe service starts by itself when you have fixed that")
                 }
-                RollBack::Failed(error) => format!(
+                RollbackOutcome::Failed(error) => format!(
                     "{cause}\nUndoing the changes failed too: {error}\nFix the cause and run {}, or run {}",
-                    command(*platform, "enable"),
-                    command(*platform, "disable")
+                    format_system_command(*platform, "enable"),
+                    format_system_command(*platform, "disable")
                 ),
             },
             DisableFailed { platform, cause } => {
-                format!("{cause}\nFix the cause, and run {} again", command(*platform, "disable"))
+                format!("{cause}\nFix the cause, and run {} again", format_system_command(*platform, "disable"))
             }
             ServedByService(platform) => format!(
                 "the system service serves this data directory\n\
                  `djdns system status` shows its state. If it has stopped, run {}",
-                command(*platform, "enable")
+                format_system_command(*platform, "enable")
             ),
 
             HttpsNeedsService(platform) => format!(
                 "https needs the service, and it is not installed or has another version of djdns\nRun {} first",
-                command(*platform, "enable")
+                format_system_command(*platform, "enable")
             ),
             HttpsDamaged { path, cause } => format!(
                 "the settings of https cannot be read\n{}: {cause}\nTo remove https without them, run {}",
@@ -635,11 +635,11 @@ impl Display for SystemError {
 
 impl Display for SystemStatus {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(&render(self))
+        f.write_str(&format_status(self))
     }
 }
 
-fn render(status: &SystemStatus) -> String {
+fn format_status(status: &SystemStatus) -> String {
     let whole = if status.split {
         format!("names below {}", status.domains.join(", "))
     } else {

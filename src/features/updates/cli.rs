@@ -21,7 +21,7 @@ use crate::{
     time::date,
     util::{collect::CollectTree as _, plural::joined},
 };
-use recipes::Places;
+use recipes::DaemonEndpoints;
 
 pub(crate) mod recipes;
 
@@ -33,7 +33,7 @@ pub(crate) mod recipes;
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name secret nas.homelab --types A,AAAA\n  djdns name secret _acme-challenge.nas.homelab --types TXT"
 )]
-pub(crate) struct Secret {
+pub(crate) struct CreateSecretCommand {
     /// A name that this machine has claimed, or a name below it
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
@@ -45,12 +45,12 @@ pub(crate) struct Secret {
 /// List the secrets for updates, and what each may change.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name secrets")]
-pub(crate) struct Secrets {}
+pub(crate) struct ListSecretsCommand {}
 
 /// Revoke a secret. The records that were set with it stay.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name revoke nas-3f9a21")]
-pub(crate) struct Revoke {
+pub(crate) struct RevokeSecretCommand {
     /// The id that `djdns name secrets` shows
     #[arg(value_name = "ID")]
     id: String,
@@ -58,7 +58,7 @@ pub(crate) struct Revoke {
 
 /// An [`UpdateSecret`] in JSON.
 #[derive(Serialize)]
-struct GrantJson<'a> {
+struct UpdateSecretJson<'a> {
     id: &'a str,
     name: String,
     zone: String,
@@ -69,9 +69,9 @@ struct GrantJson<'a> {
 }
 
 #[derive(Serialize)]
-struct NewJson<'a> {
+struct NewSecretJson<'a> {
     #[serde(flatten)]
-    grant: GrantJson<'a>,
+    grant: UpdateSecretJson<'a>,
     secret: &'a str,
     algorithm: &'static str,
     dns: SocketAddr,
@@ -80,7 +80,7 @@ struct NewJson<'a> {
     clients: BTreeMap<&'static str, &'a str>,
 }
 
-impl Secret {
+impl CreateSecretCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         // The secret is shown only once, so nothing may fail after it is created.
         let config = context.config()?;
@@ -88,14 +88,14 @@ impl Secret {
         let is_running = !new.dns.is_empty();
         let dns = new.dns.iter().chain(&config.dns).next().copied();
         let [route, _] = default_routes();
-        let places = Places {
+        let places = DaemonEndpoints {
             dns: dns.unwrap_or((Ipv4Addr::LOCALHOST, 53).into()),
             http: if is_running { new.http } else { config.http.unwrap_or_default().address() },
             lan: route.and_then(|route| route.source),
             router: route.and_then(|route| route.gateway),
             config: config.file.clone(),
         };
-        let recipes = recipes::all(&new, &places);
+        let recipes = recipes::build_recipes(&new, &places);
         if !is_running {
             context.show_note("no daemon is running, so the addresses come from the configuration");
         }
@@ -106,25 +106,25 @@ impl Secret {
             ));
         }
         if context.json {
-            return output::print_json(&NewJson {
-                grant: json(&new.grant),
+            return output::print_json(&NewSecretJson {
+                grant: secret_to_json(&new.grant),
                 secret: &new.secret,
-                algorithm: recipes::ALGORITHM,
-                dns: recipes::reachable(places.dns),
-                http: places.http.map(recipes::reachable),
+                algorithm: recipes::TSIG_ALGORITHM,
+                dns: recipes::address_for_this_machine(places.dns),
+                http: places.http.map(recipes::address_for_this_machine),
                 clients: recipes.iter().map(|recipe| (recipe.client, recipe.lines.as_str())).collect_tree(),
             });
         }
         let sections = recipes.iter().map(|recipe| format!("\n# {}\n{}", recipe.heading, recipe.lines));
-        output::print(&(summary(&new) + &sections.collect::<String>()))
+        output::print(&(format_new_secret(&new) + &sections.collect::<String>()))
     }
 }
 
-impl Secrets {
+impl ListSecretsCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let secrets = context.secrets()?;
         if context.json {
-            return output::print_json(&secrets.iter().map(json).collect::<Vec<_>>());
+            return output::print_json(&secrets.iter().map(secret_to_json).collect::<Vec<_>>());
         }
         if secrets.is_empty() {
             return output::print("There are no secrets. `djdns name secret NAME` creates one.\n");
@@ -133,42 +133,42 @@ impl Secrets {
         for secret in &secrets {
             let name = secret.name.to_string();
             let created = date(secret.created);
-            rows.add_row([secret.id.clone(), name, types(secret), created].map(table::text_cell));
+            rows.add_row([secret.id.clone(), name, format_record_types(secret), created].map(table::text_cell));
         }
         output::print(&rows.render(TerminalStyle::for_stdout()))
     }
 }
 
-impl Revoke {
+impl RevokeSecretCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let revoked = context.revoke_secret(&self.id)?;
         if context.json {
-            return output::print_json(&json(&revoked));
+            return output::print_json(&secret_to_json(&revoked));
         }
         output::print(&format!("Revoked the secret {} for {}\n", revoked.id, revoked.name))
     }
 }
 
-fn summary(NewSecret { grant, secret, .. }: &NewSecret) -> String {
+fn format_new_secret(NewSecret { grant, secret, .. }: &NewSecret) -> String {
     format!(
         "This secret may change {} records of {} and the names below it.\n  \
          id      {id}\n  secret  {secret}\n\
          The secret is shown only now. To revoke it: `djdns name revoke {id}`\n",
-        types(grant),
-        recipes::host(&grant.name),
+        format_record_types(grant),
+        recipes::format_host(&grant.name),
         id = grant.id
     )
 }
 
-fn types(secret: &UpdateSecret) -> String {
+fn format_record_types(secret: &UpdateSecret) -> String {
     match &secret.types[..] {
         [] => "all".to_owned(),
         types => joined(types, ","),
     }
 }
 
-fn json(secret: &UpdateSecret) -> GrantJson<'_> {
-    GrantJson {
+fn secret_to_json(secret: &UpdateSecret) -> UpdateSecretJson<'_> {
+    UpdateSecretJson {
         id: &secret.id,
         name: secret.name.to_string(),
         zone: secret.zone.to_string(),

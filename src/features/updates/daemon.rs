@@ -4,28 +4,28 @@ use std::{sync::Arc, time::Duration};
 
 use anyhow::Context;
 
-use super::{dns::UpdateService, http::Dyndns, node::queue::UpdateQueue, store::SignatureTimes};
+use super::{dns::UpdateService, http::DyndnsHandler, node::queue::UpdateQueue, store::SignatureTimeFile};
 use crate::{clock, node::Node, runtime::Spawner, time::Timestamp};
 
 /// Starts the queue, and returns its interfaces for DNS and HTTP.
-pub(crate) fn start(
+pub(crate) fn start_update_services(
     runtime: &Spawner,
     node: &Arc<Node>,
-) -> anyhow::Result<(UpdateService, Dyndns)> {
+) -> anyhow::Result<(UpdateService, DyndnsHandler)> {
     let queue = UpdateQueue::start(runtime, node);
-    let dns = UpdateService::new(queue.clone(), signature_times(node)?, clock::now);
-    Ok((dns, Dyndns::new(queue, clock::ticks)))
+    let dns = UpdateService::new(queue.clone(), load_signature_times(node)?, clock::now);
+    Ok((dns, DyndnsHandler::new(queue, clock::ticks)))
 }
 
 /// The times of the newest signed updates. Signatures up to these times count as replays (U3), so after a restart within
 /// the second of an update this waits for the next second.
-fn signature_times(node: &Node) -> anyhow::Result<SignatureTimes> {
+fn load_signature_times(node: &Node) -> anyhow::Result<SignatureTimeFile> {
     let times =
-        SignatureTimes::open(node.store.disk.clone(), node.data_dir()).with_context(|| {
+        SignatureTimeFile::open(node.store.disk.clone(), node.data_dir()).with_context(|| {
             format!("cannot open the file update-times in {}", node.data_dir().display())
         })?;
     let now = clock::milliseconds();
-    if times.at_start().iter().any(|mark| mark.time == Timestamp(now / 1000)) {
+    if times.initial_marks().iter().any(|mark| mark.time == Timestamp(now / 1000)) {
         clock::pause(Duration::from_millis(1000 - now % 1000));
     }
     Ok(times)

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, btree_map};
 
-use super::{Prerequisite, Update, UpdateRefusal};
+use super::{Prerequisite, DnsUpdate, UpdateRefusal};
 use crate::{
     governance::Governance,
     limits::OPERATION_BYTES_MAX,
@@ -22,29 +22,29 @@ use crate::{
 const OPERATION_HEAD_BYTES: usize = 128;
 
 /// New record sets by owner. Empty sets delete the entry.
-pub(crate) type Entries = BTreeMap<Owner, RecordSets>;
+pub(crate) type UpdatedRecordSets = BTreeMap<Owner, RecordSets>;
 
 /// A page with the changes of updates that are accepted, but not written yet.
-pub(crate) struct Edits<'p> {
+pub(crate) struct PendingPageEdits<'p> {
     page: &'p Governance,
-    accepted: Entries,
+    accepted: UpdatedRecordSets,
 }
 
-impl<'p> Edits<'p> {
-    pub(crate) fn new(page: &'p Governance) -> Edits<'p> {
-        Edits { page, accepted: Entries::new() }
+impl<'p> PendingPageEdits<'p> {
+    pub(crate) fn new(page: &'p Governance) -> PendingPageEdits<'p> {
+        PendingPageEdits { page, accepted: UpdatedRecordSets::new() }
     }
 
     /// The entries that an update would change. Without a credential the whole page may be changed.
     ///
     /// # Errors
     /// The first [`UpdateRefusal`] found.
-    pub(crate) fn evaluate(
+    pub(crate) fn evaluate_update(
         &self,
-        update: &Update,
+        update: &DnsUpdate,
         credential: Option<&Credential>,
-    ) -> Result<Entries, UpdateRefusal> {
-        let owners = update.changes.iter().map(|change| self.permitted(change, credential));
+    ) -> Result<UpdatedRecordSets, UpdateRefusal> {
+        let owners = update.changes.iter().map(|change| self.authorize_change(change, credential));
         let owners: Vec<Owner> = owners.collect::<Result<_, _>>()?;
         self.check_prerequisites(&update.prerequisites)?;
         let mut edited: BTreeMap<Owner, Vec<RecordSet>> = BTreeMap::new();
@@ -54,7 +54,7 @@ impl<'p> Edits<'p> {
                 btree_map::Entry::Occupied(known) => known.into_mut(),
                 btree_map::Entry::Vacant(new) => {
                     self.check_not_in_subpage(new.key(), change.name())?;
-                    let sets = self.sets(new.key()).into_vec();
+                    let sets = self.record_sets(new.key()).into_vec();
                     new.insert(sets)
                 }
             };
@@ -63,12 +63,12 @@ impl<'p> Edits<'p> {
             {
                 return Err(UpdateRefusal::TypeNotGranted(set.rtype));
             }
-            edit(sets, change, is_apex);
+            apply_change(sets, change, is_apex);
         }
-        let mut entries = Entries::new();
+        let mut entries = UpdatedRecordSets::new();
         for (owner, sets) in edited {
-            if sets != self.sets(&owner).as_slice() {
-                let sets = self.admit(&owner, sets);
+            if sets != self.record_sets(&owner).as_slice() {
+                let sets = self.validate_entry(&owner, sets);
                 let sets = sets.map_err(|refusal| UpdateRefusal::Entry(owner.clone(), refusal))?;
                 entries.insert(owner, sets);
             }
@@ -76,8 +76,8 @@ impl<'p> Edits<'p> {
         Ok(entries)
     }
 
-    /// Accepts the result of [`Edits::evaluate`]. Later updates are evaluated on it.
-    pub(crate) fn accept(&mut self, entries: Entries) {
+    /// Accepts the result of [`PendingPageEdits::evaluate_update`]. Later updates are evaluated on it.
+    pub(crate) fn accept_entries(&mut self, entries: UpdatedRecordSets) {
         self.accepted.extend(entries);
     }
 
@@ -87,7 +87,7 @@ impl<'p> Edits<'p> {
     }
 
     /// The entries that differ from the page after all accepted updates.
-    pub(crate) fn finish(mut self) -> Entries {
+    pub(crate) fn into_changed_entries(mut self) -> UpdatedRecordSets {
         self.accepted.retain(|owner, sets| self.page.ratified(owner).0 != *sets);
         self.accepted
     }
@@ -96,22 +96,22 @@ impl<'p> Edits<'p> {
         self.page.page().name()
     }
 
-    fn sets(&self, owner: &Owner) -> RecordSets {
+    fn record_sets(&self, owner: &Owner) -> RecordSets {
         self.accepted.get(owner).cloned().unwrap_or_else(|| self.page.ratified(owner).0)
     }
 
-    fn owner(&self, name: &Name) -> Result<Owner, UpdateRefusal> {
+    fn owner_in_zone(&self, name: &Name) -> Result<Owner, UpdateRefusal> {
         name.relative_to(self.zone())
             .map_err(|_| UpdateRefusal::NotInZone { name: name.clone(), zone: self.zone().clone() })
     }
 
     /// The owner of a change, if the credential allows the change.
-    fn permitted(
+    fn authorize_change(
         &self,
         change: &RecordUpdate,
         credential: Option<&Credential>,
     ) -> Result<Owner, UpdateRefusal> {
-        let owner = self.owner(change.name())?;
+        let owner = self.owner_in_zone(change.name())?;
         if let Some(Credential { name: granted, .. }) = credential
             && !change.name().is_at_or_below(granted)
         {
@@ -133,7 +133,7 @@ impl<'p> Edits<'p> {
     fn check_not_in_subpage(&self, owner: &Owner, name: &Name) -> Result<(), UpdateRefusal> {
         let mut above = std::iter::successors(Some(owner.clone()), Owner::parent);
         match above.find(|owner| owner.label_count() == 1) {
-            Some(top) if self.sets(&top).get(RecordType::PAGE).is_some() => {
+            Some(top) if self.record_sets(&top).get(RecordType::PAGE).is_some() => {
                 Err(UpdateRefusal::InSubpage(name.clone()))
             }
             _ => Ok(()),
@@ -144,10 +144,10 @@ impl<'p> Edits<'p> {
     fn check_prerequisites(&self, prerequisites: &[Prerequisite]) -> Result<(), UpdateRefusal> {
         let mut expected: BTreeMap<(&Name, RecordType), Vec<&[u8]>> = BTreeMap::new();
         for prerequisite in prerequisites {
-            let owner = self.owner(prerequisite.name())?;
-            let has_records = || owner.is_apex() || !self.sets(&owner).is_empty();
+            let owner = self.owner_in_zone(prerequisite.name())?;
+            let has_records = || owner.is_apex() || !self.record_sets(&owner).is_empty();
             let has_set = |rtype: RecordType| {
-                is_generated(owner.is_apex(), rtype) || self.sets(&owner).get(rtype).is_some()
+                is_generated(owner.is_apex(), rtype) || self.record_sets(&owner).get(rtype).is_some()
             };
             match prerequisite {
                 Prerequisite::NameExists(name) if !has_records() => {
@@ -169,9 +169,9 @@ impl<'p> Edits<'p> {
             }
         }
         for ((name, rtype), wanted) in expected {
-            let present = self.records(&self.owner(name)?, rtype);
-            let is_present = |data: &&[u8]| present.iter().any(|record| is_same(rtype, &record.0, data));
-            let is_wanted = |record: &Rdata| wanted.iter().any(|data| is_same(rtype, &record.0, data));
+            let present = self.prerequisite_records(&self.owner_in_zone(name)?, rtype);
+            let is_present = |data: &&[u8]| present.iter().any(|record| is_same_rdata(rtype, &record.0, data));
+            let is_wanted = |record: &Rdata| wanted.iter().any(|data| is_same_rdata(rtype, &record.0, data));
             if !wanted.iter().all(is_present) || !present.iter().all(is_wanted) {
                 return Err(UpdateRefusal::SetMissing(name.clone(), rtype));
             }
@@ -180,7 +180,7 @@ impl<'p> Edits<'p> {
     }
 
     /// The records with which a prerequisite is compared.
-    fn records(&self, owner: &Owner, rtype: RecordType) -> Vec<Rdata> {
+    fn prerequisite_records(&self, owner: &Owner, rtype: RecordType) -> Vec<Rdata> {
         match rtype {
             RecordType::NS if owner.is_apex() => vec![Rdata(apex::SERVER.into())],
             // A client requires a serial to detect concurrent changes, but only a seal increments
@@ -191,12 +191,12 @@ impl<'p> Edits<'p> {
                 let soa = apex::soa_rdata(self.page.page().height() as u32);
                 is_sealed.then(|| Rdata(soa.into())).into_iter().collect()
             }
-            _ => self.sets(owner).get(rtype).map(|set| set.rdata.clone()).unwrap_or_default(),
+            _ => self.record_sets(owner).get(rtype).map(|set| set.rdata.clone()).unwrap_or_default(),
         }
     }
 
     /// Checks an entry (P8), and that it fits into an operation (P5).
-    fn admit(&self, owner: &Owner, sets: Vec<RecordSet>) -> Result<RecordSets, EntryRefusal> {
+    fn validate_entry(&self, owner: &Owner, sets: Vec<RecordSet>) -> Result<RecordSets, EntryRefusal> {
         let sets = RecordSets::admit(sets, owner, self.zone())?;
         match codec::encode(&(owner, &sets)).len() + OPERATION_HEAD_BYTES {
             bytes if bytes > OPERATION_BYTES_MAX => Err(EntryRefusal::TooLarge(bytes)),
@@ -211,9 +211,9 @@ fn is_generated(is_apex: bool, rtype: RecordType) -> bool {
 }
 
 /// Applies one change to the sorted record sets of its name (RFC 2136 section 3.4.2).
-fn edit(sets: &mut Vec<RecordSet>, change: &RecordUpdate, is_apex: bool) {
+fn apply_change(sets: &mut Vec<RecordSet>, change: &RecordUpdate, is_apex: bool) {
     match change {
-        RecordUpdate::Add { rtype, .. } if is_ignored(sets, *rtype, is_apex) => {}
+        RecordUpdate::Add { rtype, .. } if is_addition_ignored(sets, *rtype, is_apex) => {}
         RecordUpdate::Add { rtype, ttl, rdata, .. } => {
             let place = sets.binary_search_by_key(rtype, |set| set.rtype).unwrap_or_else(|place| {
                 sets.insert(place, RecordSet { rtype: *rtype, ttl: *ttl, rdata: Vec::new() });
@@ -221,7 +221,7 @@ fn edit(sets: &mut Vec<RecordSet>, change: &RecordUpdate, is_apex: bool) {
             });
             let set = &mut sets[place];
             set.ttl = *ttl;
-            if set.rdata.iter().any(|record| is_same(*rtype, &record.0, rdata)) {
+            if set.rdata.iter().any(|record| is_same_rdata(*rtype, &record.0, rdata)) {
                 return;
             }
             // A name has one alias (RFC 6672 section 5.2).
@@ -235,7 +235,7 @@ fn edit(sets: &mut Vec<RecordSet>, change: &RecordUpdate, is_apex: bool) {
         RecordUpdate::DeleteName(_) => sets.clear(),
         RecordUpdate::DeleteRecord(_, rtype, rdata) => sets.retain_mut(|set| {
             if set.rtype == *rtype {
-                set.rdata.retain(|record| !is_same(*rtype, &record.0, rdata));
+                set.rdata.retain(|record| !is_same_rdata(*rtype, &record.0, rdata));
             }
             !set.rdata.is_empty()
         }),
@@ -243,7 +243,7 @@ fn edit(sets: &mut Vec<RecordSet>, change: &RecordUpdate, is_apex: bool) {
 }
 
 /// Whether an addition is skipped: a generated record, or a conflict with a CNAME (RFC 2136 section 3.4.2.2).
-fn is_ignored(sets: &[RecordSet], rtype: RecordType, is_apex: bool) -> bool {
+fn is_addition_ignored(sets: &[RecordSet], rtype: RecordType, is_apex: bool) -> bool {
     let is_alias = rtype == RecordType::CNAME;
     rtype == RecordType::SOA
         || is_generated(is_apex, rtype)
@@ -252,7 +252,7 @@ fn is_ignored(sets: &[RecordSet], rtype: RecordType, is_apex: bool) -> bool {
 }
 
 /// Compares the data of two records. Domain names in it are compared without case (RFC 2136 section 1.1).
-fn is_same(rtype: RecordType, one: &[u8], other: &[u8]) -> bool {
+fn is_same_rdata(rtype: RecordType, one: &[u8], other: &[u8]) -> bool {
     let folded = |data: &[u8]| {
         let mut folded = data.to_vec();
         for name in rdata::names(rtype, data) {

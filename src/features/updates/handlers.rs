@@ -18,33 +18,33 @@ use crate::{
 pub(crate) fn handle(api: Api<'_>, request: SecretRequest) -> Result<SecretAnswer, Failure> {
     Ok(match request {
         SecretRequest::Create { name, types } => {
-            SecretAnswer::Created(Box::new(create(api, name, types)?))
+            SecretAnswer::Created(Box::new(create_secret(api, name, types)?))
         }
         SecretRequest::List => {
-            SecretAnswer::Secrets(api.node.credentials()?.iter().map(grant).collect())
+            SecretAnswer::Secrets(api.node.credentials()?.iter().map(to_update_secret).collect())
         }
         SecretRequest::Revoke { id } => {
-            SecretAnswer::Secrets(vec![grant(&api.node.revoke_credential(&id)?)])
+            SecretAnswer::Secrets(vec![to_update_secret(&api.node.revoke_credential(&id)?)])
         }
     })
 }
 
 /// Reports the secrets as grants. A file that cannot be read is a problem of its own.
-pub(crate) fn grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
+pub(crate) fn collect_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
     for credential in api.node.credentials().unwrap_or_default() {
-        let UpdateSecret { id, name, page, .. } = grant(&credential);
+        let UpdateSecret { id, name, page, .. } = to_update_secret(&credential);
         search.add_local(Some(page), GrantedRight::Secret { id, name }, GrantHolder::Anyone, None);
     }
 }
 
-fn create(api: Api<'_>, name: Name, types: Vec<RecordType>) -> Result<NewSecret, Failure> {
+fn create_secret(api: Api<'_>, name: Name, types: Vec<RecordType>) -> Result<NewSecret, Failure> {
     let Some(key) = api.node.name_key_covering(&name)? else {
         return Err(SecretError::NotClaimed { name }.into());
     };
     let credential = api.node.create_credential(&key, name, types)?;
     let page = api.node.page(&key.page());
     Ok(NewSecret {
-        grant: grant(&credential),
+        grant: to_update_secret(&credential),
         secret: credential.password().to_string(),
         is_served: page.is_some_and(|page| api.node.is_linked(page.page())),
         dns: api.daemon.map(|daemon| daemon.dns.clone()).unwrap_or_default(),
@@ -52,7 +52,7 @@ fn create(api: Api<'_>, name: Name, types: Vec<RecordType>) -> Result<NewSecret,
     })
 }
 
-fn grant(credential: &Arc<Credential>) -> UpdateSecret {
+fn to_update_secret(credential: &Arc<Credential>) -> UpdateSecret {
     UpdateSecret {
         id: credential.id.to_string().trim_end_matches('.').to_owned(),
         name: credential.name.clone(),

@@ -18,7 +18,7 @@ use hyper::{
 use zeroize::Zeroizing;
 
 use super::{
-    Outcome, Prerequisite, Update, UpdateRefusal, Updates,
+    UpdateOutcome, Prerequisite, DnsUpdate, UpdateRefusal, UpdateBackend,
     limits::{DYNDNS_ADDRESSES_MAX, DYNDNS_HOSTS_MAX, DYNDNS_TTL},
 };
 use crate::{
@@ -46,7 +46,7 @@ const LOG_RATE: Rate = Rate::one_per(16, REFUSAL_SAID_EVERY);
 
 /// Why a request changed nothing.
 #[derive(Debug, thiserror::Error)]
-enum Refusal {
+enum DyndnsRefusal {
     #[error("web browsers may not send updates")]
     Browser,
     #[error("use GET or POST")]
@@ -70,14 +70,14 @@ enum Refusal {
 }
 
 /// Answers dyndns2 requests.
-pub(crate) struct Dyndns {
-    updates: Arc<dyn Updates>,
+pub(crate) struct DyndnsHandler {
+    updates: Arc<dyn UpdateBackend>,
     logged: Mutex<RateLimiter>,
     /// Milliseconds of a monotonic clock.
     clock: Clock,
 }
 
-impl FeatureEndpoint for Dyndns {
+impl FeatureEndpoint for DyndnsHandler {
     fn serves_path(&self, path: &str) -> bool {
         PATHS.contains(&path)
     }
@@ -85,68 +85,68 @@ impl FeatureEndpoint for Dyndns {
     /// Applies the request of `client`. The password proves the request, so `Host` is not checked: HTTP/1.0 has none.
     fn handle_request<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> EndpointFuture<'a> {
         Box::pin(async move {
-            let refusal = match self.update(request, client).await {
+            let refusal = match self.handle_update(request, client).await {
                 Ok(lines) => return plain_text_response(StatusCode::OK, lines),
                 Err(refusal) => refusal,
             };
             // Some clients send their password only after a challenge.
-            let is_challenge = matches!(refusal, Refusal::NoPassword);
+            let is_challenge = matches!(refusal, DyndnsRefusal::NoPassword);
             if !is_challenge && lock(&self.logged).take(self.clock.now()) {
                 tracing::warn!(%client, "a dyndns2 update was refused: {refusal}");
             }
-            refusal.response()
+            refusal.to_response()
         })
     }
 }
 
-impl Dyndns {
-    pub(crate) fn new(updates: Arc<dyn Updates>, ticks: fn() -> u64) -> Dyndns {
+impl DyndnsHandler {
+    pub(crate) fn new(updates: Arc<dyn UpdateBackend>, ticks: fn() -> u64) -> DyndnsHandler {
         let clock = Clock(ticks);
-        Dyndns { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, clock.now())), clock }
+        DyndnsHandler { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, clock.now())), clock }
     }
 
     /// Sets the addresses of all hosts, or of none. Returns a line for each host.
-    async fn update(&self, request: &Request<Bytes>, client: IpAddr) -> Result<String, Refusal> {
+    async fn handle_update(&self, request: &Request<Bytes>, client: IpAddr) -> Result<String, DyndnsRefusal> {
         if is_from_browser(request) {
-            return Err(Refusal::Browser);
+            return Err(DyndnsRefusal::Browser);
         }
         if ![Method::GET, Method::POST].contains(request.method()) {
-            return Err(Refusal::Method);
+            return Err(DyndnsRefusal::Method);
         }
         let credential = self.authenticate(request)?;
-        let hosts = list(request, &["hostname"]).unwrap_or_default();
+        let hosts = parse_list_parameter(request, &["hostname"]).unwrap_or_default();
         if hosts.len() > DYNDNS_HOSTS_MAX {
-            return Err(Refusal::TooManyHosts);
+            return Err(DyndnsRefusal::TooManyHosts);
         }
         let hosts: Option<Vec<Name>> = hosts.iter().map(|host| Name::parse(host).ok()).collect();
-        let hosts = hosts.filter(|hosts| !hosts.is_empty()).ok_or(Refusal::Hostname)?;
-        let addresses = addresses(request, client)?;
-        let update = update(&credential.zone, &hosts, &addresses);
+        let hosts = hosts.filter(|hosts| !hosts.is_empty()).ok_or(DyndnsRefusal::Hostname)?;
+        let addresses = addresses_from_request(request, client)?;
+        let update = build_address_update(&credential.zone, &hosts, &addresses);
         let word = match self.updates.apply(credential, update).await {
-            Ok(Outcome::Changed) => "good",
-            Ok(Outcome::Unchanged) => "nochg",
-            Err(refusal) => return Err(Refusal::Update(hosts.len(), refusal)),
+            Ok(UpdateOutcome::Changed) => "good",
+            Ok(UpdateOutcome::Unchanged) => "nochg",
+            Err(refusal) => return Err(DyndnsRefusal::Update(hosts.len(), refusal)),
         };
         Ok(format!("{word} {}\n", joined(addresses, ",")).repeat(hosts.len()))
     }
 
     /// The credential that the request proves (RFC 7617).
-    fn authenticate(&self, request: &Request<Bytes>) -> Result<Arc<Credential>, Refusal> {
-        let header = request.headers().get(header::AUTHORIZATION).ok_or(Refusal::NoPassword)?;
+    fn authenticate(&self, request: &Request<Bytes>) -> Result<Arc<Credential>, DyndnsRefusal> {
+        let header = request.headers().get(header::AUTHORIZATION).ok_or(DyndnsRefusal::NoPassword)?;
         let proved = || {
             let (scheme, encoded) = header.to_str().ok()?.split_once(' ')?;
             let decoded = Zeroizing::new(BASE64.decode(encoded.trim().as_bytes()).ok()?);
             let (user, password) = str::from_utf8(&decoded).ok()?.split_once(':')?;
-            let credential = self.updates.credential(&Name::parse(user).ok()?)?;
+            let credential = self.updates.find_credential(&Name::parse(user).ok()?)?;
             // The time for comparing hashes reveals nothing about the password.
             let hash = |password: &str| Id::hash(&[password.as_bytes()]);
             let is_right = hash(password) == hash(credential.password().as_str());
             (is_right && scheme.eq_ignore_ascii_case("basic")).then_some(credential)
         };
-        proved().ok_or_else(|| match self.updates.is_unavailable() {
+        proved().ok_or_else(|| match self.updates.are_credentials_lost() {
             // Clients stop for good after `badauth`.
-            true => Refusal::Update(1, UpdateRefusal::SecretsLost),
-            false => Refusal::WrongPassword,
+            true => DyndnsRefusal::Update(1, UpdateRefusal::SecretsLost),
+            false => DyndnsRefusal::WrongPassword,
         })
     }
 }
@@ -163,7 +163,7 @@ fn is_from_browser<B>(request: &Request<B>) -> bool {
 }
 
 /// The comma-separated values of these parameters, in the query or a form. `None` if there is no such parameter.
-fn list(request: &Request<Bytes>, names: &[&str]) -> Option<Vec<String>> {
+fn parse_list_parameter(request: &Request<Bytes>, names: &[&str]) -> Option<Vec<String>> {
     let query = request.uri().query().unwrap_or_default().as_bytes();
     let parameters = form_urlencoded::parse(query).chain(form_urlencoded::parse(request.body()));
     let mut values: Option<Vec<String>> = None;
@@ -175,24 +175,24 @@ fn list(request: &Request<Bytes>, names: &[&str]) -> Option<Vec<String>> {
 }
 
 /// The addresses to set, IPv4 first. Without `myip` it is the client's address, if that is public and not a proxy's.
-fn addresses(request: &Request<Bytes>, client: IpAddr) -> Result<Vec<IpAddr>, Refusal> {
-    let Some(values) = list(request, &["myip", "myipv4", "myipv6"]) else {
+fn addresses_from_request(request: &Request<Bytes>, client: IpAddr) -> Result<Vec<IpAddr>, DyndnsRefusal> {
+    let Some(values) = parse_list_parameter(request, &["myip", "myipv4", "myipv6"]) else {
         let client = client.to_canonical();
         let is_public = is_global(client) && request.extensions().get::<ReverseProxyMarker>().is_none();
-        return is_public.then(|| vec![client]).ok_or(Refusal::InnerAddress);
+        return is_public.then(|| vec![client]).ok_or(DyndnsRefusal::InnerAddress);
     };
-    let parsed = values.iter().map(|value| address(value).ok_or(Refusal::Address));
+    let parsed = values.iter().map(|value| parse_myip(value).ok_or(DyndnsRefusal::Address));
     let mut addresses = parsed.collect::<Result<Vec<IpAddr>, _>>()?;
     // Routers send zeros for a family in which they have no address.
     addresses.retain(|address| !address.is_unspecified());
     addresses.order();
     addresses.dedup();
     let is_valid = (1..=DYNDNS_ADDRESSES_MAX).contains(&addresses.len());
-    is_valid.then_some(addresses).ok_or(Refusal::Address)
+    is_valid.then_some(addresses).ok_or(DyndnsRefusal::Address)
 }
 
 /// Reads a value of `myip`. An IPv6 address may have a prefix length. A network's prefix names no host, and counts as `::`.
-fn address(value: &str) -> Option<IpAddr> {
+fn parse_myip(value: &str) -> Option<IpAddr> {
     let Some((address, length)) = value.split_once('/') else {
         return Some(value.parse::<IpAddr>().ok()?.to_canonical());
     };
@@ -203,7 +203,7 @@ fn address(value: &str) -> Option<IpAddr> {
 }
 
 /// Replaces the record sets of the families that `addresses` has. The other family stays.
-fn update(zone: &Name, hosts: &[Name], addresses: &[IpAddr]) -> Update {
+fn build_address_update(zone: &Name, hosts: &[Name], addresses: &[IpAddr]) -> DnsUpdate {
     let record = |address: &IpAddr| match address {
         IpAddr::V4(address) => (RecordType::A, address.octets().to_vec()),
         IpAddr::V6(address) => (RecordType::AAAA, address.octets().to_vec()),
@@ -222,31 +222,31 @@ fn update(zone: &Name, hosts: &[Name], addresses: &[IpAddr]) -> Update {
             rdata,
         }));
     }
-    Update { zone: zone.clone(), prerequisites, changes }
+    DnsUpdate { zone: zone.clone(), prerequisites, changes }
 }
 
-impl Refusal {
+impl DyndnsRefusal {
     /// Clients read the body only with status 200 or 401.
-    fn response(&self) -> Response<Full<Bytes>> {
+    fn to_response(&self) -> Response<Full<Bytes>> {
         let (status, word, lines) = match self {
-            Refusal::Browser => (StatusCode::FORBIDDEN, "badagent", 1),
-            Refusal::Method => (StatusCode::METHOD_NOT_ALLOWED, "badagent", 1),
-            Refusal::NoPassword
-            | Refusal::WrongPassword
-            | Refusal::Update(_, UpdateRefusal::Revoked) => {
+            DyndnsRefusal::Browser => (StatusCode::FORBIDDEN, "badagent", 1),
+            DyndnsRefusal::Method => (StatusCode::METHOD_NOT_ALLOWED, "badagent", 1),
+            DyndnsRefusal::NoPassword
+            | DyndnsRefusal::WrongPassword
+            | DyndnsRefusal::Update(_, UpdateRefusal::Revoked) => {
                 (StatusCode::UNAUTHORIZED, "badauth", 1)
             }
-            Refusal::Hostname => (StatusCode::OK, "notfqdn", 1),
-            Refusal::TooManyHosts => (StatusCode::OK, "numhost", 1),
-            Refusal::Address | Refusal::InnerAddress => (StatusCode::OK, "badagent", 1),
-            Refusal::Update(
+            DyndnsRefusal::Hostname => (StatusCode::OK, "notfqdn", 1),
+            DyndnsRefusal::TooManyHosts => (StatusCode::OK, "numhost", 1),
+            DyndnsRefusal::Address | DyndnsRefusal::InnerAddress => (StatusCode::OK, "badagent", 1),
+            DyndnsRefusal::Update(
                 hosts,
                 UpdateRefusal::Busy
                 | UpdateRefusal::SealedElsewhere(_)
                 | UpdateRefusal::SecretsLost
                 | UpdateRefusal::Failed(_),
             ) => (StatusCode::OK, "911", *hosts),
-            Refusal::Update(hosts, _) => (StatusCode::OK, "nohost", *hosts),
+            DyndnsRefusal::Update(hosts, _) => (StatusCode::OK, "nohost", *hosts),
         };
         let mut response = plain_text_response(status, format!("{word}\n").repeat(lines));
         let headers = response.headers_mut();
@@ -284,7 +284,7 @@ mod tests {
             ("myip=192.0.2.1,2001:db8::/129", "::1", None),
         ] {
             let request = Request::get(format!("/nic/update?{query}")).body(Bytes::new()).unwrap();
-            let found = addresses(&request, client.parse().unwrap()).ok();
+            let found = addresses_from_request(&request, client.parse().unwrap()).ok();
             assert_eq!(found.map(|all| joined(all, ",")).as_deref(), expect, "{query} {client}");
         }
     }

@@ -6,11 +6,11 @@
 use std::{sync::Arc, time::Duration};
 
 use super::{
-    Outcome, Update, UpdateRefusal,
-    evaluate::{Edits, Entries},
+    UpdateOutcome, DnsUpdate, UpdateRefusal,
+    evaluate::{PendingPageEdits, UpdatedRecordSets},
     limits::{
-        UPDATE_GROUP_NAMES, UPDATE_PEER_WAIT, UPDATE_SEAL_LEAD, UPDATE_UNSEALED_MAX,
-        UPDATE_UNSEALED_TARGET, UPDATE_WAITS_MAX,
+        UPDATE_BATCH_NAMES_MAX, UPDATE_STARTUP_PEER_TIMEOUT, UPDATE_SEAL_LEAD_MAX, UPDATE_UNSEALED_MAX,
+        UPDATE_UNSEALED_TARGET, UPDATE_SEAL_WAIT_SECONDS_MAX,
     },
 };
 use crate::{
@@ -54,23 +54,23 @@ pub(crate) mod queue;
 mod tests;
 
 /// An update, with the credential of its sender. The daemon's own updates have none.
-struct Job {
-    update: Update,
+struct UpdateJob {
+    update: DnsUpdate,
     credential: Option<Arc<Credential>>,
 }
 
-type Applied = Result<Outcome, UpdateRefusal>;
+type UpdateResult = Result<UpdateOutcome, UpdateRefusal>;
 
 /// Why a group of updates was not written.
-enum WriteError {
+enum UpdateWriteError {
     /// The page needs a seal, which may be possible in the next second.
     TooEarly,
     Refused(UpdateRefusal),
 }
 
-impl From<String> for WriteError {
-    fn from(why: String) -> WriteError {
-        WriteError::Refused(UpdateRefusal::Failed(why))
+impl From<String> for UpdateWriteError {
+    fn from(why: String) -> UpdateWriteError {
+        UpdateWriteError::Refused(UpdateRefusal::Failed(why))
     }
 }
 
@@ -79,10 +79,10 @@ impl Node {
     ///
     /// # Errors
     /// [`UpdateRefusal`], with nothing changed.
-    pub(crate) fn apply_updates(&self, page: &Id, changes: Vec<RecordUpdate>) -> Applied {
+    pub(crate) fn apply_updates(&self, page: &Id, changes: Vec<RecordUpdate>) -> UpdateResult {
         let key = self.name_key(page).ok_or(UpdateRefusal::Revoked)?;
-        let update = Update { zone: key.name().clone(), prerequisites: Vec::new(), changes };
-        self.commit_update(page, &[Job { update, credential: None }]).remove(0)
+        let update = DnsUpdate { zone: key.name().clone(), prerequisites: Vec::new(), changes };
+        self.commit_update_batch(page, &[UpdateJob { update, credential: None }]).remove(0)
     }
 
     /// The page with its unsealed changes, for the holder of a credential for all of it.
@@ -125,16 +125,16 @@ impl Node {
     }
 
     /// Applies as many of the first jobs as one write takes, and returns their results: at least one.
-    fn commit_update(&self, page: &Id, jobs: &[Job]) -> Vec<Applied> {
+    fn commit_update_batch(&self, page: &Id, jobs: &[UpdateJob]) -> Vec<UpdateResult> {
         let mut waits = 0;
         let refusal = loop {
-            match self.try_commit_update(page, jobs) {
+            match self.try_commit_update_batch(page, jobs) {
                 Ok(results) => return results,
-                Err(WriteError::Refused(refusal)) => break refusal,
-                Err(WriteError::TooEarly) if waits == UPDATE_WAITS_MAX => {
+                Err(UpdateWriteError::Refused(refusal)) => break refusal,
+                Err(UpdateWriteError::TooEarly) if waits == UPDATE_SEAL_WAIT_SECONDS_MAX => {
                     break UpdateRefusal::Busy;
                 }
-                Err(WriteError::TooEarly) => {
+                Err(UpdateWriteError::TooEarly) => {
                     waits += 1;
                     clock::pause(Duration::from_millis(1000 - self.milliseconds() % 1000));
                 }
@@ -143,44 +143,44 @@ impl Node {
         vec![Err(refusal); jobs.len()]
     }
 
-    fn try_commit_update(&self, id: &Id, jobs: &[Job]) -> Result<Vec<Applied>, WriteError> {
+    fn try_commit_update_batch(&self, id: &Id, jobs: &[UpdateJob]) -> Result<Vec<UpdateResult>, UpdateWriteError> {
         let key = self.name_key(id);
-        let key = key.ok_or(WriteError::Refused(UpdateRefusal::Revoked))?;
+        let key = key.ok_or(UpdateWriteError::Refused(UpdateRefusal::Revoked))?;
         let mut state = self.lock_state();
         let page = self.updatable_page(&state, &key)?;
         let slots = page.page().parameters().open_operations_max as usize;
         let max = slots.min(BATCH_ROWS_MAX);
-        let mut edits = Edits::new(page);
+        let mut edits = PendingPageEdits::new(page);
         let mut results = Vec::with_capacity(jobs.len());
-        for Job { update, credential } in jobs {
+        for UpdateJob { update, credential } in jobs {
             let credential = credential.as_deref();
             let evaluated = credential
-                .map_or(Ok(()), |held| self.check_credential(&state, held, update.page(held)?))
-                .and_then(|()| edits.evaluate(update, credential));
+                .map_or(Ok(()), |held| self.check_credential(&state, held, update.target_page_name(held)?))
+                .and_then(|()| edits.evaluate_update(update, credential));
             results.push(match evaluated {
                 Err(refusal) => Err(refusal),
-                Ok(entries) if entries.is_empty() => Ok(Outcome::Unchanged),
+                Ok(entries) if entries.is_empty() => Ok(UpdateOutcome::Unchanged),
                 Ok(entries) if entries.len() > max => {
                     Err(UpdateRefusal::TooManyNames { names: entries.len(), max })
                 }
                 Ok(entries) => {
                     let earlier = edits.name_count();
-                    if earlier > 0 && earlier + entries.len() > max.min(UPDATE_GROUP_NAMES) {
+                    if earlier > 0 && earlier + entries.len() > max.min(UPDATE_BATCH_NAMES_MAX) {
                         break;
                     }
-                    edits.accept(entries);
-                    Ok(Outcome::Changed)
+                    edits.accept_entries(entries);
+                    Ok(UpdateOutcome::Changed)
                 }
             });
         }
-        let entries = edits.finish();
+        let entries = edits.into_changed_entries();
         if results.iter().any(Result::is_ok)
             && let Some(message) = self.behind_message(&state, page)
         {
             // A peer that is on is in step within moments of the start.
             let uptime = self.uptime();
-            return Err(if uptime < UPDATE_PEER_WAIT {
-                WriteError::TooEarly
+            return Err(if uptime < UPDATE_STARTUP_PEER_TIMEOUT {
+                UpdateWriteError::TooEarly
             } else {
                 message.into()
             });
@@ -197,7 +197,7 @@ impl Node {
         &self,
         state: &'s NodeState,
         key: &NameKey,
-    ) -> Result<&'s Governance, WriteError> {
+    ) -> Result<&'s Governance, UpdateWriteError> {
         let id = key.page();
         let name = key.name();
         check_not_forked(state, &id).map_err(|failure| failure.message)?;
@@ -207,17 +207,17 @@ impl Node {
         let Some(page) = state.page(&id) else {
             return Err(match state.pages.contains_key(&id) {
                 true => format!("{name} is still loading, or its log is damaged").into(),
-                false => WriteError::Refused(UpdateRefusal::NoSuchZone(name.clone())),
+                false => UpdateWriteError::Refused(UpdateRefusal::NoSuchZone(name.clone())),
             });
         };
         let roster = page.page().roster();
         if roster.len() != 1 || roster.power(&key.public_key()).is_none() {
-            return Err(WriteError::Refused(UpdateRefusal::ChangesByVote(name.clone())));
+            return Err(UpdateWriteError::Refused(UpdateRefusal::ChangesByVote(name.clone())));
         }
         // After a restore two machines may have the key, and would sign conflicting statements (G11).
         match sealing_node(page, key) == Some(self.key()) {
             true => Ok(page),
-            false => Err(WriteError::Refused(UpdateRefusal::SealedElsewhere(name.clone()))),
+            false => Err(UpdateWriteError::Refused(UpdateRefusal::SealedElsewhere(name.clone()))),
         }
     }
 
@@ -228,7 +228,7 @@ impl Node {
         credential: &Credential,
         zone: &Name,
     ) -> Result<(), UpdateRefusal> {
-        if self.credential(&credential.id).is_none() {
+        if self.find_credential(&credential.id).is_none() {
             return Err(UpdateRefusal::Revoked);
         }
         let served = pages_towards(state, zone).pop();
@@ -256,8 +256,8 @@ impl Node {
         &self,
         state: &mut NodeState,
         key: &NameKey,
-        entries: &Entries,
-    ) -> Result<(), WriteError> {
+        entries: &UpdatedRecordSets,
+    ) -> Result<(), UpdateWriteError> {
         let id = key.page();
         let now = self.now();
         let page = self.updatable_page(state, key)?;
@@ -275,8 +275,8 @@ impl Node {
         if !is_full && (!is_filling || sealed_at >= now) {
             return Ok(());
         }
-        if sealed_at >= now + UPDATE_SEAL_LEAD.as_secs() || self.must_wait_to_seal(&id) {
-            return if is_full { Err(WriteError::TooEarly) } else { Ok(()) };
+        if sealed_at >= now + UPDATE_SEAL_LEAD_MAX.as_secs() || self.must_wait_to_seal(&id) {
+            return if is_full { Err(UpdateWriteError::TooEarly) } else { Ok(()) };
         }
         match Sealer::new(self, state, id).seal_early(Timestamp(now)) {
             Err(why) if is_full => {
@@ -292,8 +292,8 @@ impl Node {
         &self,
         state: &mut NodeState,
         key: &NameKey,
-        entries: Entries,
-    ) -> Result<(), WriteError> {
+        entries: UpdatedRecordSets,
+    ) -> Result<(), UpdateWriteError> {
         let id = key.page();
         let count = entries.len();
         let page = self.updatable_page(state, key)?;
@@ -322,7 +322,7 @@ impl Node {
         &self,
         page: &Governance,
         key: &NameKey,
-        entries: Entries,
+        entries: UpdatedRecordSets,
     ) -> Result<Vec<Statement>, String> {
         let sign = |body: Body| key.sign(body).map_err(|refusal| refusal.to_string());
         let author = key.public_key();

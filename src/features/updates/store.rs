@@ -29,7 +29,7 @@ const SLOT_BYTES: usize = 16;
 
 /// The content of a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Mark {
+pub(crate) struct SignatureTimeMark {
     pub slot: usize,
     pub key: u64,
     /// Seconds since 1970 (UTC), by the client's clock.
@@ -37,19 +37,19 @@ pub(crate) struct Mark {
 }
 
 /// The file. It is created by the first write.
-pub(crate) struct SignatureTimes {
+pub(crate) struct SignatureTimeFile {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
     file: Mutex<Option<Box<dyn DiskFile>>>,
-    at_start: Vec<Mark>,
+    at_start: Vec<SignatureTimeMark>,
 }
 
-impl SignatureTimes {
+impl SignatureTimeFile {
     /// Reads the file in a data directory, if it exists.
     ///
     /// # Errors
     /// The disk's.
-    pub(crate) fn open(disk: Arc<dyn Disk>, directory: &Path) -> io::Result<SignatureTimes> {
+    pub(crate) fn open(disk: Arc<dyn Disk>, directory: &Path) -> io::Result<SignatureTimeFile> {
         let path = directory.join(FILE);
         let file = disk.exists(&path)?.then(|| disk.open(&path, Access::Write)).transpose()?;
         let mut bytes = Vec::new();
@@ -60,24 +60,24 @@ impl SignatureTimes {
         }
         let mark = |(slot, bytes): (usize, &[u8; SLOT_BYTES])| {
             let both = u128::from_be_bytes(*bytes);
-            Mark { slot, key: (both >> 64) as u64, time: Timestamp(both as u64) }
+            SignatureTimeMark { slot, key: (both >> 64) as u64, time: Timestamp(both as u64) }
         };
         let at_start = bytes.as_chunks().0.iter().enumerate().map(mark).collect();
         let directory = directory.to_owned();
         let file = Mutex::new(file);
-        Ok(SignatureTimes { disk, directory, file, at_start })
+        Ok(SignatureTimeFile { disk, directory, file, at_start })
     }
 
     /// The slots as they were when the file was opened.
-    pub(crate) fn at_start(&self) -> &[Mark] {
+    pub(crate) fn initial_marks(&self) -> &[SignatureTimeMark] {
         &self.at_start
     }
 
-    /// Writes a slot. It survives a crash of the process, and after [`SignatureTimes::sync`] a power failure.
+    /// Writes a slot. It survives a crash of the process, and after [`SignatureTimeFile::sync`] a power failure.
     ///
     /// # Errors
     /// The disk's.
-    pub(crate) fn write(&self, mark: &Mark) -> io::Result<()> {
+    pub(crate) fn write(&self, mark: &SignatureTimeMark) -> io::Result<()> {
         let mut open = lock(&self.file);
         let file = match open.take() {
             Some(file) => file,

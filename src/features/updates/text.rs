@@ -2,11 +2,11 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::{Rejection, UpdateRefusal, api::SecretError, limits::CREDENTIALS_MAX};
+use super::{UpdateRejection, UpdateRefusal, api::SecretError, limits::CREDENTIALS_MAX};
 use crate::text::{hooks::FileLossConsequences, shell_word::shell_quote};
 
 #[rustfmt::skip]
-pub(crate) const FILE_LOSSES: FileLossConsequences = &[
+pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["update-secrets"], "Dynamic updates are refused. Without the secrets, routers need new secrets from `djdns name secret`"),
     (&["update-times"], "Updates of the last five minutes can be replayed once"),
 ];
@@ -50,9 +50,9 @@ impl Display for UpdateRefusal {
     }
 }
 
-impl Display for Rejection {
+impl Display for UpdateRejection {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        use Rejection::*;
+        use UpdateRejection::*;
         f.write_str(&match self {
             NotAllowed => "the client's address is not in the server's `allow` setting".into(),
             Unsigned => {

@@ -8,11 +8,11 @@ struct WebAddress(SocketAddr);
 
 impl DaemonHandle {
     /// The address, unless the gateway is off.
-    pub(crate) fn web(&self) -> Option<SocketAddr> {
+    pub(crate) fn web_address(&self) -> Option<SocketAddr> {
         self.features.cell().get().map(|WebAddress(address)| *address)
     }
 
-    pub(crate) fn set_web(&self, address: SocketAddr) {
+    pub(crate) fn set_web_address(&self, address: SocketAddr) {
         let _ = self.features.cell().set(WebAddress(address));
     }
 }

@@ -4,7 +4,7 @@ use crate::page::name::Name;
 
 /// The target of a host below `localhost`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum LocalhostTarget {
     /// `djdns.localhost`.
     Introduction,
     /// `LABEL.preview.djdns.localhost`.
@@ -16,24 +16,24 @@ pub(crate) enum Target {
 }
 
 /// The target of a host in lower case, on the gateway's own port.
-pub(crate) fn target(host: &str) -> Option<Target> {
+pub(crate) fn parse_localhost_target(host: &str) -> Option<LocalhostTarget> {
     if ["localhost", "127.0.0.1", "[::1]"].contains(&host) {
-        return Some(Target::Machine);
+        return Some(LocalhostTarget::Machine);
     }
     let name = host.strip_suffix(".localhost")?;
     if name == "djdns" {
-        return Some(Target::Introduction);
+        return Some(LocalhostTarget::Introduction);
     }
     match name.strip_suffix(".djdns") {
-        Some(own) => own.strip_suffix(".preview").map(|label| Target::Preview(label.to_owned())),
-        None => Name::from_host(name).map(Target::Name),
+        Some(own) => own.strip_suffix(".preview").map(|label| LocalhostTarget::Preview(label.to_owned())),
+        None => Name::from_host(name).map(LocalhostTarget::Name),
     }
 }
 
 /// The URL of a name on the gateway's own port. `None` if a browser cannot ask for this name.
 pub(crate) fn name_url(name: &Name, port: u16) -> Option<String> {
     let host = format!("{}.localhost", name.to_host());
-    matches!(target(&host), Some(Target::Name(_))).then(|| format!("http://{host}:{port}/"))
+    matches!(parse_localhost_target(&host), Some(LocalhostTarget::Name(_))).then(|| format!("http://{host}:{port}/"))
 }
 
 /// The URL of the built-in introduction.
@@ -47,7 +47,7 @@ pub(crate) fn preview_url(label: &str, port: u16) -> String {
 }
 
 /// Whether a name can be a gateway's domain: a host of several labels that no program takes for this machine or for an address.
-pub(crate) fn is_domain(name: &Name) -> bool {
+pub(crate) fn is_valid_gateway_domain(name: &Name) -> bool {
     let is_number = |label: &[u8]| label.iter().all(u8::is_ascii_digit);
     Name::from_host(&name.to_host()).is_some()
         && name.labels().count() > 1
@@ -79,15 +79,15 @@ mod tests {
     fn hosts_have_one_meaning() {
         let www = Name::parse("www.ourclub").unwrap();
         assert_eq!(name_url(&www, 8055).unwrap(), "http://www.ourclub.localhost:8055/");
-        assert_eq!(target("www.ourclub.localhost"), Some(Target::Name(www)));
-        assert_eq!(target("djdns.localhost"), Some(Target::Introduction));
-        assert_eq!(target("ab.preview.djdns.localhost"), Some(Target::Preview("ab".to_owned())));
-        assert_eq!(target("[::1]"), Some(Target::Machine));
+        assert_eq!(parse_localhost_target("www.ourclub.localhost"), Some(LocalhostTarget::Name(www)));
+        assert_eq!(parse_localhost_target("djdns.localhost"), Some(LocalhostTarget::Introduction));
+        assert_eq!(parse_localhost_target("ab.preview.djdns.localhost"), Some(LocalhostTarget::Preview("ab".to_owned())));
+        assert_eq!(parse_localhost_target("[::1]"), Some(LocalhostTarget::Machine));
         let long = format!("{}.localhost", "a".repeat(64));
         let foreign = ["www.ourclub", "localhost.example", "a.djdns.localhost", "192.0.2.1", ""];
         let malformed = [".localhost", "a..b.localhost", "*.a.localhost", "a\\.b.localhost", &long];
         for host in foreign.into_iter().chain(malformed) {
-            assert_eq!(target(host), None, "{host}");
+            assert_eq!(parse_localhost_target(host), None, "{host}");
         }
         assert_eq!(name_url(&Name::parse("www.djdns").unwrap(), 1), None);
     }

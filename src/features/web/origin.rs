@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256, Sha512};
 
 /// An https server on port 443.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Origin {
+pub(crate) struct TlsaOrigin {
     /// The name's A and AAAA records. Never empty.
     pub addresses: Vec<IpAddr>,
     /// The records at `_443._tcp` below the name. Never empty.
@@ -24,7 +24,7 @@ pub(crate) struct Tlsa {
 
 /// Which certificate a TLSA record names (RFC 7218).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Usage {
+pub(crate) enum TlsaUsage {
     /// DANE-TA: an issuer of the server's certificate.
     TrustAnchor,
     /// DANE-EE: the server's own certificate.
@@ -33,19 +33,19 @@ pub(crate) enum Usage {
 
 impl Tlsa {
     /// Reads record data. `None` when it is shorter than its three numbers.
-    pub(crate) fn read(rdata: &[u8]) -> Option<Tlsa> {
+    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<Tlsa> {
         let (&[usage, selector, matching], data) = rdata.split_first_chunk()?;
         Some(Tlsa { usage, selector, matching, data: data.to_vec() })
     }
 
     /// `None` for a record that cannot be used: it has an unknown number or a hash of the wrong length, or it relies on
     /// public certificate authorities (usages 0 and 1), which do not sign names of pages.
-    pub(crate) fn usage(&self) -> Option<Usage> {
+    pub(crate) fn usage(&self) -> Option<TlsaUsage> {
         let is_whole = matches!((self.matching, self.data.len()), (0, 1..) | (1, 32) | (2, 64));
         match self.usage {
             _ if !is_whole || self.selector > 1 => None,
-            2 => Some(Usage::TrustAnchor),
-            3 => Some(Usage::EndEntity),
+            2 => Some(TlsaUsage::TrustAnchor),
+            3 => Some(TlsaUsage::EndEntity),
             _ => None,
         }
     }
@@ -66,12 +66,12 @@ impl Tlsa {
     }
 
     /// The certificate, if the record holds it in full.
-    pub(crate) fn certificate(&self) -> Option<&[u8]> {
+    pub(crate) fn full_certificate(&self) -> Option<&[u8]> {
         (self.selector == 0 && self.matching == 0).then_some(&self.data)
     }
 
     /// The SubjectPublicKeyInfo, if the record holds it in full.
-    pub(crate) fn key(&self) -> Option<&[u8]> {
+    pub(crate) fn full_public_key_info(&self) -> Option<&[u8]> {
         (self.selector == 1 && self.matching == 0).then_some(&self.data)
     }
 }

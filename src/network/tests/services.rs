@@ -10,13 +10,13 @@ use tokio::{
 use super::*;
 use crate::{
     features::services::{
-        Caller, Refusal, ServiceError, StreamRequest, Target,
+        CallerKind, StreamRefusal, ServiceError, StreamRequest, ServiceTarget,
         limits::{
-            SERVICE_GATEWAY_CONNECTIONS, SERVICE_STREAMS_MAX, SERVICE_STREAMS_OF_ONE_MAX,
+            SERVICE_GATEWAY_CONNECTIONS, SERVICE_STREAMS_MAX, STREAMS_PER_SERVICE_MAX,
             SERVICE_UPLOAD_WINDOW_BYTES,
         },
-        network::{Admitted, ServiceHost, ServiceSocket, ServiceStream},
-        origins::Purpose,
+        network::{AdmittedConnection, ServiceHost, ServiceSocket, ServiceStream},
+        origins::StreamPurpose,
     },
     id::Id,
     page::name::Name,
@@ -34,23 +34,23 @@ impl ServiceHost for Host {
         *node == self.admitted
     }
 
-    fn origins(&self, _: PublicKey, _: &StreamRequest) -> Result<Vec<Name>, Refusal> {
-        Err(Refusal::NotShared)
+    fn allowed_origins(&self, _: PublicKey, _: &StreamRequest) -> Result<Vec<Name>, StreamRefusal> {
+        Err(StreamRefusal::NotShared)
     }
 
     fn connect(
         &self,
         visitor: PublicKey,
         request: StreamRequest,
-    ) -> BoxFuture<'static, Result<Admitted, Refusal>> {
+    ) -> BoxFuture<'static, Result<AdmittedConnection, StreamRefusal>> {
         let is_admitted = visitor == self.admitted && !request.is_guest;
         let address = self.address;
         let mut revoked = self.revoked.clone();
         Box::pin(async move {
-            is_admitted.then_some(()).ok_or(Refusal::NotAdmitted)?;
-            let socket = TcpStream::connect(address).await.map_err(|_| Refusal::NotListening)?;
+            is_admitted.then_some(()).ok_or(StreamRefusal::NotAdmitted)?;
+            let socket = TcpStream::connect(address).await.map_err(|_| StreamRefusal::NotListening)?;
             let socket = ServiceSocket::Port(socket);
-            Ok(Admitted { socket, revoked: Box::pin(async move { drop(revoked.changed().await) }) })
+            Ok(AdmittedConnection { socket, revoked: Box::pin(async move { drop(revoked.changed().await) }) })
         })
     }
 }
@@ -64,9 +64,9 @@ async fn share(sharing: &Node, visitor: &Node) -> (TcpListener, watch::Sender<()
     (listener, revoke)
 }
 
-async fn open(from: &Node, to: &Node, caller: Caller) -> Result<ServiceStream, ServiceError> {
+async fn open(from: &Node, to: &Node, caller: CallerKind) -> Result<ServiceStream, ServiceError> {
     let name = Name::parse("films.club").unwrap();
-    let target = Target { node: to.key.raw(), page: Id::from_bytes([1; 32]), name };
+    let target = ServiceTarget { node: to.key.raw(), page: Id::from_bytes([1; 32]), name };
     let network = from.network.clone();
     let address = to.address();
     let reach = move |key| -> BoxFuture<'static, Option<Peer>> {
@@ -80,7 +80,7 @@ async fn open(from: &Node, to: &Node, caller: Caller) -> Result<ServiceStream, S
             }
         })
     };
-    timeout(SURELY, from.network.open_service(&target, caller, Purpose::Connection, &reach))
+    timeout(SURELY, from.network.open_service(&target, caller, StreamPurpose::Connection, &reach))
         .await
         .unwrap()
 }
@@ -104,7 +104,7 @@ async fn a_stream_outlasts_the_peer_connection() {
     let alice = node(1);
     let mut bob = node(2);
     let (listener, _revoke) = share(&bob, &alice).await;
-    let stream = open(&alice, &bob, Caller::Participant).await.unwrap();
+    let stream = open(&alice, &bob, CallerKind::Participant).await.unwrap();
     alice.network.close(&bob.key, "enough");
     bob.left().await;
     exchange(stream, listener.accept().await.unwrap().0).await;
@@ -121,7 +121,7 @@ async fn streams_pass_a_relay_in_both_directions() {
         let (from, to) = if is_called { (&bob, &alice) } else { (&alice, &bob) };
         from.network.connect_relayed(to.key).await.unwrap();
         let before = relay.network.relay_stats().stranger_bytes;
-        let stream = open(&alice, &bob, Caller::Participant).await.unwrap();
+        let stream = open(&alice, &bob, CallerKind::Participant).await.unwrap();
         exchange(stream, listener.accept().await.unwrap().0).await;
         assert!(relay.network.relay_stats().stranger_bytes > before + 2400);
     }
@@ -135,16 +135,16 @@ async fn each_refusal_has_its_own_error() {
     let eve = node(3);
     let (listener, _revoke) = share(&bob, &alice).await;
     let refusal = async |from, caller| open(from, &bob, caller).await.err();
-    assert_eq!(refusal(&eve, Caller::Participant).await, Some(ServiceError::NotAdmitted));
-    assert_eq!(refusal(&alice, Caller::Guest).await, Some(ServiceError::OtherUser));
+    assert_eq!(refusal(&eve, CallerKind::Participant).await, Some(ServiceError::NotAdmitted));
+    assert_eq!(refusal(&alice, CallerKind::Guest).await, Some(ServiceError::OtherUser));
     let mut streams = Vec::new();
-    for _ in 0..SERVICE_STREAMS_OF_ONE_MAX {
-        let stream = open(&alice, &bob, Caller::Participant).await.unwrap();
+    for _ in 0..STREAMS_PER_SERVICE_MAX {
+        let stream = open(&alice, &bob, CallerKind::Participant).await.unwrap();
         streams.push((stream, listener.accept().await.unwrap()));
     }
-    assert_eq!(refusal(&alice, Caller::Participant).await, Some(ServiceError::Busy));
+    assert_eq!(refusal(&alice, CallerKind::Participant).await, Some(ServiceError::Busy));
     drop((listener, streams));
-    assert_eq!(refusal(&alice, Caller::Participant).await, Some(ServiceError::NotListening));
+    assert_eq!(refusal(&alice, CallerKind::Participant).await, Some(ServiceError::NotListening));
 }
 
 /// W6 accepts: a gateway's streams on several connections, which leave the streams of its own programs free.
@@ -154,7 +154,7 @@ async fn a_gateway_has_connections_of_its_own() {
     let alice = node(1);
     let bob = node(2);
     let (listener, _revoke) = share(&bob, &alice).await;
-    let gateway = Caller::Gateway { has_pass: true };
+    let gateway = CallerKind::Gateway { has_pass: true };
 
     let mut streams = Vec::new();
     for _ in 0..SERVICE_GATEWAY_CONNECTIONS * SERVICE_STREAMS_MAX as usize {
@@ -163,7 +163,7 @@ async fn a_gateway_has_connections_of_its_own() {
     }
     assert_eq!(open(&alice, &bob, gateway).await.err(), Some(ServiceError::Busy));
 
-    let own = open(&alice, &bob, Caller::Participant).await.unwrap();
+    let own = open(&alice, &bob, CallerKind::Participant).await.unwrap();
     exchange(own, listener.accept().await.unwrap().0).await;
     let (first, service) = streams.swap_remove(0);
     exchange(first, service).await;
@@ -175,7 +175,7 @@ async fn a_revoked_stream_is_reset_at_both_ends() {
     let alice = node(1);
     let bob = node(2);
     let (listener, revoke) = share(&bob, &alice).await;
-    let mut stream = open(&alice, &bob, Caller::Participant).await.unwrap();
+    let mut stream = open(&alice, &bob, CallerKind::Participant).await.unwrap();
     let (mut service, _) = listener.accept().await.unwrap();
     drop(revoke);
     let errors =
@@ -189,10 +189,10 @@ async fn a_stalled_stream_blocks_nothing_else() {
     let alice = node(1);
     let bob = node(2);
     let (listener, _revoke) = share(&bob, &alice).await;
-    let mut stalled = open(&alice, &bob, Caller::Participant).await.unwrap();
+    let mut stalled = open(&alice, &bob, CallerKind::Participant).await.unwrap();
     let _unread = listener.accept().await.unwrap();
     stalled.write_all(&vec![0; SERVICE_UPLOAD_WINDOW_BYTES as usize]).await.unwrap();
     assert_eq!(alice.ask(&bob.key, b"esync", 4).await.unwrap(), b"sync");
-    let stream = open(&alice, &bob, Caller::Participant).await.unwrap();
+    let stream = open(&alice, &bob, CallerKind::Participant).await.unwrap();
     exchange(stream, listener.accept().await.unwrap().0).await;
 }

@@ -9,7 +9,7 @@ use crate::{
     },
     features::sites::{
         api::SiteError,
-        hosts::{Excerpt, Hosts},
+        hosts::{ListExcerpt, ExternalHosts},
     },
     page::{
         change::ChangeKind,
@@ -180,16 +180,16 @@ pub(crate) fn warn_of_external_hosts(hosts: &SiteExternalHosts) -> Vec<String> {
 }
 
 /// The hosts that a site loads from or mentions, and what that means.
-pub(crate) fn describe_external_hosts(hosts: &Hosts) -> Vec<String> {
+pub(crate) fn describe_external_hosts(hosts: &ExternalHosts) -> Vec<String> {
     let mut lines = Vec::new();
-    if hosts.loaded.count() > 0 {
+    if hosts.loaded.total_count() > 0 {
         lines.push(format!("the site loads from other hosts: {}", format_host_list(&hosts.loaded)));
         lines.push(
             "these hosts see each visitor's address. Their files can change without a vote, and are missing offline and in a preview"
                 .to_owned(),
         );
     }
-    if hosts.mentioned.count() > 0 {
+    if hosts.mentioned.total_count() > 0 {
         let list = format_host_list(&hosts.mentioned);
         lines.push(format!("the site's links and scripts mention other hosts: {list}"));
     }
@@ -201,7 +201,7 @@ pub(crate) fn describe_external_hosts(hosts: &Hosts) -> Vec<String> {
 }
 
 /// "a.example, b.example, and 3 more".
-pub(crate) fn format_host_list(hosts: &Excerpt<String>) -> String {
+pub(crate) fn format_host_list(hosts: &ListExcerpt<String>) -> String {
     let more = if hosts.more > 0 { format!(", and {} more", hosts.more) } else { String::new() };
     hosts.first.join(", ") + &more
 }

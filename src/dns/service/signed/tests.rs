@@ -22,8 +22,8 @@ use crate::{
         transfer::{Algorithm, Key, Rules, tsig::Signer},
     },
     features::updates::{
-        Applying, Outcome, Update, UpdateRefusal, Updates, dns::UpdateService,
-        store::SignatureTimes,
+        UpdateFuture, UpdateOutcome, DnsUpdate, UpdateRefusal, UpdateBackend, dns::UpdateService,
+        store::SignatureTimeFile,
     },
     id::Id,
     page::{Page, change::RecordUpdate, credential::Credential, name::Name, rdata, record::RecordType},
@@ -46,10 +46,10 @@ fn name(text: &str) -> Name {
 
 /// Records the updates. One for another zone is refused, and one that equals the last changes nothing.
 #[derive(Default)]
-struct Recorder(Mutex<Vec<Update>>, Mutex<Option<String>>);
+struct Recorder(Mutex<Vec<DnsUpdate>>, Mutex<Option<String>>);
 
-impl Updates for Recorder {
-    fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
+impl UpdateBackend for Recorder {
+    fn find_credential(&self, id: &Name) -> Option<Arc<Credential>> {
         let secret = SECRET.to_vec().into();
         let zone = name("home.ct");
         let page = Id::hash(&[b"home"]);
@@ -60,14 +60,14 @@ impl Updates for Recorder {
         (*id == name("router")).then(|| Arc::new(credential))
     }
 
-    fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying {
+    fn apply(&self, credential: Arc<Credential>, update: DnsUpdate) -> UpdateFuture {
         let mut applied = lock(&self.0);
         let result = if update.zone != credential.zone {
             Err(UpdateRefusal::ChangesByVote(update.zone.clone()))
         } else if applied.last() == Some(&update) {
-            Ok(Outcome::Unchanged)
+            Ok(UpdateOutcome::Unchanged)
         } else {
-            Ok(Outcome::Changed)
+            Ok(UpdateOutcome::Changed)
         };
         applied.push(update);
         Box::pin(async { result })
@@ -77,7 +77,7 @@ impl Updates for Recorder {
         *lock(&self.1) = error;
     }
 
-    fn current(&self, _: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
+    fn page_with_unsealed_changes(&self, _: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
         Err(UpdateRefusal::ChangesByVote(zone.clone()))
     }
 }
@@ -116,7 +116,7 @@ impl Server {
     fn on(disk: FakeDisk) -> Server {
         let disk = Arc::new(disk);
         let recorder = Arc::new(Recorder::default());
-        let times = SignatureTimes::open(disk.clone(), Path::new("/data")).unwrap();
+        let times = SignatureTimeFile::open(disk.clone(), Path::new("/data")).unwrap();
         let transfers = Transfers::new(|| NOW);
         transfers.set_rules(Some(Rules::new(key("mirror"), Vec::new())));
         let id = Id::hash(&[b"home"]);

@@ -12,7 +12,7 @@ use clap::Args;
 use crate::{
     cli::context::CommandContext,
     client::{ClientError, Result},
-    features::agents::daemon::confine::{Limits, Reach, run},
+    features::agents::daemon::confine::{ResourceLimits, TaskAccess, run_confined},
     os::{confinement, descriptors},
 };
 
@@ -23,7 +23,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns confine --time 600 --memory 1073741824 --files 67108864 --capability cad.model /srv/model.sh"
 )]
-pub(crate) struct Confine {
+pub(crate) struct ConfineCommand {
     /// Time limit in seconds
     #[arg(long, value_name = "S")]
     time: u64,
@@ -56,25 +56,25 @@ pub(crate) struct Confine {
     program: PathBuf,
 }
 
-impl Confine {
+impl ConfineCommand {
     pub(crate) fn run(self, _: &mut CommandContext) -> Result<()> {
         if let Some(refusal) = confinement::refusal() {
             return Err(ClientError::refused(refusal));
         }
-        let Confine { time, memory, files, capability, program, .. } = self;
+        let ConfineCommand { time, memory, files, capability, program, .. } = self;
         // Arguments of type PathBuf would have `~` and variables expanded.
         let paths = |paths: Vec<OsString>| paths.into_iter().map(PathBuf::from).collect();
-        let reach = Reach {
+        let reach = TaskAccess {
             read: paths(self.allow_read),
             write: paths(self.allow_write),
             hidden: paths(self.hide),
             has_network: !self.no_network,
             open_ports: self.open_port,
         };
-        let limits = Limits { time: Duration::from_secs(time), memory, files };
+        let limits = ResourceLimits { time: Duration::from_secs(time), memory, files };
         let environment = [("DJDNS_CAPABILITY".to_owned(), capability)];
         descriptors::keep_all_from_children();
-        let said = match run(&program, limits, reach, &environment) {
+        let said = match run_confined(&program, limits, reach, &environment) {
             Ok(Ok(status)) => status.to_string(),
             Ok(Err(stop)) => stop.to_string(),
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => format!(

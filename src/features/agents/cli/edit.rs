@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Args};
 
-use super::{Created, DisplayNames, json};
+use super::{NewAgentJson, DisplayNames, json};
 use crate::{
     cli::{
         args,
@@ -21,7 +21,7 @@ use crate::{
 /// The agent keeps its key, messages and other settings. Only new capabilities need a vote in its page.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns agent edit modeller --time 30m", group(ArgGroup::new("setting").required(true).multiple(true)))]
-pub(super) struct Edit {
+pub(super) struct AgentEditCommand {
     /// Its name on this node
     name: String,
     /// Its capabilities from now on; may be repeated
@@ -46,15 +46,15 @@ pub(super) struct Edit {
     casting: ProposerArgs,
 }
 
-impl Edit {
+impl AgentEditCommand {
     pub(super) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let Edit { name, capabilities, words, run, time, memory, max_size, casting } = self;
+        let AgentEditCommand { name, capabilities, words, run, time, memory, max_size, casting } = self;
         let edit =
             AgentEdit { capabilities, description: words, program: run, time, memory, max_size };
         let (agent, proposal) = context.edit_agent(&name, edit, &casting.options())?;
         if context.json {
-            return output::print_json(&Created {
-                agent: json::agent(agent),
+            return output::print_json(&NewAgentJson {
+                agent: json::agent_to_json(agent),
                 operation: proposal.as_ref().map(Into::into),
             });
         }

@@ -13,19 +13,19 @@ use crate::features::agents::{
 
 /// A message or a task, with its sender's name for people.
 #[derive(Serialize)]
-struct WithSender<T> {
+struct ReportWithSender<T> {
     #[serde(flatten)]
     report: T,
     sender_name: Option<String>,
 }
 
 #[derive(Serialize)]
-struct Inbox {
-    messages: Vec<WithSender<Letter>>,
+struct InboxJson {
+    messages: Vec<ReportWithSender<Letter>>,
     undelivered: Vec<api::Delivery>,
 }
 
-pub(super) fn agent(agent: Agent) -> AgentReport {
+pub(super) fn agent_to_json(agent: Agent) -> AgentReport {
     AgentReport {
         name: agent.name,
         agent: agent.key.to_string(),
@@ -38,30 +38,30 @@ pub(super) fn agent(agent: Agent) -> AgentReport {
     }
 }
 
-pub(super) fn offer(offer: AgentOffer) -> Offer {
+pub(super) fn offer_to_json(offer: AgentOffer) -> Offer {
     let AgentOffer { name, key, page, capabilities, description: words, is_own } = offer;
     Offer { name, agent: key.to_string(), page, capabilities, words, is_own }
 }
 
-pub(super) fn delivery(Delivery { id, to, state, stored_by, refusal }: Delivery) -> api::Delivery {
+pub(super) fn delivery_to_json(Delivery { id, to, state, stored_by, refusal }: Delivery) -> api::Delivery {
     let state = match state {
-        DeliveryState::Delivered => api::DELIVERED,
-        DeliveryState::Stored => api::KEPT,
-        DeliveryState::Pending => api::PENDING,
+        DeliveryState::Delivered => api::DELIVERY_STATE_DELIVERED,
+        DeliveryState::Stored => api::DELIVERY_STATE_STORED,
+        DeliveryState::Pending => api::DELIVERY_STATE_PENDING,
     };
     let id = id.to_string();
     let words = refusal.unwrap_or_default();
     api::Delivery { id, to, state: state.to_owned(), kept_by: stored_by, words }
 }
 
-pub(super) fn inbox(mailbox: Mailbox) -> impl Serialize {
-    Inbox {
-        messages: mailbox.messages.into_iter().map(message).collect(),
-        undelivered: mailbox.undelivered.into_iter().map(delivery).collect(),
+pub(super) fn inbox_to_json(mailbox: Mailbox) -> impl Serialize {
+    InboxJson {
+        messages: mailbox.messages.into_iter().map(message_to_json).collect(),
+        undelivered: mailbox.undelivered.into_iter().map(delivery_to_json).collect(),
     }
 }
 
-fn message(message: AgentMessage) -> WithSender<Letter> {
+fn message_to_json(message: AgentMessage) -> ReportWithSender<Letter> {
     let report = Letter {
         id: message.id.to_string(),
         agent: message.agent,
@@ -73,11 +73,11 @@ fn message(message: AgentMessage) -> WithSender<Letter> {
         is_read: message.is_read,
         is_returned: message.is_returned,
     };
-    WithSender { report, sender_name: message.sender_name }
+    ReportWithSender { report, sender_name: message.sender_name }
 }
 
 /// A task without its result.
-pub(super) fn task(task: &Task) -> TaskReport {
+pub(super) fn task_to_json(task: &Task) -> TaskReport {
     TaskReport {
         id: task.id.to_string(),
         agent: task.agent.clone(),
@@ -86,7 +86,7 @@ pub(super) fn task(task: &Task) -> TaskReport {
         others: task.other_agents.clone(),
         created: task.created,
         deadline: task.deadline.0,
-        state: task.state_word().to_owned(),
+        state: task.state_name().to_owned(),
         kept_by: task.stored_by,
         words: task.reason.clone(),
         ended: task.ended,
@@ -94,7 +94,7 @@ pub(super) fn task(task: &Task) -> TaskReport {
     }
 }
 
-pub(super) fn tasks(tasks: &[Task]) -> impl Serialize {
-    let named = |listed_task: &Task| WithSender { report: task(listed_task), sender_name: listed_task.sender_name.clone() };
+pub(super) fn tasks_to_json(tasks: &[Task]) -> impl Serialize {
+    let named = |listed_task: &Task| ReportWithSender { report: task_to_json(listed_task), sender_name: listed_task.sender_name.clone() };
     tasks.iter().map(named).collect::<Vec<_>>()
 }

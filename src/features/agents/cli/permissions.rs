@@ -15,7 +15,7 @@ use crate::{
 
 /// The permissions of an agent's tasks, and who may give tasks.
 #[derive(Args)]
-pub struct Permissions {
+pub struct PermissionArgs {
     /// Let tasks also read this file or folder; may be repeated
     #[arg(long, value_name = "PATH")]
     allow_read: Vec<PathBuf>,
@@ -30,14 +30,14 @@ pub struct Permissions {
     only_from: Vec<String>,
 }
 
-impl From<Permissions> for AgentPermissions {
-    fn from(given: Permissions) -> AgentPermissions {
-        let Permissions { allow_read, allow_write, no_network, only_from } = given;
+impl From<PermissionArgs> for AgentPermissions {
+    fn from(given: PermissionArgs) -> AgentPermissions {
+        let PermissionArgs { allow_read, allow_write, no_network, only_from } = given;
         AgentPermissions { allow_read, allow_write, no_network, only_from }
     }
 }
 
-pub(crate) fn print(context: &mut CommandContext, permissions: &AgentPermissions) -> Result<()> {
+pub(crate) fn print_permissions(context: &mut CommandContext, permissions: &AgentPermissions) -> Result<()> {
     let AgentPermissions { allow_read, allow_write, no_network, only_from } = permissions;
     if context.json {
         return output::print_json(&serde_json::json!({

@@ -21,17 +21,17 @@ use crate::{
 };
 
 /// The source of a task's input.
-pub(super) enum Source<'a> {
+pub(super) enum TaskInputSource<'a> {
     Bytes(&'a [u8]),
     Stream(InputSource),
 }
 
-impl Source<'_> {
+impl TaskInputSource<'_> {
     /// See [`InputSource::read_next`].
-    fn append(&mut self, part: &mut Vec<u8>, count: u64) -> Result<u64> {
+    fn read_into(&mut self, part: &mut Vec<u8>, count: u64) -> Result<u64> {
         match self {
-            Source::Stream(input) => input.read_next(part, count),
-            Source::Bytes(bytes) => {
+            TaskInputSource::Stream(input) => input.read_next(part, count),
+            TaskInputSource::Bytes(bytes) => {
                 let (next, rest) = bytes.split_at(count.min(bytes.len() as u64) as usize);
                 part.extend_from_slice(next);
                 *bytes = rest;
@@ -41,11 +41,11 @@ impl Source<'_> {
     }
 
     /// See [`InputSource::check_size`].
-    fn check(&self, bytes_read: u64, limit: InputLimit<'_>) -> Result<()> {
+    fn check_size(&self, bytes_read: u64, limit: InputLimit<'_>) -> Result<()> {
         match self {
-            Source::Stream(input) => input.check_size(bytes_read, limit),
-            Source::Bytes(rest) if bytes_read + rest.len() as u64 <= limit.bytes => Ok(()),
-            Source::Bytes(_) => Err(ClientError::refused(format!(
+            TaskInputSource::Stream(input) => input.check_size(bytes_read, limit),
+            TaskInputSource::Bytes(rest) if bytes_read + rest.len() as u64 <= limit.bytes => Ok(()),
+            TaskInputSource::Bytes(_) => Err(ClientError::refused(format!(
                 "the input is too large\nThe limit for {} is {} bytes.\n{}",
                 limit.of, limit.bytes, limit.remedy
             ))),
@@ -57,27 +57,27 @@ impl Source<'_> {
 ///
 /// # Errors
 /// If the input cannot be read or stored, or exceeds the agent's limit.
-pub(super) fn attach(
+pub(super) fn attach_input(
     client: &mut Client,
-    mut input: Source<'_>,
+    mut input: TaskInputSource<'_>,
     capability: &str,
     to: Option<&str>,
 ) -> Result<Attachment> {
     let mut part = Vec::new();
-    let mut total = input.append(&mut part, ATTACHMENT_INLINE_BYTES_MAX as u64 + 1)?;
+    let mut total = input.read_into(&mut part, ATTACHMENT_INLINE_BYTES_MAX as u64 + 1)?;
     if part.len() <= ATTACHMENT_INLINE_BYTES_MAX {
         return Ok(Attachment::Inline(Rdata(part.into())));
     }
-    let bytes = input_limit(client, capability, to)?;
+    let bytes = fetch_input_limit(client, capability, to)?;
     let remedy = match bytes {
         PLAIN_BYTES_MAX => "Split the input into several tasks",
         _ => "Split the input, or use an agent that was created with a larger --max-size",
     };
     let limit = InputLimit { bytes, of: "the input of this task", remedy };
-    input.check(total, limit)?;
+    input.check_size(total, limit)?;
     // A pipe that is too long for an agent with the default limit is refused before anything is stored.
-    total += input.append(&mut part, bytes.min(JOB_OUTPUT))?;
-    input.check(total, limit)?;
+    total += input.read_into(&mut part, bytes.min(JOB_OUTPUT))?;
+    input.check_size(total, limit)?;
     let key: Zeroizing<[u8; 32]> = Zeroizing::new(random::bytes());
     let mut chunks = Chunks::seal(&key);
     client.call_daemon(music::calls::begin_file())?;
@@ -87,8 +87,8 @@ pub(super) fn attach(
             client.call(music::calls::append(Rdata(sealed.into())))?;
         }
         part.clear();
-        total += input.append(&mut part, CONTENT_PIECE_BYTES as u64)?;
-        input.check(total, limit)?;
+        total += input.read_into(&mut part, CONTENT_PIECE_BYTES as u64)?;
+        input.check_size(total, limit)?;
     }
     let last = chunks.finish().map_err(ClientError::refused)?;
     client.call(music::calls::append(Rdata(last.into())))?;
@@ -101,7 +101,7 @@ pub(super) fn attach(
 }
 
 /// Asks the daemon for the largest input that an agent for this task accepts.
-fn input_limit(client: &mut Client, capability: &str, to: Option<&str>) -> Result<u64> {
+fn fetch_input_limit(client: &mut Client, capability: &str, to: Option<&str>) -> Result<u64> {
     client.call(crate::features::agents::calls::input_limit(to, capability))
 }
 
@@ -109,7 +109,7 @@ fn input_limit(client: &mut Client, capability: &str, to: Option<&str>) -> Resul
 ///
 /// # Errors
 /// If the attachment is damaged or cannot be read; or the error of `write`.
-pub(super) fn read(
+pub(super) fn read_decrypted(
     client: &mut Client,
     attached: &Attachment,
     write: &mut dyn FnMut(&[u8]) -> Result<()>,

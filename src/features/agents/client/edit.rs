@@ -33,7 +33,7 @@ impl Client {
         let has_limit = edit.time.is_some() || edit.memory.or(edit.max_size).is_some();
         if let Some(program) = &mut settings.program {
             if let Some(path) = edit.program {
-                program.path = AgentProgram::new(path).request()?.path;
+                program.path = AgentProgram::new(path).to_request()?.path;
             }
             program.time = edit.time.map_or(program.time, |time| time.as_secs());
             program.memory = edit.memory.unwrap_or(program.memory);
@@ -64,7 +64,7 @@ impl Client {
             .into_iter()
             .find(|agent| agent.name == name)
             .ok_or(ClientError::UnexpectedResponse)?;
-        let proposal = plan.map(|plan| self.list_agent_with(&plan, &name, &agent)).transpose()?;
+        let proposal = plan.map(|plan| self.propose_agent_record(&plan, &name, &agent)).transpose()?;
         Ok((agent, proposal.flatten()))
     }
 }

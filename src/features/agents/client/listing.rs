@@ -24,11 +24,11 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
         let plan = EditPlan::for_page(self, page, options)?;
-        self.list_agent_with(&plan, name, agent)
+        self.propose_agent_record(&plan, name, agent)
     }
 
     /// [`Client::list_agent`] with a plan, whose key is unlocked.
-    pub(crate) fn list_agent_with(
+    pub(crate) fn propose_agent_record(
         &mut self,
         plan: &EditPlan,
         name: &str,

@@ -5,9 +5,9 @@ use crate::{
     client::{Client, ClientError, Result, report_fields as field},
     clock,
     features::agents::{
-        api::{self, AgentInbox, DELIVERED, KEPT, Letter},
+        api::{self, AgentInbox, DELIVERY_STATE_DELIVERED, DELIVERY_STATE_STORED, Letter},
         calls,
-        limits::MAIL_DELIVERY_WAIT,
+        limits::MAIL_DELIVERY_TIMEOUT,
     },
     id::Id,
     key::PublicKey,
@@ -90,16 +90,16 @@ impl Client {
         }
         let to = pasted::key(to);
         let from = from.map(str::to_owned);
-        let mut sent = Delivery::of(self.call(calls::send(from, &to, text))?)?;
+        let mut sent = Delivery::from_report(self.call(calls::send(from, &to, text))?)?;
 
         // Other nodes take copies while the recipient's node is still being called.
-        let deadline = clock::tick() + MAIL_DELIVERY_WAIT;
+        let deadline = clock::tick() + MAIL_DELIVERY_TIMEOUT;
         while sent.state != DeliveryState::Delivered
             && clock::tick() < deadline
             && self.daemon_runs()?
         {
             clock::pause(POLL_INTERVAL);
-            sent = Delivery::of(self.call(calls::delivery(sent.id))?)?;
+            sent = Delivery::from_report(self.call(calls::delivery(sent.id))?)?;
         }
         // The node forgets the recipient of a delivered message.
         Ok(if sent.to.is_empty() { Delivery { to, ..sent } } else { sent })
@@ -111,11 +111,11 @@ impl Client {
     /// If there is no such agent.
     pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
         let report = self.call(calls::messages(agent, include_read))?;
-        self.mailbox(report)
+        self.mailbox_from_report(report)
     }
 
     /// [`Client::messages`] up to about `bytes_max`. The other messages stay unread.
-    pub(crate) fn messages_within(
+    pub(crate) fn read_messages_up_to(
         &mut self,
         agent: Option<&str>,
         include_read: bool,
@@ -123,18 +123,18 @@ impl Client {
     ) -> Result<Mailbox> {
         let report =
             self.call(calls::messages_within(agent.map(str::to_owned), include_read, bytes_max))?;
-        self.mailbox(report)
+        self.mailbox_from_report(report)
     }
 
-    fn mailbox(&mut self, report: AgentInbox) -> Result<Mailbox> {
-        let mut messages = report.messages.into_iter().map(message).collect::<Result<Vec<_>>>()?;
+    fn mailbox_from_report(&mut self, report: AgentInbox) -> Result<Mailbox> {
+        let mut messages = report.messages.into_iter().map(message_from_report).collect::<Result<Vec<_>>>()?;
         let unnamed: Vec<&mut AgentMessage> =
             messages.iter_mut().filter(|message| message.from_name.is_none()).collect();
         let names =
-            self.sender_names(&unnamed.iter().map(|message| message.from).collect::<Vec<_>>())?;
+            self.look_up_sender_names(&unnamed.iter().map(|message| message.from).collect::<Vec<_>>())?;
         unnamed.into_iter().zip(names).for_each(|(message, name)| message.sender_name = name);
         let undelivered =
-            report.undelivered.into_iter().map(Delivery::of).collect::<Result<_>>()?;
+            report.undelivered.into_iter().map(Delivery::from_report).collect::<Result<_>>()?;
         Ok(Mailbox { messages, undelivered })
     }
 
@@ -148,13 +148,13 @@ impl Client {
 }
 
 impl Delivery {
-    fn of(report: api::Delivery) -> Result<Delivery> {
+    fn from_report(report: api::Delivery) -> Result<Delivery> {
         Ok(Delivery {
             id: field::parse_id(&report.id)?,
             to: report.to,
             state: match report.state.as_str() {
-                DELIVERED => DeliveryState::Delivered,
-                KEPT => DeliveryState::Stored,
+                DELIVERY_STATE_DELIVERED => DeliveryState::Delivered,
+                DELIVERY_STATE_STORED => DeliveryState::Stored,
                 _ => DeliveryState::Pending,
             },
             stored_by: report.kept_by,
@@ -163,7 +163,7 @@ impl Delivery {
     }
 }
 
-fn message(letter: Letter) -> Result<AgentMessage> {
+fn message_from_report(letter: Letter) -> Result<AgentMessage> {
     Ok(AgentMessage {
         agent: letter.agent,
         from: field::parse_key(&letter.from)?,

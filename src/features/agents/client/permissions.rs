@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The word for the participants of an agent's page.
-const PARTICIPANTS: &str = "participants";
+const PARTICIPANTS_KEYWORD: &str = "participants";
 
 /// The permissions of an agent's tasks, and who may give tasks.
 ///
@@ -38,7 +38,7 @@ impl Client {
     /// # Errors
     /// If there is no such agent, or it has no program.
     pub fn agent_permissions(&mut self, name: &str) -> Result<AgentPermissions> {
-        Ok(permissions(self.policy_request(name, None)?.policy))
+        Ok(policy_to_permissions(self.send_policy_request(name, None)?.policy))
     }
 
     /// Replaces the permissions of an agent with a program, and returns them. Running tasks keep their access to files.
@@ -50,15 +50,15 @@ impl Client {
         name: &str,
         permissions: &AgentPermissions,
     ) -> Result<AgentPermissions> {
-        let policy = self.policy(permissions)?;
-        let report = self.policy_request(name, Some(policy))?;
-        self.warn_about(name, &report);
-        Ok(self::permissions(report.policy))
+        let policy = self.permissions_to_policy(permissions)?;
+        let report = self.send_policy_request(name, Some(policy))?;
+        self.warn_about_policy_gaps(name, &report);
+        Ok(self::policy_to_permissions(report.policy))
     }
 
     /// Takes a key off the senders from which an agent takes tasks.
-    pub(crate) fn refuse_sender(&mut self, name: &str, sender: &PublicKey) -> Result<()> {
-        let mut policy = self.policy_request(name, None)?.policy;
+    pub(crate) fn remove_allowed_sender(&mut self, name: &str, sender: &PublicKey) -> Result<()> {
+        let mut policy = self.send_policy_request(name, None)?.policy;
         policy.only_from.retain(|other| *other != Sender::Key(sender.raw()));
 
         // An empty list would admit anyone.
@@ -68,10 +68,10 @@ impl Client {
             policy.only_from.push(Sender::Key(own.key.raw()));
         }
 
-        self.policy_request(name, Some(policy)).map(drop)
+        self.send_policy_request(name, Some(policy)).map(drop)
     }
 
-    pub(super) fn policy_request(
+    pub(super) fn send_policy_request(
         &mut self,
         name: &str,
         new: Option<Policy>,
@@ -80,7 +80,7 @@ impl Client {
     }
 
     /// Warns the owner about what the policy does not prevent.
-    pub(super) fn warn_about(&self, name: &str, report: &PolicyReport) {
+    pub(super) fn warn_about_policy_gaps(&self, name: &str, report: &PolicyReport) {
         for warning in &report.warnings {
             self.warn(warning);
         }
@@ -90,7 +90,7 @@ impl Client {
     }
 
     /// The permissions with absolute paths, and with keys for names.
-    pub(super) fn policy(&mut self, permissions: &AgentPermissions) -> Result<Policy> {
+    pub(super) fn permissions_to_policy(&mut self, permissions: &AgentPermissions) -> Result<Policy> {
         let real = |path: &PathBuf| {
             let real =
                 fs::canonicalize(path).map_err(|error| ClientError::from_file_error("read", path, &error))?;
@@ -102,7 +102,7 @@ impl Client {
         let key_dir = self.key_dir().ok().and_then(|dir| std::path::absolute(dir).ok());
         let mut only_from = Vec::new();
         for text in &permissions.only_from {
-            let sender = self.sender(text)?;
+            let sender = self.resolve_allowed_sender(text)?;
             if !only_from.contains(&sender) {
                 only_from.push(sender);
             }
@@ -116,8 +116,8 @@ impl Client {
         })
     }
 
-    fn sender(&mut self, text: &str) -> Result<Sender> {
-        if text == PARTICIPANTS {
+    fn resolve_allowed_sender(&mut self, text: &str) -> Result<Sender> {
+        if text == PARTICIPANTS_KEYWORD {
             return Ok(Sender::Participants);
         }
         let unknown = match signing::resolve_key_with_demo_note(self, text) {
@@ -137,7 +137,7 @@ impl Client {
     }
 
     /// The names of senders that no page lists: their people, or else their names on this node.
-    pub(super) fn sender_names(&mut self, senders: &[PublicKey]) -> Result<Vec<Option<String>>> {
+    pub(super) fn look_up_sender_names(&mut self, senders: &[PublicKey]) -> Result<Vec<Option<String>>> {
         if senders.is_empty() {
             return Ok(Vec::new());
         }
@@ -156,9 +156,9 @@ impl Client {
     }
 }
 
-fn permissions(policy: Policy) -> AgentPermissions {
+fn policy_to_permissions(policy: Policy) -> AgentPermissions {
     let word = |sender: &Sender| match sender {
-        Sender::Participants => PARTICIPANTS.to_owned(),
+        Sender::Participants => PARTICIPANTS_KEYWORD.to_owned(),
         Sender::Key(key) => PublicKey::from_prevalidated(*key).to_string(),
     };
     AgentPermissions {

@@ -8,9 +8,9 @@ use crate::{
     clock,
     features::agents::{
         Attachment,
-        api::{FETCHING, NewTask, TaskReport},
+        api::{TASK_STATE_FETCHING, NewTask, TaskReport},
         calls,
-        limits::{MAIL_DELIVERY_WAIT, TASK_TIME},
+        limits::{MAIL_DELIVERY_TIMEOUT, TASK_TIME},
         task::TaskState,
     },
     id::Id,
@@ -55,13 +55,13 @@ pub struct Task {
 impl Task {
     /// Whether other nodes store it, and the agent's node has had the time to respond.
     pub(crate) fn is_agent_offline(&self) -> bool {
-        self.stored_by > 0 && clock::timestamp() >= Timestamp(self.created) + MAIL_DELIVERY_WAIT
+        self.stored_by > 0 && clock::timestamp() >= Timestamp(self.created) + MAIL_DELIVERY_TIMEOUT
     }
 
     /// The state as tables and JSON name it.
-    pub(crate) fn state_word(&self) -> &'static str {
+    pub(crate) fn state_name(&self) -> &'static str {
         let is_fetching = self.state == TaskState::Completed && self.ended.is_none();
-        if is_fetching { FETCHING } else { self.state.word() }
+        if is_fetching { TASK_STATE_FETCHING } else { self.state.word() }
     }
 }
 
@@ -115,35 +115,35 @@ impl Client {
         options: &TaskOptions,
     ) -> Result<Task> {
         let source = match input {
-            TaskInput::Bytes(bytes) => attachment::Source::Bytes(bytes),
-            TaskInput::File(path) => attachment::Source::Stream(InputSource::open_file(path)?),
+            TaskInput::Bytes(bytes) => attachment::TaskInputSource::Bytes(bytes),
+            TaskInput::File(path) => attachment::TaskInputSource::Stream(InputSource::open_file(path)?),
         };
         self.submit_task(capability, source, options)
     }
 
     /// As [`Client::start_task`], with an open file or pipe.
-    pub(crate) fn start_task_from(
+    pub(crate) fn start_task_from_stream(
         &mut self,
         capability: &str,
         input: InputSource,
         options: &TaskOptions,
     ) -> Result<Task> {
-        self.submit_task(capability, attachment::Source::Stream(input), options)
+        self.submit_task(capability, attachment::TaskInputSource::Stream(input), options)
     }
 
     fn submit_task(
         &mut self,
         capability: &str,
-        source: attachment::Source,
+        source: attachment::TaskInputSource,
         options: &TaskOptions,
     ) -> Result<Task> {
         self.require_daemon()?;
         let to = options.to.as_deref().map(pasted::key);
-        let input = attachment::attach(self, source, capability, to.as_deref())?;
+        let input = attachment::attach_input(self, source, capability, to.as_deref())?;
         let from = options.from.clone();
         let within = options.within.unwrap_or(TASK_TIME).as_secs();
         let new = NewTask { from, to, capability: capability.to_owned(), input, within };
-        task(self.call(calls::start_task(new))?)
+        task_from_report(self.call(calls::start_task(new))?)
     }
 
     /// Returns the task that the user gave, by id prefix.
@@ -151,7 +151,7 @@ impl Client {
     /// # Errors
     /// If no task or several tasks have the prefix.
     pub fn task(&mut self, id: &str) -> Result<Task> {
-        task(self.call(calls::task(id))?)
+        task_from_report(self.call(calls::task(id))?)
     }
 
     /// Waits until a task has ended. Calls `on_poll` with the task's state until then.
@@ -188,7 +188,7 @@ impl Client {
         attached: &Attachment,
         write: &mut dyn FnMut(&[u8]) -> Result<()>,
     ) -> Result<()> {
-        attachment::read(self, attached, write)
+        attachment::read_decrypted(self, attached, write)
     }
 
     /// Returns all tasks that the user's agents gave or received.
@@ -197,12 +197,12 @@ impl Client {
     /// If the node cannot be reached.
     pub fn tasks(&mut self) -> Result<Vec<Task>> {
         let reports = self.call(calls::tasks())?;
-        let mut tasks = reports.into_iter().map(task).collect::<Result<Vec<_>>>()?;
+        let mut tasks = reports.into_iter().map(task_from_report).collect::<Result<Vec<_>>>()?;
         let received = tasks.iter_mut().filter(|task| !task.is_outgoing);
         let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) = received
             .filter_map(|task| Some((PublicKey::parse(task.other_agents.first()?).ok()?, task)))
             .unzip();
-        let names = self.sender_names(&senders)?;
+        let names = self.look_up_sender_names(&senders)?;
         unnamed.into_iter().zip(names).for_each(|(task, name)| task.sender_name = name);
         Ok(tasks)
     }
@@ -212,7 +212,7 @@ impl Client {
     /// # Errors
     /// As [`Client::task`].
     pub fn cancel_task(&mut self, id: &str) -> Result<Task> {
-        task(self.call(calls::cancel_task(id))?)
+        task_from_report(self.call(calls::cancel_task(id))?)
     }
 
     /// Deletes the tasks that have ended, with their results, and returns their number.
@@ -224,10 +224,10 @@ impl Client {
     }
 }
 
-fn task(report: TaskReport) -> Result<Task> {
+fn task_from_report(report: TaskReport) -> Result<Task> {
     let state = match report.state.as_str() {
-        FETCHING => TaskState::Completed,
-        word => TaskState::of_word(word).ok_or(ClientError::UnexpectedResponse)?,
+        TASK_STATE_FETCHING => TaskState::Completed,
+        word => TaskState::from_word(word).ok_or(ClientError::UnexpectedResponse)?,
     };
     let status = match state {
         _ if report.ended.is_none() => TaskStatus::InProgress,

@@ -25,13 +25,13 @@ use crate::{
 };
 
 /// Files in the folder of a task.
-pub(crate) const INPUT: &str = "input";
-pub(crate) const OUTPUT: &str = ".djdns-output";
-pub(crate) const ERRORS: &str = ".djdns-errors";
+pub(crate) const INPUT_FILE: &str = "input";
+pub(crate) const STDOUT_FILE: &str = ".djdns-output";
+pub(crate) const STDERR_FILE: &str = ".djdns-errors";
 
 /// The resources that one task may use.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
+pub(crate) struct ResourceLimits {
     pub time: Duration,
     /// Bytes of memory of all processes.
     pub memory: u64,
@@ -41,7 +41,7 @@ pub(crate) struct Limits {
 
 /// The access of one task, besides the system and its own folder.
 #[derive(Clone, Debug)]
-pub(crate) struct Reach {
+pub(crate) struct TaskAccess {
     pub read: Vec<PathBuf>,
     pub write: Vec<PathBuf>,
     /// Paths that it can never reach.
@@ -53,7 +53,7 @@ pub(crate) struct Reach {
 
 /// Why a program has no exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Stop {
+pub(crate) enum TerminationReason {
     #[error("the agent's program took longer than {} s", .0.as_secs())]
     Time(Duration),
     #[error("the agent's program used more than {} MiB of memory", .0 >> 20)]
@@ -85,23 +85,23 @@ pub(crate) enum Stop {
 ///
 /// # Errors
 /// When it cannot be started.
-pub(crate) fn run(
+pub(crate) fn run_confined(
     program: &Path,
-    limits: Limits,
-    reach: Reach,
+    limits: ResourceLimits,
+    reach: TaskAccess,
     environment: &[(String, String)],
-) -> io::Result<Result<i32, Stop>> {
+) -> io::Result<Result<i32, TerminationReason>> {
     // A system without capabilities refuses, and has none to drop.
     let _ = privileges::give_up();
     let folder = std::env::current_dir()?;
     let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/local/bin:/usr/bin:/bin".into());
-    let input = File::open(INPUT)?;
-    let meter = Meter { folder: &folder, limits, input_bytes: input.metadata()?.len() };
+    let input = File::open(INPUT_FILE)?;
+    let meter = ResourceMonitor { folder: &folder, limits, input_bytes: input.metadata()?.len() };
 
     // A program that opens /dev/stdout would truncate a file.
     let (output, output_writer) = io::pipe()?;
     let (errors, errors_writer) = io::pipe()?;
-    let pipes = [(output, File::create(OUTPUT)?), (errors, File::create(ERRORS)?)];
+    let pipes = [(output, File::create(STDOUT_FILE)?), (errors, File::create(STDERR_FILE)?)];
 
     let mut command = Command::new(program);
     command
@@ -114,7 +114,7 @@ pub(crate) fn run(
         .stdin(input)
         .stdout(output_writer)
         .stderr(errors_writer);
-    let Reach { read, write, hidden, has_network, open_ports } = reach;
+    let TaskAccess { read, write, hidden, has_network, open_ports } = reach;
     let paths = Paths { folder: &folder, program, read: &read, write: &write, hidden: &hidden };
     // The kernel's limits are above the measured limits, so that a measurement can name the limit.
     let rules = Rules {
@@ -133,67 +133,67 @@ pub(crate) fn run(
         copiers.push(thread::Builder::new().spawn(move || io::copy(&mut pipe, &mut file))?);
     }
 
-    let end = meter.watch(&mut processes);
+    let end = meter.watch_until_exit(&mut processes);
     drop(processes);
     for copier in copiers {
         let bytes = copier.join().map_err(|_| io::Error::other("the output was lost"))??;
         if bytes > limits.files {
-            return Ok(Err(Stop::Output(limits.files)));
+            return Ok(Err(TerminationReason::Output(limits.files)));
         }
     }
 
     // A program that ended by itself may have written too much all the same.
-    Ok(match (end, meter.check_files(0)) {
-        (Ok(_) | Err(Stop::Signal(_)), Err(limit)) => Err(limit),
+    Ok(match (end, meter.check_folder_limits(0)) {
+        (Ok(_) | Err(TerminationReason::Signal(_)), Err(limit)) => Err(limit),
         _ => end,
     })
 }
 
-struct Meter<'a> {
+struct ResourceMonitor<'a> {
     folder: &'a Path,
-    limits: Limits,
+    limits: ResourceLimits,
     input_bytes: u64,
 }
 
-impl Meter<'_> {
-    fn watch(&self, processes: &mut Processes) -> Result<i32, Stop> {
+impl ResourceMonitor<'_> {
+    fn watch_until_exit(&self, processes: &mut Processes) -> Result<i32, TerminationReason> {
         const SIGKILL: i32 = 9;
         let begun = clock::tick();
         loop {
             // The daemon never writes to standard input, it only closes it.
             if stdio::wait_for_input(JOB_MEASURED_EVERY) {
-                return Err(Stop::Canceled);
+                return Err(TerminationReason::Canceled);
             }
             // First, because a program may give up when the kernel refuses it a process.
-            check_counts(processes)?;
+            check_process_counts(processes)?;
             match processes.ending() {
                 Some(Ending::Status(status)) => return Ok(status),
-                Some(Ending::FileTooLong) => return Err(Stop::Output(self.limits.files)),
-                Some(Ending::Signal(SIGKILL)) => return Err(Stop::Killed),
-                Some(Ending::Signal(signal)) => return Err(Stop::Signal(signal)),
+                Some(Ending::FileTooLong) => return Err(TerminationReason::Output(self.limits.files)),
+                Some(Ending::Signal(SIGKILL)) => return Err(TerminationReason::Killed),
+                Some(Ending::Signal(signal)) => return Err(TerminationReason::Signal(signal)),
                 None => {}
             }
             if clock::tick().since(begun) > self.limits.time {
-                return Err(Stop::Time(self.limits.time));
+                return Err(TerminationReason::Time(self.limits.time));
             }
             // Processes that end during a measurement pass their share of memory on, so it can count twice.
             self.check_usage(processes).or_else(|_| self.check_usage(processes))?;
         }
     }
 
-    fn check_usage(&self, processes: &Processes) -> Result<(), Stop> {
+    fn check_usage(&self, processes: &Processes) -> Result<(), TerminationReason> {
         let usage = processes.measure(self.limits.memory);
         if usage.has_hidden_process {
-            return Err(Stop::Hidden);
+            return Err(TerminationReason::Hidden);
         }
         if usage.memory > self.limits.memory {
-            return Err(Stop::Memory(self.limits.memory));
+            return Err(TerminationReason::Memory(self.limits.memory));
         }
-        self.check_files(usage.deleted_files)
+        self.check_folder_limits(usage.deleted_files)
     }
 
     /// Measures the folder. Links are not followed.
-    fn check_files(&self, deleted_bytes: u64) -> Result<(), Stop> {
+    fn check_folder_limits(&self, deleted_bytes: u64) -> Result<(), TerminationReason> {
         let mut bytes = deleted_bytes;
         let mut count = 0;
         let mut folders = vec![self.folder.to_owned()];
@@ -201,12 +201,12 @@ impl Meter<'_> {
             if confinement::make_listable(&folder)
                 .is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
             {
-                return Err(Stop::Nesting);
+                return Err(TerminationReason::Nesting);
             }
             for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
                 count += 1;
                 match entry.metadata() {
-                    _ if count > JOB_FILES_MAX => return Err(Stop::Files),
+                    _ if count > JOB_FILES_MAX => return Err(TerminationReason::Files),
                     Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),
                     Ok(metadata) => bytes = bytes.saturating_add(metadata.len()),
                     Err(_) => {}
@@ -214,18 +214,18 @@ impl Meter<'_> {
             }
         }
         match bytes.saturating_sub(self.input_bytes) > self.limits.files {
-            true => Err(Stop::Output(self.limits.files)),
+            true => Err(TerminationReason::Output(self.limits.files)),
             false => Ok(()),
         }
     }
 }
 
-fn check_counts(processes: &mut Processes) -> Result<(), Stop> {
+fn check_process_counts(processes: &mut Processes) -> Result<(), TerminationReason> {
     // Processes that have ended stay listed until they are reaped.
     processes.ending();
     match processes.count() {
-        usage if usage.processes > JOB_PROCESSES_MAX => Err(Stop::Processes),
-        usage if usage.threads > JOB_THREADS_MAX => Err(Stop::Threads),
+        usage if usage.processes > JOB_PROCESSES_MAX => Err(TerminationReason::Processes),
+        usage if usage.threads > JOB_THREADS_MAX => Err(TerminationReason::Threads),
         _ => Ok(()),
     }
 }

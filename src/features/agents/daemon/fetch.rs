@@ -13,17 +13,17 @@ use crate::{
 };
 
 /// Interval at which a fetch is looked at (choice).
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The pause between two attempts to connect to the node that has a file (choice).
-const TASK_NODE_TRIED_EVERY: Duration = Duration::from_secs(10);
+const REDIAL_INTERVAL: Duration = Duration::from_secs(10);
 /// The time before a task's deadline at which a stalled download fails, so that the reason arrives in time (choice).
 const REPORT_MARGIN: Duration = Duration::from_secs(5);
 
 /// Fetches encrypted content from the node of the agent that named it, or from any other node that has it.
 ///
 /// `deadline` is the task's, if the download has one.
-pub(super) fn fetch(
+pub(super) fn fetch_attachment(
     node: &Node,
     peers: &PeersHandle,
     content: &SealedContent,
@@ -37,17 +37,17 @@ pub(super) fn fetch(
     }
     // An interrupted task runs again as soon as the daemon starts.
     while peers.is_starting() {
-        clock::pause(LOOK);
+        clock::pause(POLL_INTERVAL);
     }
     let peers = peers.get();
     let peers = peers.ok_or_else(|| DownloadError::Stalled("this node has no peers".to_owned()))?;
 
     let mut dialed_at: Option<Tick> = None;
-    peers.start_or_join_download(&as_track(content), Pin::Task).wait_blocking(
+    peers.start_or_join_download(&content_to_track(content), Pin::Task).wait_blocking(
         TASK_FILE_PATIENCE,
         &mut |_, idle| {
             let now = clock::tick();
-            let is_due = dialed_at.is_none_or(|at| now.since(at).min(idle) > TASK_NODE_TRIED_EVERY);
+            let is_due = dialed_at.is_none_or(|at| now.since(at).min(idle) > REDIAL_INTERVAL);
             if let Some(from) = from.filter(|_| is_due) {
                 dialed_at = Some(now);
                 peers.dial_for_file(from);
@@ -64,7 +64,7 @@ fn has_stalled(idle: Duration, left: Duration) -> bool {
     idle > TASK_FILE_PATIENCE || left <= REPORT_MARGIN && idle.as_secs() > left.as_secs()
 }
 
-fn as_track(content: &SealedContent) -> Track {
+fn content_to_track(content: &SealedContent) -> Track {
     Track {
         title: "a file of a task".to_owned(),
         content: content.content,

@@ -22,20 +22,20 @@ use crate::{
 };
 
 /// The hidden command that runs a program within limits.
-const CONFINE: &str = "confine";
+const CONFINE_SUBCOMMAND: &str = "confine";
 /// Folders that are not searched for keys: they are large, and only root can put files there.
 const SYSTEM_FOLDERS: [&str; 3] = ["/usr/bin", "/usr/sbin", "/bin"];
 
 /// Starts the programs of tasks.
-pub(crate) struct Launcher {
+pub(crate) struct TaskLauncher {
     pub config: Arc<LiveConfig>,
     /// The daemon's addresses for DNS, the only service that it offers to tasks.
     pub dns: Vec<SocketAddr>,
 }
 
-impl Launcher {
+impl TaskLauncher {
     /// Runs the program in a folder that has the input. Returns its exit status as text, or why it has none.
-    pub(super) fn run(
+    pub(super) fn run_program(
         &self,
         node: &Node,
         assignment: &Assignment,
@@ -43,7 +43,7 @@ impl Launcher {
         is_wanted: &dyn Fn() -> bool,
     ) -> io::Result<String> {
         let mut child = self
-            .command(node, assignment)?
+            .build_command(node, assignment)?
             .current_dir(folder)
             // Closing it ends the program.
             .stdin(Stdio::piped())
@@ -60,7 +60,7 @@ impl Launcher {
         Ok(said)
     }
 
-    fn command(&self, node: &Node, assignment: &Assignment) -> io::Result<Command> {
+    fn build_command(&self, node: &Node, assignment: &Assignment) -> io::Result<Command> {
         let Assignment { job, program, .. } = assignment;
         let agent = PublicKey::from_prevalidated(job.agent);
         let (policy, key_dirs) = node
@@ -70,14 +70,14 @@ impl Launcher {
             })
             .map_err(io::Error::other)?;
         let Policy { mut read, write, is_offline, .. } =
-            policy.unwrap_or_else(Policy::of_older_agent);
+            policy.unwrap_or_else(Policy::for_legacy_agent);
         // The root is not the program's own folder.
         let own_folder = program.path.parent().filter(|folder| folder.parent().is_some());
         read.extend(own_folder.map(Path::to_owned));
-        let hidden = self.hidden(node, key_dirs, &[&read[..], &write[..]].concat());
+        let hidden = self.find_paths_to_hide(node, key_dirs, &[&read[..], &write[..]].concat());
         let mut command = process::this_program();
         command
-            .arg(CONFINE)
+            .arg(CONFINE_SUBCOMMAND)
             .arg(format!("--time={}", program.time.as_secs()))
             .arg(format!("--memory={}", program.memory))
             .arg(format!("--files={}", program.output))
@@ -94,20 +94,20 @@ impl Launcher {
     }
 
     /// The keys and data that could lie below the permitted paths.
-    fn hidden(&self, node: &Node, key_dirs: Vec<PathBuf>, permitted: &[PathBuf]) -> Vec<PathBuf> {
-        let mut known = secrets::known(node.data_dir());
+    fn find_paths_to_hide(&self, node: &Node, key_dirs: Vec<PathBuf>, permitted: &[PathBuf]) -> Vec<PathBuf> {
+        let mut known = secrets::known_secret_paths(node.data_dir());
         known.extend(key_dirs);
         known.extend(self.config.secret_files().iter().flat_map(path::absolute));
         known.order();
         known.dedup();
-        let mut hidden = secrets::linked(&known);
+        let mut hidden = secrets::find_symlinks(&known);
         for folder in permitted {
             let searched = match folder.parent() {
                 None => std::env::home_dir(),
                 Some(_) if SYSTEM_FOLDERS.iter().any(|system| folder == Path::new(system)) => None,
                 Some(_) => Some(folder.clone()),
             };
-            hidden.extend(searched.iter().flat_map(|folder| secrets::stray(folder, &known)));
+            hidden.extend(searched.iter().flat_map(|folder| secrets::find_stray_secrets(folder, &known)));
         }
         hidden.extend(known);
         hidden

@@ -18,19 +18,19 @@ use crate::{
 };
 
 /// The service's data and configuration, and the keys of `djdns system https` with its helper.
-const OF_MACHINE: [&str; 4] =
+const SYSTEM_SECRET_PATHS: [&str; 4] =
     ["/var/lib/djdns", "/etc/djdns", "/var/lib/djdns-system", "/run/djdns-https"];
 /// Below each user's home.
-const OF_USER: [&str; 2] = [".config/djdns", ".local/share/djdns"];
+const HOME_SECRET_PATHS: [&str; 2] = [".config/djdns", ".local/share/djdns"];
 /// How a key file begins, the name with which a backup begins, and the files of name keys, update secrets, agents and the
 /// players' password.
-const SIGNATURES: [&[u8]; 6] =
+const SECRET_FILE_PREFIXES: [&[u8]; 6] =
     [b"djdns-key ", b"djdns-backup\0", b"djdnsnk1", b"djdnsus1", b"djdnsag1", b"djdnspl1"];
 /// Keys without a signature.
-const KEY_NAMES: [&str; 2] = ["node.key", "dns-key.pem"];
+const KEY_FILE_NAMES: [&str; 2] = ["node.key", "dns-key.pem"];
 
 /// The data directory, and the default places of this process, of all users and of the service.
-pub(crate) fn known(data_dir: &Path) -> Vec<PathBuf> {
+pub(crate) fn known_secret_paths(data_dir: &Path) -> Vec<PathBuf> {
     let environment = |name: &str| -> Option<OsString> { env::var_os(name) };
     let own_config = config::own_file(&environment).ok();
     let own = [
@@ -41,17 +41,17 @@ pub(crate) fn known(data_dir: &Path) -> Vec<PathBuf> {
     ];
     let mut paths: Vec<PathBuf> =
         own.into_iter().flatten().filter_map(|path| path::absolute(path).ok()).collect();
-    paths.extend(OF_MACHINE.map(PathBuf::from));
+    paths.extend(SYSTEM_SECRET_PATHS.map(PathBuf::from));
     for user in users::all() {
         let is_own = user.id == users::effective_id();
-        let places = OF_USER.iter().map(|place| user.home.join(place));
+        let places = HOME_SECRET_PATHS.iter().map(|place| user.home.join(place));
         paths.extend(places.filter(|place| place.is_absolute() && (is_own || place.exists())));
     }
     paths
 }
 
 /// The symbolic links in these directories and in their `keys`. Hiding a link also hides its target.
-pub(super) fn linked(directories: &[PathBuf]) -> Vec<PathBuf> {
+pub(super) fn find_symlinks(directories: &[PathBuf]) -> Vec<PathBuf> {
     let directories = directories.iter().flat_map(|path| [path.clone(), path.join("keys")]);
     let entries = directories.flat_map(|path| fs::read_dir(path).into_iter().flatten().flatten());
     let links = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_symlink()));
@@ -59,7 +59,7 @@ pub(super) fn linked(directories: &[PathBuf]) -> Vec<PathBuf> {
 }
 
 /// Searches a folder for data directories of other nodes, exported keys and backups. The upper levels come first.
-pub(super) fn stray(folder: &Path, known: &[PathBuf]) -> Vec<PathBuf> {
+pub(super) fn find_stray_secrets(folder: &Path, known: &[PathBuf]) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut folders = VecDeque::from([folder.to_owned()]);
     let mut budget = JOB_SEARCHED_ENTRIES_MAX;
@@ -75,7 +75,7 @@ pub(super) fn stray(folder: &Path, known: &[PathBuf]) -> Vec<PathBuf> {
             budget -= 1;
             match entry.file_type() {
                 Ok(kind) if kind.is_dir() => folders.push_back(entry.path()),
-                Ok(kind) if kind.is_file() && is_secret(&entry.path()) => found.push(entry.path()),
+                Ok(kind) if kind.is_file() && is_secret_by_name_and_content(&entry.path()) => found.push(entry.path()),
                 _ => {}
             }
         }
@@ -90,13 +90,13 @@ pub(crate) fn is_data_dir(folder: &Path) -> bool {
 }
 
 /// Opens only the files whose names suggest a key or a backup.
-fn is_secret(file: &Path) -> bool {
+fn is_secret_by_name_and_content(file: &Path) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
-    ["key", "backup", "djdns", ".tar"].iter().any(|part| name.contains(part)) && has_secret(file)
+    ["key", "backup", "djdns", ".tar"].iter().any(|part| name.contains(part)) && has_secret_content(file)
 }
 
 /// Whether a regular file is a key, a backup, or a file of secrets from a data directory. It may be compressed with gzip.
-pub(crate) fn has_secret(file: &Path) -> bool {
+pub(crate) fn has_secret_content(file: &Path) -> bool {
     let head = |from: &mut dyn Read| {
         let mut head = Vec::new();
         // After an error the bytes so far still count.
@@ -108,6 +108,6 @@ pub(crate) fn has_secret(file: &Path) -> bool {
     if start.starts_with(&[0x1f, 0x8b]) {
         start = head(&mut GzDecoder::new(start.as_slice().chain(opened)));
     }
-    SIGNATURES.iter().any(|signature| start.starts_with(signature))
-        || file.file_name().is_some_and(|name| KEY_NAMES.iter().any(|key| name == *key))
+    SECRET_FILE_PREFIXES.iter().any(|signature| start.starts_with(signature))
+        || file.file_name().is_some_and(|name| KEY_FILE_NAMES.iter().any(|key| name == *key))
 }

@@ -12,10 +12,10 @@ use crate::{
     page::rdata::AgentEntry,
 };
 
-pub(crate) fn recorded(api: Api<'_>, search: &mut GrantSearch<'_>) {
+pub(crate) fn collect_page_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
     let pages = search.pages();
 
-    for (page, owner, entry) in api.node.listed_agent() {
+    for (page, owner, entry) in api.node.agents_listed_in_pages() {
         let is_searched = pages.iter().any(|searched| searched.page().id() == page.page().id());
         let Some(name) = owner.at(page.page().name()).ok().filter(|_| is_searched) else {
             continue;
@@ -34,7 +34,7 @@ fn listed_node(entry: &AgentEntry) -> Option<PublicKey> {
 }
 
 /// The agents that came with a backup, and whose records were written by the old machine.
-pub(crate) fn copied(api: Api<'_>) -> Option<Problem> {
+pub(crate) fn restored_agents_problem(api: Api<'_>) -> Option<Problem> {
     if !api.node.has_agents() {
         return None;
     }
@@ -46,7 +46,7 @@ pub(crate) fn copied(api: Api<'_>) -> Option<Problem> {
     let own = own.ok()?;
 
     let mut names = Vec::new();
-    for (page, owner, entry) in api.node.listed_agent() {
+    for (page, owner, entry) in api.node.agents_listed_in_pages() {
         if own.contains(&entry.agent) && listed_node(&entry) != Some(api.node.key()) {
             names.extend(owner.at(page.page().name()).ok());
         }
@@ -58,7 +58,7 @@ pub(crate) fn copied(api: Api<'_>) -> Option<Problem> {
     Some(InternalProblem::Grants(GrantProblem::AgentsCopied(names)).into())
 }
 
-pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
+pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
     if !api.node.has_agents() {
         return;
     }

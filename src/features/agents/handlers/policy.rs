@@ -11,7 +11,7 @@ use crate::{
         api::SenderReport,
         daemon::secrets,
         limits::{POLICY_PATHS_MAX, POLICY_SENDERS_MAX},
-        policy::{Policy, Sender, people_of},
+        policy::{Policy, Sender, find_node_owners},
     },
     key::{PublicKey, RawKey},
     node::Node,
@@ -25,7 +25,7 @@ use crate::{
 const PEOPLE_MAX: usize = 8;
 
 /// Checks the policy of an agent, which is listed in a page or not.
-pub(crate) fn check(node: &Node, policy: &Policy, has_page: bool) -> Result<(), Failure> {
+pub(crate) fn check_policy(node: &Node, policy: &Policy, has_page: bool) -> Result<(), Failure> {
     if policy.read.len() + policy.write.len() > POLICY_PATHS_MAX {
         return Err(Failure::refused(format!(
             "an agent can be allowed at most {POLICY_PATHS_MAX} paths. Allow a folder that has several of them"
@@ -42,7 +42,7 @@ pub(crate) fn check(node: &Node, policy: &Policy, has_page: bool) -> Result<(), 
              Create the agent with --page, or name the senders by their keys",
         ));
     }
-    let mut secrets = secrets::known(node.data_dir());
+    let mut secrets = secrets::known_secret_paths(node.data_dir());
     secrets.extend(policy.key_dir.clone());
     let secrets: Vec<_> = secrets.iter().flat_map(|path| path.canonicalize()).collect();
     for path in policy.read.iter().chain(&policy.write) {
@@ -82,12 +82,12 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(crate) fn problems(node: &Node) -> Vec<Problem> {
-    gaps(node).into_iter().map(|gap| Problem::new(ProblemKind::AgentsUnconfined(gap))).collect()
+pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
+    find_confinement_gaps(node).into_iter().map(|gap| Problem::new(ProblemKind::AgentsUnconfined(gap))).collect()
 }
 
 /// The means of confinement that this machine lacks, if it has an agent with a program.
-pub(crate) fn gaps(node: &Node) -> Vec<Gap> {
+pub(crate) fn find_confinement_gaps(node: &Node) -> Vec<Gap> {
     let has_program = || node.with_agents(|agents| agents.own().any(|own| own.program.is_some()));
     match node.has_agents() && has_program().unwrap_or(false) {
         true => Support::get().gaps(),
@@ -96,12 +96,12 @@ pub(crate) fn gaps(node: &Node) -> Vec<Gap> {
 }
 
 /// The known facts about the senders of messages and tasks.
-pub(crate) fn senders(node: &Node, senders: &[RawKey]) -> Result<Vec<SenderReport>, Failure> {
+pub(crate) fn report_senders(node: &Node, senders: &[RawKey]) -> Result<Vec<SenderReport>, Failure> {
     let pages = node.current_pages();
     node.with_agents(|agents| {
         let report = |sender: &RawKey| {
             let key = PublicKey::from_prevalidated(*sender);
-            let people = agents.home_of(&key).map(|home| people_of(&home, &pages));
+            let people = agents.sender_home_node(&key).map(|home| find_node_owners(&home, &pages));
             SenderReport {
                 local_name: agents.own_agent(&key).map(|own| own.name.clone()),
                 people: people.iter().flatten().take(PEOPLE_MAX).map(PublicKey::raw).collect(),

@@ -1,6 +1,6 @@
 //! Reports and replaces the settings of an agent, which keeps its key.
 
-use super::{Capability, User, admit_program, change, inbox, owned};
+use super::{Capability, RequestingUser, authorize_program, update_agents, read_inbox, find_owned_agent};
 use crate::{
     api::request::Failure,
     features::agents::{
@@ -18,23 +18,23 @@ pub(crate) fn handle(
     user: u32,
     request: InternalAgentRequest,
 ) -> Result<InternalAgentAnswer, Failure> {
-    let user = User(user);
+    let user = RequestingUser(user);
     Ok(match request {
         InternalAgentRequest::Settings { name, new } => {
             if let Some(new) = new {
-                replace(node, user, &name, *new)?;
+                replace_settings(node, user, &name, *new)?;
             }
-            InternalAgentAnswer::Settings(Box::new(change(node, |agents| {
-                owned(agents, user, &name).map(settings)
+            InternalAgentAnswer::Settings(Box::new(update_agents(node, |agents| {
+                find_owned_agent(agents, user, &name).map(report_settings)
             })?))
         }
         InternalAgentRequest::Inbox { agent, all, bytes_max } => {
-            InternalAgentAnswer::Inbox(inbox(node, user, agent.as_deref(), all, bytes_max)?)
+            InternalAgentAnswer::Inbox(read_inbox(node, user, agent.as_deref(), all, bytes_max)?)
         }
     })
 }
 
-fn settings(agent: &OwnAgent) -> NewAgent {
+fn report_settings(agent: &OwnAgent) -> NewAgent {
     NewAgent {
         name: agent.name.clone(),
         page: agent.page.map(|page| page.to_string()),
@@ -53,8 +53,8 @@ fn settings(agent: &OwnAgent) -> NewAgent {
     }
 }
 
-fn replace(node: &Node, user: User, name: &str, new: NewAgent) -> Result<(), Failure> {
-    let program = new.program.map(|program| admit_program(user, program)).transpose()?;
+fn replace_settings(node: &Node, user: RequestingUser, name: &str, new: NewAgent) -> Result<(), Failure> {
+    let program = new.program.map(|program| authorize_program(user, program)).transpose()?;
     let capabilities = new
         .capabilities
         .into_iter()
@@ -62,8 +62,8 @@ fn replace(node: &Node, user: User, name: &str, new: NewAgent) -> Result<(), Fai
         .collect();
 
     let now = node.timestamp();
-    change(node, |agents| {
-        let mut agent = owned(agents, user, name)?.clone();
+    update_agents(node, |agents| {
+        let mut agent = find_owned_agent(agents, user, name)?.clone();
         if agent.program.is_some() != program.is_some() {
             return Err(Failure::refused(
                 "an agent cannot gain or lose its program. Create another agent",
@@ -71,8 +71,8 @@ fn replace(node: &Node, user: User, name: &str, new: NewAgent) -> Result<(), Fai
         }
         agent.capabilities = capabilities;
         agent.program = program;
-        agents.replace(agent, now).map_err(Failure::refused)
+        agents.replace_settings(agent, now).map_err(Failure::refused)
     })?;
-    node.agent_state().wake();
+    node.agent_state().wake_workers();
     Ok(())
 }

@@ -9,14 +9,14 @@ use hpke::{
 use zeroize::Zeroizing;
 
 use crate::{
-    features::agents::message::{MAIL_INFO, MailAead, MailKdf, MailKem},
+    features::agents::message::{HPKE_INFO, MailAead, MailKdf, MailKem},
     id::Id,
 };
 
 /// The random octets of one encapsulation, for which 32 are enough.
-struct Once(Zeroizing<[u8; 32]>);
+struct SingleUseRng(Zeroizing<[u8; 32]>);
 
-impl TryRng for Once {
+impl TryRng for SingleUseRng {
     type Error = Infallible;
 
     fn try_next_u32(&mut self) -> Result<u32, Infallible> {
@@ -41,10 +41,10 @@ impl TryRng for Once {
     }
 }
 
-impl TryCryptoRng for Once {}
+impl TryCryptoRng for SingleUseRng {}
 
 /// Seals `plain` to an X25519 key, and authenticates `associated`. `None` if the key is invalid.
-pub(crate) fn seal(
+pub(crate) fn encrypt_to_key(
     mail_key: &[u8; 32],
     associated: &[u8],
     plain: &[u8],
@@ -54,10 +54,10 @@ pub(crate) fn seal(
     let (encapsulated, sealed) = hpke::single_shot_seal_with_rng::<MailAead, MailKdf, MailKem>(
         &OpModeS::Base,
         &receiver,
-        MAIL_INFO,
+        HPKE_INFO,
         plain,
         associated,
-        &mut Once(Zeroizing::new(random)),
+        &mut SingleUseRng(Zeroizing::new(random)),
     )
     .ok()?;
     Some([&encapsulated.to_bytes()[..], &sealed].concat())

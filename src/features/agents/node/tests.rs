@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::seal::seal;
+use super::seal::encrypt_to_key;
 use crate::{
     features::agents::{
         AgentRefusal, Agents, Attachment, Body, Capability, NodeContact, OwnAgent, Recipient,
@@ -147,7 +147,7 @@ impl World {
         };
         agents.advance(&offering, &mut random, now);
         let mut sealing = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
-            seal(key, associated, plain, random())
+            encrypt_to_key(key, associated, plain, random())
         };
         for errand in agents.due(node, &[], &mut sealing, now) {
             let host = errand.host.key;
@@ -268,13 +268,13 @@ fn an_idle_agent_knows_when_a_request_is_due() {
         world.run(1);
         if now >= due {
             // The daemon also looks when requests have ended.
-            let next = world.node(1).next_due(crate::time::Timestamp(now));
+            let next = world.node(1).next_request_time(crate::time::Timestamp(now));
             due = if errands.is_empty() { next.map_or(u64::MAX, |next| next.0) } else { now + 1 };
             looks += 1;
         }
     }
     assert!(requests >= 10 && looks <= 100, "{requests} requests in {looks} looks");
-    assert!(!world.node(1).has_work());
+    assert!(!world.node(1).has_unfinished_tasks());
 }
 
 /// A1 accepts: a card and a message from before the clock was set back.

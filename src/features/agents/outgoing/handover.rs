@@ -8,14 +8,14 @@ use std::{
     sync::Arc,
 };
 
-use super::Round;
+use super::RequestRound;
 use crate::{
     features::agents::{
         Agents,
         card::{Card, NodeContact},
         exchange::Verdict,
-        limits::{MAIL_FULL_PAUSE, MAIL_HOSTS_OF_PAGE},
-        rows::{Handover, KnownCard, Recipient},
+        limits::{MAIL_FULL_PAUSE, MAIL_HOSTS_PER_PAGE},
+        rows::{HostHandoverState, RemoteAgentCard, Recipient},
     },
     id::Id,
     key::{PublicKey, RawKey},
@@ -26,7 +26,7 @@ use crate::{
 
 impl Agents {
     /// The agents of other nodes for which this node has a card or a message.
-    pub(crate) fn followed(&self) -> BTreeSet<PublicKey> {
+    pub(crate) fn tracked_remote_agents(&self) -> BTreeSet<PublicKey> {
         let recipients = self.outgoing.values().map(|outgoing| PublicKey::from_prevalidated(outgoing.to.agent));
         self.cards.keys().copied().chain(recipients).collect_tree()
     }
@@ -45,11 +45,11 @@ impl Agents {
             let is_kept = known.is_kept || is_host(node, &agent);
             let is_listed = is_host(node, &agent) || known.is_listed && hosts.contains_key(&agent);
             if (is_kept, is_listed) != (known.is_kept, known.is_listed) {
-                self.put_card(KnownCard { is_kept, is_listed, ..KnownCard::clone(&known) });
+                self.store_card(RemoteAgentCard { is_kept, is_listed, ..RemoteAgentCard::clone(&known) });
             }
         }
-        let Handover { cards, messages, .. } = std::mem::take(&mut self.handover);
-        self.handover = Handover {
+        let HostHandoverState { cards, messages, .. } = std::mem::take(&mut self.handover);
+        self.handover = HostHandoverState {
             cards: cards.into_iter().filter(|(host, agent)| is_host(host, agent)).collect(),
             messages: messages.into_iter().filter(|(id, _)| self.held.contains_key(id)).collect(),
             hosts: Arc::new(hosts),
@@ -57,25 +57,25 @@ impl Agents {
     }
 
     /// The current hosts of a recipient's page or, until they are known, its hosts when the message was written.
-    pub(super) fn hosts_of(&self, to: &Recipient) -> Vec<NodeContact> {
+    pub(super) fn recipient_hosts(&self, to: &Recipient) -> Vec<NodeContact> {
         let agent = PublicKey::from_prevalidated(to.agent);
         self.handover.hosts.get(&agent).unwrap_or(&to.hints).clone()
     }
 
     /// Whether a host stores messages for the agent of a card. If it does not yet, it is sent the card.
-    pub(super) fn introduce(&mut self, host: &NodeContact, card: &Card, round: &mut Round) -> bool {
+    pub(super) fn ensure_host_has_card(&mut self, host: &NodeContact, card: &Card, round: &mut RequestRound) -> bool {
         let agent = card.agent();
-        if card.names(&host.key) || self.handover.cards.contains(&(host.key, agent)) {
+        if card.lists_node(&host.key) || self.handover.cards.contains(&(host.key, agent)) {
             return true;
         }
-        if self.is_free(&host.key, round) && !self.is_paused(&host.key, &agent, round.now) {
+        if self.can_send_to_node(&host.key, round) && !self.is_backing_off(&host.key, &agent, round.now) {
             round.add_card(host, card);
         }
         false
     }
 
     /// Takes the verdict of a host about the card of another node's agent.
-    pub(super) fn note_introduced(
+    pub(super) fn on_card_verdict(
         &mut self,
         host: PublicKey,
         card: &Card,
@@ -91,12 +91,12 @@ impl Agents {
     }
 
     /// Notes that a host has refused a message, so it may have lost the card.
-    pub(super) fn note_card_lost(&mut self, host: PublicKey, agent: PublicKey) {
+    pub(super) fn on_card_lost(&mut self, host: PublicKey, agent: PublicKey) {
         self.handover.cards.remove(&(host, agent));
     }
 
     /// Adds the requests that pass cards and held messages on to new hosts.
-    pub(super) fn hand_on(&mut self, round: &mut Round) {
+    pub(super) fn add_handover_requests(&mut self, round: &mut RequestRound) {
         let pages = self.handover.hosts.clone();
         let mut waiting: BTreeMap<RawKey, Vec<Id>> = BTreeMap::new();
         for (id, held) in &self.held {
@@ -105,19 +105,19 @@ impl Agents {
         for (agent, hosts) in pages.iter() {
             let known = self.cards.get(agent).filter(|known| known.is_kept);
             let Some(card) = known.map(|known| known.card.clone()) else { continue };
-            for host in keepers(hosts, &card) {
+            for host in select_mail_hosts(hosts, &card) {
                 // Senders deliver to all nodes of the card themselves.
-                let are_named = card.names(&host.key) && card.names(round.node);
-                if !are_named && host.key != *round.node && self.introduce(host, &card, round) {
+                let are_named = card.lists_node(&host.key) && card.lists_node(round.node);
+                if !are_named && host.key != *round.node && self.ensure_host_has_card(host, &card, round) {
                     let ids = waiting.get(&agent.raw()).map_or(&[][..], Vec::as_slice);
-                    self.pass_messages(host, agent, ids, round);
+                    self.forward_held_messages(host, agent, ids, round);
                 }
             }
         }
     }
 
-    fn pass_messages(&self, host: &NodeContact, agent: &PublicKey, ids: &[Id], round: &mut Round) {
-        if !self.is_free(&host.key, round) || self.is_paused(&host.key, agent, round.now) {
+    fn forward_held_messages(&self, host: &NodeContact, agent: &PublicKey, ids: &[Id], round: &mut RequestRound) {
+        if !self.can_send_to_node(&host.key, round) || self.is_backing_off(&host.key, agent, round.now) {
             return;
         }
         for id in ids.iter().filter(|id| !self.handover.messages.contains(&(**id, host.key))) {
@@ -131,7 +131,7 @@ impl Agents {
     }
 
     /// Takes the verdict of a host about a held message. The message also stays here, because the host may lose it.
-    pub(super) fn note_passed(
+    pub(super) fn on_handover_verdict(
         &mut self,
         id: &Id,
         host: PublicKey,
@@ -144,12 +144,12 @@ impl Agents {
             self.handover.messages.insert((*id, host));
             return;
         }
-        self.note_card_lost(host, agent);
+        self.on_card_lost(host, agent);
         self.pauses.insert((host, agent), now + MAIL_FULL_PAUSE);
     }
 }
 
 /// The hosts of a page that the agent's next card will name.
-pub(super) fn keepers<'h>(hosts: &'h [NodeContact], card: &Card) -> Vec<&'h NodeContact> {
-    hosts.iter().filter(|host| host.key != card.home().key).take(MAIL_HOSTS_OF_PAGE).collect()
+pub(super) fn select_mail_hosts<'h>(hosts: &'h [NodeContact], card: &Card) -> Vec<&'h NodeContact> {
+    hosts.iter().filter(|host| host.key != card.home().key).take(MAIL_HOSTS_PER_PAGE).collect()
 }

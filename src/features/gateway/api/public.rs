@@ -11,17 +11,17 @@ use crate::{
 
 /// The answer to [`Request::PublicGateway`](crate::api::request::Request::PublicGateway).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct PublicReport {
+pub struct PublicGatewayReport {
     pub(crate) settings: PublicSettings,
     pub(crate) node: PublicKey,
     /// The bound address. `None` without a daemon, and if the daemon was started without the section.
     pub(crate) listener: Option<Result<SocketAddr, BindFailure>>,
-    pub(crate) pages: Vec<PublicPage>,
+    pub(crate) pages: Vec<PublicPageStatus>,
 }
 
 /// A page of the setting `pages`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PublicPage {
+pub(crate) struct PublicPageStatus {
     pub name: Name,
     /// Whether this node trusts a page for the name, and has all of it.
     pub is_served: bool,
@@ -52,7 +52,7 @@ pub(crate) enum SetupError {
 
 /// The result of one step of the check.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Finding {
+pub(crate) enum SetupCheckResult {
     Listens(SocketAddr),
     NoDaemon,
     /// The daemon was started without the section, or with another address.
@@ -79,20 +79,20 @@ pub(crate) enum Finding {
     Untrusted(String),
     /// The response does not come from this node. It has this status, if it has come at all.
     OtherServer(Option<u16>),
-    Page(PublicPage),
+    Page(PublicPageStatus),
     Uncertifiable(UncertifiableHost),
 }
 
 /// How much a finding matters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Verdict {
+pub(crate) enum SetupCheckSeverity {
     Ok,
     Warning,
     Failed,
 }
 
-impl PublicReport {
+impl PublicGatewayReport {
     /// The hosts that get no certificate. The host of a page stands for all names below it.
     pub(crate) fn uncertifiable_hosts(&self) -> Vec<UncertifiableHost> {
         let host = |name: &Name| self.settings.uncertifiable_host(name).map(UncertifiableHost);
@@ -108,17 +108,17 @@ impl PublicReport {
     }
 }
 
-impl Finding {
-    pub(crate) fn verdict(&self) -> Verdict {
-        use Finding::*;
+impl SetupCheckResult {
+    pub(crate) fn severity(&self) -> SetupCheckSeverity {
+        use SetupCheckResult::*;
         match self {
-            ProxyOnlyHere(_) | Uncertifiable(_) => Verdict::Warning,
-            Page(PublicPage { is_served: true, .. })
+            ProxyOnlyHere(_) | Uncertifiable(_) => SetupCheckSeverity::Warning,
+            Page(PublicPageStatus { is_served: true, .. })
             | Listens(_)
             | Resolves(_)
             | ProxyAnswers(_)
-            | Certified(_) => Verdict::Ok,
-            _ => Verdict::Failed,
+            | Certified(_) => SetupCheckSeverity::Ok,
+            _ => SetupCheckSeverity::Failed,
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     client::Result,
     features::gateway::{
         client::passes::parse_domain,
-        text::passes::{advice, header_advice},
+        text::passes::{new_pass_advice, header_advice},
     },
     time::Timestamp,
 };
@@ -26,7 +26,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns gateway pass club.example --as alice\n  djdns gateway pass club.example --header --as alice"
 )]
-pub(crate) struct Pass {
+pub(crate) struct PassCommand {
     /// The domain of the club's gateway
     domain: String,
     /// Also draw the QR code if the output is no terminal
@@ -47,7 +47,7 @@ struct PassJson<'a> {
     expires: Timestamp,
 }
 
-impl Pass {
+impl PassCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let domain = parse_domain(&self.domain)?;
         let pass = context.issue_pass(&domain, self.author.key.as_deref())?;
@@ -71,7 +71,7 @@ impl Pass {
             context.show_note(header_advice(link, expires));
         } else {
             output::print(&format!("{link}\n"))?;
-            context.show_note(advice(expires));
+            context.show_note(new_pass_advice(expires));
         }
         Ok(())
     }

@@ -16,13 +16,13 @@ use crate::{
     clock,
     features::{
         gateway::{
-            api::public::{Finding, PublicReport, SetupError, Verdict},
+            api::public::{SetupCheckResult, PublicGatewayReport, SetupError, SetupCheckSeverity},
             calls,
-            limits::public::{CHECK_CONNECT_TIME, CHECK_RESPONSE_TIME},
-            public::{NODE_PATH, PublicSettings},
+            limits::public::{CHECK_CONNECT_TIMEOUT, CHECK_RESPONSE_TIMEOUT},
+            public::{NODE_KEY_PATH, PublicSettings},
         },
-        services::{http::tls, url::Host, visit::ServiceFault},
-        web::http::body::full,
+        services::{http::tls, url::UrlHost, visit::ServiceFault},
+        web::http::body::from_bytes,
     },
     http::upstream::BackendConnection,
     os::{interfaces, sockets},
@@ -37,7 +37,7 @@ impl Client {
     ///
     /// # Errors
     /// If the configuration has no `[gateway]`.
-    pub(crate) fn public_gateway(&mut self) -> Result<Box<PublicReport>> {
+    pub(crate) fn public_gateway_report(&mut self) -> Result<Box<PublicGatewayReport>> {
         let report = self.call(calls::public_gateway())?;
         report.ok_or_else(|| ClientError::refused(SetupError::NotConfigured))
     }
@@ -45,48 +45,48 @@ impl Client {
     /// Runs the steps of the check, and passes on each result. A step that depends on a failed step is left out.
     pub(crate) fn check_gateway(
         &mut self,
-        report: &PublicReport,
-        found: &mut dyn FnMut(Finding),
+        report: &PublicGatewayReport,
+        found: &mut dyn FnMut(SetupCheckResult),
     ) -> Result<()> {
         let wanted = report.settings.listen;
         let listener = match &report.listener {
             Some(Ok(address)) if *address == wanted || wanted.port() == 0 => {
-                Finding::Listens(*address)
+                SetupCheckResult::Listens(*address)
             }
-            Some(Err(failure)) => Finding::NotBound(failure.clone()),
-            _ if self.daemon_runs()? => Finding::NeedsRestart,
-            _ => Finding::NoDaemon,
+            Some(Err(failure)) => SetupCheckResult::NotBound(failure.clone()),
+            _ if self.daemon_runs()? => SetupCheckResult::NeedsRestart,
+            _ => SetupCheckResult::NoDaemon,
         };
         // The other steps take time.
         self.disconnect();
-        let listens = listener.verdict() == Verdict::Ok;
+        let listens = listener.severity() == SetupCheckSeverity::Ok;
         found(listener);
         let dns = check_dns(&report.settings);
         found(dns.clone());
-        if let Finding::Resolves(addresses) = dns {
+        if let SetupCheckResult::Resolves(addresses) = dns {
             let runtime = SharedRuntime::start().map_err(ClientError::refused)?;
-            let proxy = runtime.spawner().block_on(find_proxy(&addresses));
+            let proxy = runtime.spawner().block_on(check_reverse_proxy(&addresses));
             found(proxy.clone());
             let address = match proxy {
-                Finding::ProxyAnswers(address) => Some(address),
-                Finding::ProxyOnlyHere(_) => Some((Ipv4Addr::LOCALHOST, HTTPS_PORT).into()),
+                SetupCheckResult::ProxyAnswers(address) => Some(address),
+                SetupCheckResult::ProxyOnlyHere(_) => Some((Ipv4Addr::LOCALHOST, HTTPS_PORT).into()),
                 _ => None,
             };
             if let Some(address) = address.filter(|_| listens) {
-                let visit = timeout_within(Box::pin(visit(report, address)));
+                let visit = run_check_with_timeout(Box::pin(check_https_request(report, address)));
                 found(runtime.spawner().block_on(visit).unwrap_or_else(|| {
                     let cause = "the request timed out".to_owned();
-                    Finding::NoCertificate { host: report.settings.domain.to_host(), cause }
+                    SetupCheckResult::NoCertificate { host: report.settings.domain.to_host(), cause }
                 }));
             }
         }
-        report.pages.iter().cloned().map(Finding::Page).for_each(&mut *found);
-        report.uncertifiable_hosts().into_iter().map(Finding::Uncertifiable).for_each(found);
+        report.pages.iter().cloned().map(SetupCheckResult::Page).for_each(&mut *found);
+        report.uncertifiable_hosts().into_iter().map(SetupCheckResult::Uncertifiable).for_each(found);
         Ok(())
     }
 
     /// This machine's address on the internet, as peers see it or as its route to the internet has it.
-    pub(crate) fn internet_address(&mut self) -> Option<IpAddr> {
+    pub(crate) fn find_public_ip(&mut self) -> Option<IpAddr> {
         let seen = self.peer_list().ok().and_then(|list| list.network.reachability.address);
         let own = || interfaces::default_routes()[0]?.source.map(IpAddr::V4);
         let is_usable = |address: &IpAddr| is_global(*address);
@@ -97,12 +97,12 @@ impl Client {
     }
 }
 
-async fn timeout_within(visit: impl Future<Output = Finding>) -> Option<Finding> {
-    timeout(CHECK_RESPONSE_TIME, visit).await.ok()
+async fn run_check_with_timeout(visit: impl Future<Output = SetupCheckResult>) -> Option<SetupCheckResult> {
+    timeout(CHECK_RESPONSE_TIMEOUT, visit).await.ok()
 }
 
 /// Resolves the domain, and a name below it that only a wildcard can match.
-fn check_dns(settings: &PublicSettings) -> Finding {
+fn check_dns(settings: &PublicSettings) -> SetupCheckResult {
     let resolve = |host: &str| {
         let found = (format!("{host}."), 0).to_socket_addrs().into_iter().flatten();
         let mut addresses: Vec<IpAddr> = found.map(|address| address.ip()).collect();
@@ -113,63 +113,63 @@ fn check_dns(settings: &PublicSettings) -> Finding {
     let domain = settings.domain.to_host();
     let addresses = resolve(&domain);
     if addresses.is_empty() {
-        return Finding::NoAddress(domain);
+        return SetupCheckResult::NoAddress(domain);
     }
     for page in &settings.pages {
-        let below = resolve(&format!("djdns-check.{}", settings.host(page)));
+        let below = resolve(&format!("djdns-check.{}", settings.host_for_name(page)));
         if below.is_empty() {
-            return Finding::NoAddress(format!("*.{domain}"));
+            return SetupCheckResult::NoAddress(format!("*.{domain}"));
         }
         if below != addresses {
-            return Finding::WildcardDiffers(below);
+            return SetupCheckResult::WildcardDiffers(below);
         }
     }
-    Finding::Resolves(addresses)
+    SetupCheckResult::Resolves(addresses)
 }
 
 async fn connect(address: SocketAddr) -> std::result::Result<TcpStream, String> {
-    match timeout(CHECK_CONNECT_TIME, sockets::connect(address)).await {
+    match timeout(CHECK_CONNECT_TIMEOUT, sockets::connect(address)).await {
         Ok(connected) => connected.map_err(|error| error.kind().to_string()),
         Err(_) => Err("no response".to_owned()),
     }
 }
 
 /// Tries the first address of the domain. Many routers do not lead their own public address back into the home.
-async fn find_proxy(addresses: &[IpAddr]) -> Finding {
+async fn check_reverse_proxy(addresses: &[IpAddr]) -> SetupCheckResult {
     let loopback = SocketAddr::from((Ipv4Addr::LOCALHOST, HTTPS_PORT));
     let address = addresses.first().map_or(loopback, |ip| SocketAddr::new(*ip, HTTPS_PORT));
-    let Err(cause) = connect(address).await else { return Finding::ProxyAnswers(address) };
+    let Err(cause) = connect(address).await else { return SetupCheckResult::ProxyAnswers(address) };
     match connect(loopback).await {
-        Ok(_) => Finding::ProxyOnlyHere(address),
-        Err(_) => Finding::NoProxy { address, cause },
+        Ok(_) => SetupCheckResult::ProxyOnlyHere(address),
+        Err(_) => SetupCheckResult::NoProxy { address, cause },
     }
 }
 
 /// Asks the domain for its node key. This makes the proxy get the certificate.
-async fn visit(report: &PublicReport, address: SocketAddr) -> Finding {
+async fn check_https_request(report: &PublicGatewayReport, address: SocketAddr) -> SetupCheckResult {
     let domain: &Name = &report.settings.domain;
     let host = domain.to_host();
-    let name = Host::Name(domain.clone());
+    let name = UrlHost::Name(domain.clone());
     let socket = match connect(address).await {
         Ok(socket) => socket,
-        Err(cause) => return Finding::NoProxy { address, cause },
+        Err(cause) => return SetupCheckResult::NoProxy { address, cause },
     };
     let now = UnixTime::since_unix_epoch(Duration::from_secs(clock::now()));
     let stream = match tls::handshake(socket, &name, None, now).await {
         Ok(stream) => stream,
-        Err(ServiceFault::Handshake(cause)) => return Finding::NoCertificate { host, cause },
-        Err(_) => return Finding::Untrusted(host),
+        Err(ServiceFault::Handshake(cause)) => return SetupCheckResult::NoCertificate { host, cause },
+        Err(_) => return SetupCheckResult::Untrusted(host),
     };
-    let request = Request::get(NODE_PATH).header(header::HOST, &host).body(full(""));
+    let request = Request::get(NODE_KEY_PATH).header(header::HOST, &host).body(from_bytes(""));
     let (Ok(request), Ok(mut upstream)) = (request, BackendConnection::new(stream).await) else {
-        return Finding::OtherServer(None);
+        return SetupCheckResult::OtherServer(None);
     };
-    let Ok(response) = upstream.send(request).await else { return Finding::OtherServer(None) };
+    let Ok(response) = upstream.send(request).await else { return SetupCheckResult::OtherServer(None) };
     let status = response.status().as_u16();
     let key = report.node.to_string();
     let body = Limited::new(response.into_body(), key.len()).collect().await;
     if body.is_ok_and(|body| body.to_bytes() == key) {
-        return Finding::Certified(host);
+        return SetupCheckResult::Certified(host);
     }
-    Finding::OtherServer(Some(status))
+    SetupCheckResult::OtherServer(Some(status))
 }

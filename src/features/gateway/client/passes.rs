@@ -6,9 +6,9 @@ use crate::{
     features::{
         gateway::{
             calls,
-            pass::{self, Pass, Scope},
+            pass::{self, Pass, GatewayScope},
         },
-        web::host::is_domain,
+        web::host::is_valid_gateway_domain,
     },
     page::name::{Name, to_ascii},
     time::Timestamp,
@@ -27,7 +27,7 @@ pub(crate) struct IssuedPass {
 pub(crate) fn parse_domain(text: &str) -> Result<Name> {
     let host = text.strip_prefix("https://").unwrap_or(text).trim_end_matches(['/', '.']);
     let domain = to_ascii(host).ok().and_then(|host| Name::from_host(&host));
-    domain.filter(is_domain).ok_or_else(|| {
+    domain.filter(is_valid_gateway_domain).ok_or_else(|| {
         ClientError::invalid(format!(
             "`{}` is not a gateway's domain\n\
              It is the address of the club's start page, such as club.example. Ask the member who runs the gateway",
@@ -47,14 +47,14 @@ impl Client {
 
         let signed = Pass::sign(&key, domain, issued);
         Ok(IssuedPass {
-            link: SecretText::new(signed.link(domain)),
-            header: SecretText::new(signed.header()),
-            expires: pass::expiry(issued),
+            link: SecretText::new(signed.to_link(domain)),
+            header: SecretText::new(signed.to_header_line()),
+            expires: pass::expiry_time(issued),
         })
     }
 
     /// What the daemon serves as a public gateway, if it is one.
-    pub(crate) fn gateway_scope(&mut self) -> Result<Option<Scope>> {
+    pub(crate) fn gateway_scope(&mut self) -> Result<Option<GatewayScope>> {
         self.call(calls::scope())
     }
 }

@@ -6,48 +6,48 @@ use serde::Deserialize;
 
 use crate::{
     config::{SettingRow, errors::address_with, upstream::Domain},
-    features::{gateway::public::PublicSettings, web::host::is_domain},
+    features::{gateway::public::PublicSettings, web::host::is_valid_gateway_domain},
     page::name::Name,
 };
 
 /// The name of the section, and of its settings.
 pub(crate) const SECTION: &str = "gateway";
-pub(crate) const NAMES: [&str; 3] = ["domain", "pages", "listen"];
+pub(crate) const SETTING_NAMES: [&str; 3] = ["domain", "pages", "listen"];
 
-const DEFAULT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8056);
+const DEFAULT_LISTEN_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8056);
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Written {
+struct RawPublicSettings {
     domain: Option<Domain>,
     #[serde(default)]
     pages: Vec<Domain>,
-    listen: Option<Listen>,
+    listen: Option<ListenAddress>,
 }
 
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
-struct Listen(SocketAddr);
+struct ListenAddress(SocketAddr);
 
-impl TryFrom<String> for Listen {
+impl TryFrom<String> for ListenAddress {
     type Error = String;
 
-    fn try_from(text: String) -> Result<Listen, String> {
-        address_with(&text, DEFAULT.port()).map(Listen)
+    fn try_from(text: String) -> Result<ListenAddress, String> {
+        address_with(&text, DEFAULT_LISTEN_ADDRESS.port()).map(ListenAddress)
     }
 }
 
 /// The checked section. It is `None` without a domain and pages.
 #[derive(Default, Deserialize)]
-#[serde(try_from = "Written")]
-struct Section(Option<PublicSettings>);
+#[serde(try_from = "RawPublicSettings")]
+struct ValidatedSection(Option<PublicSettings>);
 
-impl TryFrom<Written> for Section {
+impl TryFrom<RawPublicSettings> for ValidatedSection {
     type Error = String;
 
-    fn try_from(Written { domain, pages, listen }: Written) -> Result<Section, String> {
+    fn try_from(RawPublicSettings { domain, pages, listen }: RawPublicSettings) -> Result<ValidatedSection, String> {
         let domain = match (domain, &pages[..]) {
-            (None, []) => return Ok(Section(None)),
+            (None, []) => return Ok(ValidatedSection(None)),
             (None, _) => {
                 return Err("[gateway] needs a domain. Add `domain = \"club.example\"`".to_owned());
             }
@@ -56,7 +56,7 @@ impl TryFrom<Written> for Section {
             }
             (Some(Domain(domain)), _) => domain,
         };
-        if !is_domain(&domain) {
+        if !is_valid_gateway_domain(&domain) {
             return Err(format!(
                 "`{domain}` cannot be the gateway's domain. Write a domain of the internet, such as club.example"
             ));
@@ -72,34 +72,34 @@ impl TryFrom<Written> for Section {
                 names.push(page);
             }
         }
-        let listen = listen.map_or(DEFAULT, |listen| listen.0);
-        Ok(Section(Some(PublicSettings { domain, pages: names, listen })))
+        let listen = listen.map_or(DEFAULT_LISTEN_ADDRESS, |listen| listen.0);
+        Ok(ValidatedSection(Some(PublicSettings { domain, pages: names, listen })))
     }
 }
 
-pub(crate) fn parse(text: &str) -> Result<Option<PublicSettings>, toml::de::Error> {
+pub(crate) fn parse_section(text: &str) -> Result<Option<PublicSettings>, toml::de::Error> {
     #[derive(Deserialize)]
-    struct File {
+    struct GatewaySectionToml {
         #[serde(default)]
-        gateway: Section,
+        gateway: ValidatedSection,
     }
-    Ok(toml::from_str::<File>(text)?.gateway.0)
+    Ok(toml::from_str::<GatewaySectionToml>(text)?.gateway.0)
 }
 
 /// The rows for `djdns config show`.
-pub(crate) fn rows(settings: Option<&PublicSettings>) -> [SettingRow; 3] {
+pub(crate) fn setting_rows(settings: Option<&PublicSettings>) -> [SettingRow; 3] {
     let row = |at: usize, value, is_set| SettingRow {
-        name: format!("{SECTION}.{}", NAMES[at]),
+        name: format!("{SECTION}.{}", SETTING_NAMES[at]),
         value,
         is_set,
     };
     let domain = Vec::from_iter(settings.map(|settings| settings.domain.to_host()));
     let pages = settings.iter().flat_map(|settings| &settings.pages).map(Name::to_host).collect();
-    let listen = settings.map_or(DEFAULT, |settings| settings.listen);
+    let listen = settings.map_or(DEFAULT_LISTEN_ADDRESS, |settings| settings.listen);
     [
         row(0, domain, settings.is_some()),
         row(1, pages, settings.is_some()),
-        row(2, vec![listen.to_string()], listen != DEFAULT),
+        row(2, vec![listen.to_string()], listen != DEFAULT_LISTEN_ADDRESS),
     ]
 }
 
@@ -115,8 +115,8 @@ mod tests {
     fn a_gateway_needs_a_domain_and_pages() {
         let whole = "[gateway]\ndomain = 'Club.Example.'\npages = ['ourclub', 'ourclub']";
         Config::parse(whole).unwrap();
-        assert_eq!(parse(whole).unwrap(), Some(settings()));
-        assert_eq!(parse(EXAMPLE).unwrap(), None);
+        assert_eq!(parse_section(whole).unwrap(), Some(settings()));
+        assert_eq!(parse_section(EXAMPLE).unwrap(), None);
         for (lines, words) in [
             ("domain = 'club.example'", "needs a page"),
             ("pages = ['ourclub']", "needs a domain"),

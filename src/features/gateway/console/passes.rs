@@ -13,15 +13,15 @@ use crate::{
 };
 
 pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "phone", navigation: NavigationPlacement::Below(ConsoleRoute::Home), show: view };
+    FeatureView { path: "phone", navigation: NavigationPlacement::Below(ConsoleRoute::Home), show: render_view };
 
 /// The link to the view, in a console that can sign.
-pub(super) fn link(console: &Console<'_>) -> Markup {
+pub(super) fn render_view_link(console: &Console<'_>) -> Markup {
     let has_keys = console.keys.is_some_and(|keys| !keys.is_empty());
     html! { @if has_keys { p .small { a href=(VIEW.path) { "Use your phone" } } } }
 }
 
-fn view(console: &mut Console<'_>, _: &FormFields) -> Result<ConsoleView> {
+fn render_view(console: &mut Console<'_>, _: &FormFields) -> Result<ConsoleView> {
     let own_domain = console.client.gateway_scope()?.map(|scope| scope.domain.to_host());
     let form = console.form_state("make-pass");
     let keys = console.keys.unwrap_or_default();

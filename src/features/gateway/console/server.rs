@@ -3,10 +3,10 @@
 use super::passes::VIEW;
 use crate::{
     console::server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
-    features::gateway::{client::passes::parse_domain, text::passes::advice},
+    features::gateway::{client::passes::parse_domain, text::passes::new_pass_advice},
 };
 
-pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
+pub(crate) fn parse_pass_form(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "make-pass" {
         return Ok(None);
     }
@@ -16,6 +16,6 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     accept_with_action(move |client, form| {
         let pass = client.issue_pass(&domain, form.signing_key_name().as_deref())?;
         form.pass_link = Some(pass.link);
-        Ok(advice(pass.expires))
+        Ok(new_pass_advice(pass.expires))
     })
 }

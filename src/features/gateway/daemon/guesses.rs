@@ -9,8 +9,8 @@ use lru::LruCache;
 
 use crate::{
     features::gateway::{
-        limits::passes::{PLAYER_ADDRESSES_MAX, PLAYER_MEMBERS_MAX, WRONG_PASSWORDS},
-        pass::Bearer,
+        limits::passes::{PLAYER_ADDRESSES_MAX, PLAYER_MEMBERS_MAX, WRONG_PASSWORD_RATE},
+        pass::PassBearer,
     },
     key::RawKey,
     time::Tick,
@@ -18,9 +18,9 @@ use crate::{
 };
 
 /// The attempts of each address.
-pub(super) struct Guesses(LruCache<IpAddr, Attempts>);
+pub(super) struct PasswordRateLimiter(LruCache<IpAddr, AddressAttempts>);
 
-struct Attempts {
+struct AddressAttempts {
     failures: RateLimiter,
     /// The members who have signed in, the latest first.
     members: Vec<RawKey>,
@@ -28,39 +28,39 @@ struct Attempts {
 
 /// The result of an attempt.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum SignIn {
-    Accepted(Bearer),
+pub(super) enum SignInResult {
+    Accepted(PassBearer),
     Wrong,
     /// The time until the address gets another attempt.
     Wait(Duration),
 }
 
 /// Finds the owner of the password among the keys that its argument accepts.
-type Search<'a> = &'a dyn Fn(&dyn Fn(&RawKey) -> bool) -> Option<Bearer>;
+type PasswordLookupFn<'a> = &'a dyn Fn(&dyn Fn(&RawKey) -> bool) -> Option<PassBearer>;
 
-impl Default for Guesses {
-    fn default() -> Guesses {
-        Guesses(LruCache::sparse(
+impl Default for PasswordRateLimiter {
+    fn default() -> PasswordRateLimiter {
+        PasswordRateLimiter(LruCache::sparse(
             NonZeroUsize::new(PLAYER_ADDRESSES_MAX).unwrap_or(NonZeroUsize::MIN),
         ))
     }
 }
 
-impl Guesses {
-    pub(crate) fn attempt(&mut self, client: IpAddr, search: Search<'_>, now: Tick) -> SignIn {
+impl PasswordRateLimiter {
+    pub(crate) fn try_sign_in(&mut self, client: IpAddr, search: PasswordLookupFn<'_>, now: Tick) -> SignInResult {
         let new =
-            || Attempts { failures: RateLimiter::new(WRONG_PASSWORDS, now), members: Vec::new() };
-        let Attempts { failures, members } = self.0.get_or_insert_mut(client, new);
+            || AddressAttempts { failures: RateLimiter::new(WRONG_PASSWORD_RATE, now), members: Vec::new() };
+        let AddressAttempts { failures, members } = self.0.get_or_insert_mut(client, new);
         let may_guess = failures.has(1, now);
         match search(&|key| may_guess || members.contains(key)) {
             Some(bearer) => {
                 members.retain(|key| *key != bearer.key.raw());
                 members.insert(0, bearer.key.raw());
                 members.truncate(PLAYER_MEMBERS_MAX);
-                SignIn::Accepted(bearer)
+                SignInResult::Accepted(bearer)
             }
-            None if failures.take(now) => SignIn::Wrong,
-            None => SignIn::Wait(failures.wait(1, now)),
+            None if failures.take(now) => SignInResult::Wrong,
+            None => SignInResult::Wait(failures.wait(1, now)),
         }
     }
 }
@@ -72,20 +72,20 @@ mod tests {
 
     #[test]
     fn guesses_are_slowed_and_known_players_are_not() {
-        let mut guesses = Guesses::default();
+        let mut guesses = PasswordRateLimiter::default();
         let mut attempt = |address: u8, person: Option<u8>, now: u64| {
             let key = person.map(|seed| SecretKey::from_seed(&[seed; 32]).public());
             let search = |is_allowed: &dyn Fn(&RawKey) -> bool| {
                 let key = key.filter(|key| is_allowed(&key.raw()))?;
-                Some(Bearer { key, issued: Timestamp(0), pages: Vec::new() })
+                Some(PassBearer { key, issued: Timestamp(0), pages: Vec::new() })
             };
-            guesses.attempt([192, 0, 2, address].into(), &search, Tick(now))
+            guesses.try_sign_in([192, 0, 2, address].into(), &search, Tick(now))
         };
-        assert!(matches!(attempt(1, Some(1), 0), SignIn::Accepted(_)));
-        assert_eq!((0..100).filter(|_| attempt(1, None, 0) == SignIn::Wrong).count(), 20);
-        assert_eq!(attempt(1, Some(2), 1000), SignIn::Wait(Duration::from_secs(4)));
-        assert!(matches!(attempt(1, Some(1), 1000), SignIn::Accepted(_)));
-        assert!(matches!(attempt(2, Some(2), 1000), SignIn::Accepted(_)));
-        assert!(matches!(attempt(1, Some(2), 5000), SignIn::Accepted(_)));
+        assert!(matches!(attempt(1, Some(1), 0), SignInResult::Accepted(_)));
+        assert_eq!((0..100).filter(|_| attempt(1, None, 0) == SignInResult::Wrong).count(), 20);
+        assert_eq!(attempt(1, Some(2), 1000), SignInResult::Wait(Duration::from_secs(4)));
+        assert!(matches!(attempt(1, Some(1), 1000), SignInResult::Accepted(_)));
+        assert!(matches!(attempt(2, Some(2), 1000), SignInResult::Accepted(_)));
+        assert!(matches!(attempt(1, Some(2), 5000), SignInResult::Accepted(_)));
     }
 }

@@ -34,14 +34,14 @@ use crate::{
     features::{
         gateway::{
             api::https::{HttpsProblem, HttpsReport, HttpsRequest},
-            http::{Gateway, Scheme, Stream, Via, Visitor},
+            http::{Gateway, Scheme, AsyncStream, RequestRoute, Visitor},
             limits::https::{
-                HTTPS_ACCEPT_RETRY, HTTPS_ADDRESS_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
+                HTTPS_ACCEPT_RETRY_DELAY, HTTPS_ADDRESS_POLL_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
                 HTTPS_HANDSHAKES_MAX,
             },
             text,
         },
-        web::Lookup,
+        web::WebLookupResult,
     },
     limits::TEXT_FILE_BYTES_MAX,
     node::Node,
@@ -55,33 +55,33 @@ pub(crate) mod authority;
 pub(crate) mod endpoint;
 pub(crate) mod settings;
 
-use authority::{Authority, Signer};
-use endpoint::Endpoint;
-use settings::{HELPER_SOCKET, SETTINGS_NAME, Settings};
+use authority::{LabelAuthority, LeafSigner};
+use endpoint::GatewayEndpoint;
+use settings::{HELPER_SOCKET, SETTINGS_NAME, HttpsSettings};
 
 /// The gateway's listeners and certificates.
-pub(crate) struct Https {
+pub(crate) struct HttpsServer {
     gateway: Gateway,
-    certificates: Arc<Certificates>,
+    certificates: Arc<CertificateResolver>,
     /// Closes the open connections when a label is turned off.
     disconnect: watch::Sender<()>,
-    state: Mutex<State>,
+    state: Mutex<ListenerState>,
 }
 
 #[derive(Default)]
-struct State {
+struct ListenerState {
     /// The ports, and the tasks that accept connections on them. Dropping them closes the ports.
-    listening: Option<(Endpoint, JoinSet<()>)>,
+    listening: Option<(GatewayEndpoint, JoinSet<()>)>,
     /// The configured address, if its ports could not be opened.
     closed: Option<Ipv4Addr>,
     problems: Vec<HttpsProblem>,
 }
 
-impl Https {
+impl HttpsServer {
     /// Starts to serve, if https is set up for this node's data directory.
-    pub(crate) fn start(node: &Node, gateway: Gateway) -> Https {
-        let certificates = Certificates { view: node.view().clone(), signers: ArcSwap::default() };
-        let https = Https {
+    pub(crate) fn start(node: &Node, gateway: Gateway) -> HttpsServer {
+        let certificates = CertificateResolver { view: node.view().clone(), signers: ArcSwap::default() };
+        let https = HttpsServer {
             gateway,
             certificates: Arc::new(certificates),
             disconnect: watch::Sender::new(()),
@@ -103,13 +103,13 @@ impl Https {
     fn reload(&self, node: &Node) {
         let mut state = lock(&self.state);
         let mut problems = Vec::new();
-        let dir = settings::dir().ok();
+        let dir = settings::settings_dir().ok();
         let settings = dir.as_ref().and_then(|dir| {
-            settings_of(dir, node.data_dir()).map_err(|why| problems.push(why)).ok().flatten()
+            load_settings_for_daemon(dir, node.data_dir()).map_err(|why| problems.push(why)).ok().flatten()
         });
         let authorities = settings.iter().flat_map(|settings| &settings.authorities);
-        let mut signers: Vec<Signer> = authorities
-            .filter_map(|authority| load(dir.as_ref()?, authority).map_err(|why| problems.push(why)).ok())
+        let mut signers: Vec<LeafSigner> = authorities
+            .filter_map(|authority| load_signer(dir.as_ref()?, authority).map_err(|why| problems.push(why)).ok())
             .collect();
         let keeps_addresses = settings.as_ref().is_some_and(|settings| settings.keeps_addresses);
         let endpoint = settings.map(|settings| settings.endpoint()).filter(|_| !signers.is_empty());
@@ -118,7 +118,7 @@ impl Https {
                 let label = &signers.first()?.authority.label;
                 Some((
                     endpoint,
-                    self.listen(endpoint, label).map_err(|why| problems.push(why)).ok()?,
+                    self.open_ports(endpoint, label).map_err(|why| problems.push(why)).ok()?,
                 ))
             });
         }
@@ -160,7 +160,7 @@ impl Https {
         !self.certificates.signers.load().is_empty()
     }
 
-    fn endpoint(&self) -> Option<Endpoint> {
+    fn endpoint(&self) -> Option<GatewayEndpoint> {
         lock(&self.state).listening.as_ref().map(|(endpoint, _)| *endpoint)
     }
 
@@ -177,17 +177,17 @@ impl Https {
         // On Linux a firewall or a container engine can lead the ports elsewhere at any time.
         if Platform::CURRENT == Platform::Linux
             && let Some(signer) = signers.first()
-            && let Some(destination) = self.endpoint().and_then(Endpoint::unreachable)
+            && let Some(destination) = self.endpoint().and_then(GatewayEndpoint::find_unreachable_address)
         {
             problems.push(HttpsProblem::PortsUnavailable {
                 label: signer.authority.label.clone(),
-                cause: text::gateway_unreachable(destination),
+                cause: text::describe_unreachable_gateway(destination),
             });
         }
         problems
     }
 
-    fn listen(&self, endpoint: Endpoint, label: &str) -> Result<JoinSet<()>, HttpsProblem> {
+    fn open_ports(&self, endpoint: GatewayEndpoint, label: &str) -> Result<JoinSet<()>, HttpsProblem> {
         let ports =
             port_helper::receive(Path::new(HELPER_SOCKET), endpoint.address).map_err(|error| {
                 HttpsProblem::HelperSilent { label: label.to_owned(), cause: error.to_string() }
@@ -210,8 +210,8 @@ impl Https {
         for (listener, tls) in ports.into_iter().zip([None, Some(Arc::new(config).into())]) {
             listener.set_nonblocking(true).map_err(|error| failed(&error))?;
             let listener = TcpListener::from_std(listener).map_err(|error| failed(&error))?;
-            let port = Port { gateway: self.gateway.clone(), endpoint, tls };
-            tasks.spawn(port.accept(listener, self.disconnect.clone()));
+            let port = PortServer { gateway: self.gateway.clone(), endpoint, tls };
+            tasks.spawn(port.accept_connections(listener, self.disconnect.clone()));
         }
         Ok(tasks)
     }
@@ -224,7 +224,7 @@ pub(crate) async fn wait_for_address(node: Arc<Node>, daemon: Arc<DaemonHandle>)
     };
     let closed = || daemon.https().and_then(|https| lock(&https.state).closed);
     while closed().is_some_and(is_missing) {
-        sleep(HTTPS_ADDRESS_INTERVAL).await;
+        sleep(HTTPS_ADDRESS_POLL_INTERVAL).await;
     }
     if closed().is_some() {
         runtime::spawn_blocking(move || daemon.https().map(|https| https.reload(&node)));
@@ -232,9 +232,9 @@ pub(crate) async fn wait_for_address(node: Arc<Node>, daemon: Arc<DaemonHandle>)
 }
 
 /// The settings, unless they are for another daemon of this machine.
-fn settings_of(dir: &Path, data_dir: &Path) -> Result<Option<Settings>, HttpsProblem> {
+fn load_settings_for_daemon(dir: &Path, data_dir: &Path) -> Result<Option<HttpsSettings>, HttpsProblem> {
     let file = dir.join(SETTINGS_NAME);
-    match Settings::load(&file) {
+    match HttpsSettings::load(&file) {
         Ok(settings) => Ok(settings.filter(|settings| is_same_dir(data_dir, &settings.data_dir))),
         // `system https` makes its files readable, so it has not run here.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(None),
@@ -256,9 +256,9 @@ fn is_same_dir(dir: &Path, canonical: &Path) -> bool {
 }
 
 /// Reads the key of an authority.
-fn load(dir: &Path, authority: &Authority) -> Result<Signer, HttpsProblem> {
+fn load_signer(dir: &Path, authority: &LabelAuthority) -> Result<LeafSigner, HttpsProblem> {
     let label = &authority.label;
-    let path = dir.join(format!("{}.key", authority.name()));
+    let path = dir.join(format!("{}.key", authority.file_stem()));
     // ICANN may have delegated the label since the root was made.
     authority::check_label(label).map_err(|why| HttpsProblem::LabelRefused {
         label: label.clone(),
@@ -271,56 +271,56 @@ fn load(dir: &Path, authority: &Authority) -> Result<Signer, HttpsProblem> {
     };
     let key = file::read(&path, TEXT_FILE_BYTES_MAX)
         .map_err(|error| unusable(Some(error.to_string())))?;
-    Signer::new(authority.clone(), &Zeroizing::new(key)).ok_or_else(|| unusable(None))
+    LeafSigner::new(authority.clone(), &Zeroizing::new(key)).ok_or_else(|| unusable(None))
 }
 
 /// Picks the certificate for the name that a client asks for.
-struct Certificates {
+struct CertificateResolver {
     view: Arc<ArcSwap<View>>,
-    signers: ArcSwap<Vec<Signer>>,
+    signers: ArcSwap<Vec<LeafSigner>>,
 }
 
-impl fmt::Debug for Certificates {
+impl fmt::Debug for CertificateResolver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Certificates")
     }
 }
 
-impl ResolvesServerCert for Certificates {
+impl ResolvesServerCert for CertificateResolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let host = hello.server_name()?.trim_end_matches('.');
         let signers = self.signers.load();
-        let signer = signers.iter().find(|signer| signer.covers(host))?;
-        match crate::features::web::dns::look_up(&self.view.load(), &Name::parse(host).ok()?) {
+        let signer = signers.iter().find(|signer| signer.covers_host(host))?;
+        match crate::features::web::dns::look_up_web_name(&self.view.load(), &Name::parse(host).ok()?) {
             // A name that has just lost its site is still in caches, and gets the gateway's error page.
-            Lookup::Found(_) | Lookup::NotAWebName => signer.leaf(host, clock::timestamp()),
-            Lookup::NoSuchName | Lookup::PageMissing { .. } => None,
+            WebLookupResult::Found(_) | WebLookupResult::NotAWebName => signer.get_or_sign_leaf(host, clock::timestamp()),
+            WebLookupResult::NoSuchName | WebLookupResult::PageMissing { .. } => None,
         }
     }
 }
 
 /// Port 80, or port 443 with its TLS settings.
 #[derive(Clone)]
-struct Port {
+struct PortServer {
     gateway: Gateway,
-    endpoint: Endpoint,
+    endpoint: GatewayEndpoint,
     tls: Option<TlsAcceptor>,
 }
 
-impl Port {
-    async fn accept(self, listener: TcpListener, disconnect: watch::Sender<()>) {
+impl PortServer {
+    async fn accept_connections(self, listener: TcpListener, disconnect: watch::Sender<()>) {
         let handshakes = Arc::new(Semaphore::new(HTTPS_HANDSHAKES_MAX));
         while let Ok(permit) = handshakes.clone().acquire_owned().await {
             let Ok((stream, peer)) = listener.accept().await else {
-                sleep(HTTPS_ACCEPT_RETRY).await;
+                sleep(HTTPS_ACCEPT_RETRY_DELAY).await;
                 continue;
             };
             let Some(local) =
-                self.endpoint.destination_of(&stream).filter(|local| is_own(peer, *local))
+                self.endpoint.original_destination(&stream).filter(|local| is_local_client(peer, *local))
             else {
                 continue;
             };
-            let serving = Box::pin(self.clone().serve(stream, peer, local, permit));
+            let serving = Box::pin(self.clone().serve_connection(stream, peer, local, permit));
             let mut disconnect = disconnect.subscribe();
             runtime::spawn(async move {
                 // A request that arrives after the label was turned off must not be served first.
@@ -333,7 +333,7 @@ impl Port {
         }
     }
 
-    async fn serve(
+    async fn serve_connection(
         self,
         stream: TcpStream,
         peer: SocketAddr,
@@ -343,7 +343,7 @@ impl Port {
         // Without it responses are only slower.
         let _ = stream.set_nodelay(true);
         let mut is_http2 = false;
-        let (stream, scheme, tls_name): (Box<dyn Stream>, _, _) = match self.tls {
+        let (stream, scheme, tls_name): (Box<dyn AsyncStream>, _, _) = match self.tls {
             None => (Box::new(stream), Scheme::Http, None),
             Some(tls) => {
                 let Ok(Ok(stream)) = timeout(HTTPS_HANDSHAKE_TIMEOUT, tls.accept(stream)).await
@@ -356,19 +356,19 @@ impl Port {
             }
         };
         drop(handshake);
-        let visitor = Visitor { scheme, peer, local, tls_name, via: Via::Direct };
+        let visitor = Visitor { scheme, peer, local, tls_name, via: RequestRoute::Direct };
         self.gateway.serve_connection(stream, visitor, is_http2).await;
     }
 }
 
 /// Whether a client is on this machine. Linux also delivers packets from the network to an address of `lo`, but drops
 /// packets that claim a local source.
-fn is_own(peer: SocketAddr, local: SocketAddr) -> bool {
+fn is_local_client(peer: SocketAddr, local: SocketAddr) -> bool {
     peer.ip() == local.ip() || peer.ip().is_loopback()
 }
 
 impl DaemonHandle {
-    pub(crate) fn https(&self) -> Option<&Https> {
+    pub(crate) fn https(&self) -> Option<&HttpsServer> {
         self.features.cell().get()
     }
 }
@@ -386,7 +386,7 @@ mod tests {
     /// W3 refuses: a connection from another machine.
     #[test]
     fn only_this_machine_may_connect() {
-        let check = |peer: &str| is_own(peer.parse().unwrap(), "198.18.0.53:443".parse().unwrap());
+        let check = |peer: &str| is_local_client(peer.parse().unwrap(), "198.18.0.53:443".parse().unwrap());
         assert!(check("198.18.0.53:40000") && check("127.0.0.1:40000"));
         assert!(!check("192.168.1.7:40000") && !check("198.18.0.54:40000"));
     }

@@ -6,17 +6,17 @@ use futures_util::future::BoxFuture;
 use hyper::{HeaderMap, header};
 use tokio::{sync::Semaphore, time::sleep};
 
-use super::guesses::Guesses;
+use super::guesses::PasswordRateLimiter;
 use crate::{
     daemon::handle::DaemonHandle,
     features::{
         gateway::{
-            http::Holder,
-            limits::passes::{PASS_CHECK, PASS_WORKERS, PASSES_TRIED_MAX},
-            pass::{Bearer, Pass, PassRefusal, Scope},
+            http::PassHolder,
+            limits::passes::{PASS_RECHECK_INTERVAL, PASS_WORKERS, PASSES_TRIED_MAX},
+            pass::{PassBearer, Pass, PassRefusal, GatewayScope},
             public::{PASS_COOKIE, PublicSettings},
         },
-        music::{self, http::subsonic::read_only::ReadOnly},
+        music::{self, http::subsonic::read_only::ReadOnlySubsonicApi},
     },
     id::Id,
     node::Node,
@@ -25,84 +25,84 @@ use crate::{
 };
 
 /// The state of the public gateway's passes and players.
-pub(crate) struct Passes {
+pub(crate) struct PassService {
     pub(super) node: Arc<Node>,
     pub(super) daemon: Arc<DaemonHandle>,
-    pub(super) music: ReadOnly,
-    pub(super) guesses: Mutex<Guesses>,
+    pub(super) music: ReadOnlySubsonicApi,
+    pub(super) guesses: Mutex<PasswordRateLimiter>,
 }
 
-impl Passes {
-    pub(crate) fn new(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) -> Passes {
+impl PassService {
+    pub(crate) fn new(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) -> PassService {
         let gateway = node.clone();
         let pages = move || gateway.gateway_scope().map(|scope| scope.pages).unwrap_or_default();
-        let music = music::daemon::read_only(node, daemon, Box::new(pages));
-        Passes { node: node.clone(), daemon: daemon.clone(), music, guesses: Mutex::default() }
+        let music = music::daemon::read_only_subsonic_api(node, daemon, Box::new(pages));
+        PassService { node: node.clone(), daemon: daemon.clone(), music, guesses: Mutex::default() }
     }
 
     /// The member of this page whose pass a request has. The request has a cookie with the name of a pass.
-    pub(crate) async fn holder(
+    pub(crate) async fn find_pass_holder(
         &self,
         settings: &PublicSettings,
         headers: &HeaderMap,
         page: Id,
-    ) -> Result<Holder, PassRefusal> {
-        let passes = in_cookies(headers);
+    ) -> Result<PassHolder, PassRefusal> {
+        let passes = passes_from_cookies(headers);
         if passes.is_empty() {
             return Err(PassRefusal::Invalid);
         }
-        let is_sole = passes.windows(2).all(|pair| pair[0].has_key_of(&pair[1]));
+        let is_sole = passes.windows(2).all(|pair| pair[0].has_same_key(&pair[1]));
 
-        let bearer = self.admit(passes, Some(page)).await?;
+        let bearer = self.admit_passes(passes, Some(page)).await?;
         let node = self.node.clone();
         let domain = settings.domain.clone();
         let key = bearer.key;
-        let ended = move || until_ended(node.clone(), domain.clone(), bearer.clone());
-        Ok(Holder { key, is_sole, ended: Arc::new(ended) })
+        let ended = move || wait_until_pass_ends(node.clone(), domain.clone(), bearer.clone());
+        Ok(PassHolder { key, is_sole, ended: Arc::new(ended) })
     }
 
     /// Decides on the passes of one request, for one served page or for any.
-    pub(super) async fn admit(
+    pub(super) async fn admit_passes(
         &self,
         passes: Vec<Pass>,
         page: Option<Id>,
-    ) -> Result<Bearer, PassRefusal> {
+    ) -> Result<PassBearer, PassRefusal> {
         if passes.is_empty() {
             return Err(PassRefusal::Absent);
         }
-        let admit = move |node: &Node, scope: &Scope| {
+        let admit = move |node: &Node, scope: &GatewayScope| {
             let mut scope = scope.clone();
             scope.pages.retain(|id| page.is_none_or(|page| page == *id));
             node.admit_passes(&scope, &passes)
         };
-        check(self.node.clone(), admit).await.unwrap_or(Err(PassRefusal::Unavailable))
+        run_credential_check(self.node.clone(), admit).await.unwrap_or(Err(PassRefusal::Unavailable))
     }
 }
 
 /// Runs the check of what a visitor has sent. `None` if the node is no longer a gateway.
-pub(super) async fn check<T: Send + 'static>(
+pub(super) async fn run_credential_check<T: Send + 'static>(
     node: Arc<Node>,
-    work: impl FnOnce(&Node, &Scope) -> T + Send + 'static,
+    work: impl FnOnce(&Node, &GatewayScope) -> T + Send + 'static,
 ) -> Option<T> {
-    static CHECKING: Semaphore = Semaphore::const_new(PASS_WORKERS);
+    static CHECK_PERMITS: Semaphore = Semaphore::const_new(PASS_WORKERS);
     let work = move || Some(work(&node, &node.gateway_scope()?));
-    spawn_blocking_with_permit(&CHECKING, work).await.ok().flatten()
+    spawn_blocking_with_permit(&CHECK_PERMITS, work).await.ok().flatten()
 }
 
 /// Returns soon after a pass has ended, or its member has left one of the bearer's pages.
-pub(super) fn until_ended(node: Arc<Node>, domain: Name, bearer: Bearer) -> BoxFuture<'static, ()> {
+pub(super) fn wait_until_pass_ends(node: Arc<Node>, domain: Name, bearer: PassBearer) -> BoxFuture<'static, ()> {
     // A queue of its own, so that a flood of forged passes cannot keep a connection open.
-    static RECHECKING: Semaphore = Semaphore::const_new(1);
+    static RECHECK_PERMITS: Semaphore = Semaphore::const_new(1);
     let is_valid = Arc::new(move || {
         let scope = node.gateway_scope().filter(|scope| scope.domain == domain);
-        let now = scope.and_then(|scope| node.check_bearer(&scope, bearer.key, bearer.issued).ok());
+        let now = scope.and_then(|scope| node.recheck_pass_bearer(&scope, bearer.key, bearer.issued).ok());
         now.is_some_and(|now| bearer.pages.iter().all(|page| now.pages.contains(page)))
     });
     Box::pin(async move {
         loop {
-            sleep(PASS_CHECK).await;
+            sleep(PASS_RECHECK_INTERVAL).await;
             let is_valid = is_valid.clone();
-            if !spawn_blocking_with_permit(&RECHECKING, move || is_valid()).await.unwrap_or(false) {
+            if !spawn_blocking_with_permit(&RECHECK_PERMITS, move || is_valid()).await.unwrap_or(false) {
                 return;
             }
         }
@@ -110,7 +110,7 @@ pub(super) fn until_ended(node: Arc<Node>, domain: Name, bearer: Bearer) -> BoxF
 }
 
 /// The passes among the cookies of a request. One pass beyond the limit shows that there are too many.
-pub(super) fn in_cookies(headers: &HeaderMap) -> Vec<Pass> {
+pub(super) fn passes_from_cookies(headers: &HeaderMap) -> Vec<Pass> {
     let lines = headers.get_all(header::COOKIE).into_iter();
     let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let values = cookies.filter_map(|cookie| {
@@ -134,6 +134,6 @@ mod tests {
         ] {
             headers.append(header::COOKIE, line.parse().unwrap());
         }
-        assert!(in_cookies(&headers) == [pass]);
+        assert!(passes_from_cookies(&headers) == [pass]);
     }
 }

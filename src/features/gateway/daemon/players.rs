@@ -16,12 +16,12 @@ use hyper::{
 };
 
 use super::{
-    guesses::SignIn,
-    passes::{self, Passes},
+    guesses::SignInResult,
+    passes::{self, PassService},
 };
 use crate::{
     features::{
-        gateway::{http::Body, pass::Scope},
+        gateway::{http::Body, pass::GatewayScope},
         music::http::{
             gateway::{Answer, Content},
             subsonic::read_only::PlayerRequest,
@@ -35,47 +35,47 @@ use crate::{
 };
 
 /// Answers a request below `/rest/`.
-pub(super) async fn answer(
-    passes: &Arc<Passes>,
+pub(super) async fn serve_subsonic_request(
+    passes: &Arc<PassService>,
     domain: &Name,
     request: Request<Incoming>,
     client: IpAddr,
 ) -> Response<Body> {
     let request = match PlayerRequest::read(request).await {
         Ok(request) => Arc::new(request),
-        Err(answer) => return converted(*answer),
+        Err(answer) => return to_gateway_response(*answer),
     };
     let shared = passes.clone();
     let asked = request.clone();
-    let sign_in = move |node: &Node, scope: &Scope| {
+    let sign_in = move |node: &Node, scope: &GatewayScope| {
         let search = |is_allowed: &dyn Fn(&RawKey) -> bool| {
-            node.bearer_of_password(scope, is_allowed, &|password| asked.has_password(password))
+            node.find_bearer_by_password(scope, is_allowed, &|password| asked.has_password(password))
         };
         // Held during the search, so that simultaneous guesses are counted too.
-        lock(&shared.guesses).attempt(client, &search, node.tick())
+        lock(&shared.guesses).try_sign_in(client, &search, node.tick())
     };
-    match passes::check(passes.node.clone(), sign_in).await {
-        Some(SignIn::Accepted(bearer)) => {
-            let end = Some(passes::until_ended(passes.node.clone(), domain.clone(), bearer));
-            passes.music.answer(request).await.map(|content| Song { content, end }.boxed_unsync())
+    match passes::run_credential_check(passes.node.clone(), sign_in).await {
+        Some(SignInResult::Accepted(bearer)) => {
+            let end = Some(passes::wait_until_pass_ends(passes.node.clone(), domain.clone(), bearer));
+            passes.music.serve_request(request).await.map(|content| ExpiringSongBody { content, end }.boxed_unsync())
         }
-        Some(SignIn::Wait(time)) => converted(request.too_many_attempts(time.as_secs() + 1)),
-        Some(SignIn::Wrong) | None => converted(request.wrong_password()),
+        Some(SignInResult::Wait(time)) => to_gateway_response(request.rate_limited_response(time.as_secs() + 1)),
+        Some(SignInResult::Wrong) | None => to_gateway_response(request.wrong_password_response()),
     }
 }
 
-fn converted(answer: Answer) -> Response<Body> {
+fn to_gateway_response(answer: Answer) -> Response<Body> {
     answer.map(|content| content.map_err(BodyError::from).boxed_unsync())
 }
 
 /// A response body that breaks off when its pass ends.
-struct Song {
+struct ExpiringSongBody {
     content: Content,
     /// `None` after the end.
     end: Option<BoxFuture<'static, ()>>,
 }
 
-impl hyper::body::Body for Song {
+impl hyper::body::Body for ExpiringSongBody {
     type Data = Bytes;
     type Error = BodyError;
 

@@ -11,7 +11,7 @@ use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use hyper::{HeaderMap, Request, Response, StatusCode, body::Incoming};
 
-use super::{passes::Passes, start_page};
+use super::{passes::PassService, start_page};
 use crate::{
     api::problem::BindFailure,
     daemon::handle::DaemonHandle,
@@ -20,9 +20,9 @@ use crate::{
         gateway::{
             dns::public,
             http::{
-                self, Body, Gateway, Holder, PublicBackend, Via, Visitor, error_page, sentence,
+                self, Body, Gateway, PassHolder, PublicBackend, RequestRoute, Visitor, error_page, format_as_sentence,
             },
-            notice::Notice,
+            notice::GatewayNotice,
             pass::PassRefusal,
             public::PublicSettings,
         },
@@ -38,11 +38,11 @@ use crate::{
 };
 
 /// The socket of the public gateway, or why the daemon runs without it.
-pub(crate) type Socket = Result<TcpListener, BindFailure>;
+pub(crate) type PublicBindResult = Result<TcpListener, BindFailure>;
 
 /// # Errors
 /// The address is reachable from other machines and no access list covers it.
-pub(crate) fn bind(settings: &PublicSettings, access: &Access) -> anyhow::Result<Socket> {
+pub(crate) fn bind_listener(settings: &PublicSettings, access: &Access) -> anyhow::Result<PublicBindResult> {
     let address = settings.listen;
     if !access.covers(address) {
         bail!(
@@ -57,11 +57,11 @@ pub(crate) fn bind(settings: &PublicSettings, access: &Access) -> anyhow::Result
 ///
 /// # Errors
 /// If the socket cannot be registered with the runtime.
-pub(crate) fn start(
+pub(crate) fn start_listener(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
     gateway: &Gateway,
-    socket: Socket,
+    socket: PublicBindResult,
     access: Arc<ArcSwap<Access>>,
 ) -> io::Result<Option<Serving>> {
     let address = match &socket {
@@ -70,40 +70,40 @@ pub(crate) fn start(
     };
     let _ = daemon.public_listener().set(address);
     let Ok(listener) = socket else { return Ok(None) };
-    let backend = Backend { node: node.clone(), passes: Arc::new(Passes::new(node, daemon)) };
+    let backend = NodePublicBackend { node: node.clone(), passes: Arc::new(PassService::new(node, daemon)) };
     let admits = Arc::new(move |proxy: IpAddr| access.load().allows(proxy));
     gateway.listen_public(listener, admits, Arc::new(backend)).map(Some)
 }
 
 /// The page for a visitor from the internet who does not get a service. It names no machine and no member.
-pub(super) fn refusal(
+pub(super) fn service_refusal_page(
     node: &Node,
     name: &Name,
     error: ServiceError,
     visitor: &Visitor,
 ) -> Response<Body> {
     let status = StatusCode::from_u16(error.http_status()).unwrap_or(StatusCode::BAD_GATEWAY);
-    let mut text = sentence(&error.to_string());
-    if let Via::Internet { holder: Err(refusal), .. } = &visitor.via
+    let mut text = format_as_sentence(&error.to_string());
+    if let RequestRoute::Internet { holder: Err(refusal), .. } = &visitor.via
         && error == ServiceError::NoPass
         && *refusal != PassRefusal::Absent
     {
         text += &format!("\n{refusal}");
     }
     if let Some(settings) = node.public_settings() {
-        text += &format!("\n{}", Notice::ServiceAtGateway(error, &settings));
-        text += &format!("\nThe club's start page is `{}`.", settings.start_url());
+        text += &format!("\n{}", GatewayNotice::ServiceAtGateway(error, &settings));
+        text += &format!("\nThe club's start page is `{}`.", settings.start_page_url());
     }
     error_page(status, &format!("{} cannot be opened", name.to_host()), &text)
 }
 
-struct Backend {
+struct NodePublicBackend {
     node: Arc<Node>,
-    passes: Arc<Passes>,
+    passes: Arc<PassService>,
 }
 
 #[async_trait]
-impl PublicBackend for Backend {
+impl PublicBackend for NodePublicBackend {
     fn settings(&self) -> Option<Arc<PublicSettings>> {
         self.node.public_settings()
     }
@@ -116,25 +116,25 @@ impl PublicBackend for Backend {
         self.passes.daemon.peers()?.network_if_streams_enabled()
     }
 
-    fn look_up(&self, settings: &PublicSettings, name: &Name) -> Option<WebName> {
-        public::look_up(&self.node.view().load(), settings, name)
+    fn look_up_served_name(&self, settings: &PublicSettings, name: &Name) -> Option<WebName> {
+        public::look_up_served_name(&self.node.view().load(), settings, name)
     }
 
-    async fn holder(
+    async fn find_pass_holder(
         &self,
         settings: &PublicSettings,
         headers: &HeaderMap,
         page: Id,
-    ) -> Result<Holder, PassRefusal> {
-        self.passes.holder(settings, headers, page).await
+    ) -> Result<PassHolder, PassRefusal> {
+        self.passes.find_pass_holder(settings, headers, page).await
     }
 
-    async fn answer_domain(
+    async fn serve_domain_request(
         &self,
         settings: Arc<PublicSettings>,
         request: Request<Incoming>,
         client: IpAddr,
     ) -> Response<Body> {
-        start_page::answer(&self.passes, settings, request, client).await
+        start_page::serve_domain_request(&self.passes, settings, request, client).await
     }
 }

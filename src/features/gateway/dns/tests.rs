@@ -8,9 +8,9 @@ use super::*;
 use crate::{
     dns::{Client, PageMeta, Reply, Service, Transport, Trouble},
     features::web::{
-        Destination,
-        dns::look_up,
-        origin::{Origin, Tlsa},
+        WebDestination,
+        dns::look_up_web_name,
+        origin::{TlsaOrigin, Tlsa},
     },
     id::Id,
     page::{
@@ -91,19 +91,19 @@ fn view() -> View {
 #[test]
 fn names_lead_through_links_and_aliases() {
     let view = view();
-    let found = |asked: &str| match look_up(&view, &name(asked)) {
-        Lookup::Found(found) => (found.name.to_string(), found.page, found.destination),
+    let found = |asked: &str| match look_up_web_name(&view, &name(asked)) {
+        WebLookupResult::Found(found) => (found.name.to_string(), found.page, found.destination),
         other => panic!("{asked}: {other:?}"),
     };
-    let site = |at: &str, page| (at.to_owned(), id(page), Destination::Site(SITE));
+    let site = |at: &str, page| (at.to_owned(), id(page), WebDestination::Site(SITE));
     assert_eq!(found("www.club"), site("www.club.", "club"));
     assert_eq!(found("www.club.djdns.alt"), site("www.club.", "club"));
     assert_eq!(found("a.all.club"), site("a.all.club.", "club"));
     assert_eq!(found("sub.club"), site("sub.club.", "sub.club"));
     let origin = |at: &str, key| {
         let addresses = vec!["192.0.2.1".parse().unwrap(), "2001:db8::1".parse().unwrap()];
-        let tlsa = vec![Tlsa::read(&[3, 1, 0, key]).unwrap()];
-        (at.to_owned(), id("club"), Destination::Origin(Origin { addresses, tlsa }))
+        let tlsa = vec![Tlsa::from_rdata(&[3, 1, 0, key]).unwrap()];
+        (at.to_owned(), id("club"), WebDestination::Origin(TlsaOrigin { addresses, tlsa }))
     };
     assert_eq!(found("shop.club"), origin("shop.club.", 1));
     assert_eq!(found("alias.club"), origin("shop.club.", 1));
@@ -114,21 +114,21 @@ fn names_lead_through_links_and_aliases() {
 fn other_names_say_why_they_lead_nowhere() {
     let view = view();
     for asked in ["plain.club", "empty.club", "bad.club", "loop.club", "away.club", "club"] {
-        assert_eq!(look_up(&view, &name(asked)), Lookup::NotAWebName, "{asked}");
+        assert_eq!(look_up_web_name(&view, &name(asked)), WebLookupResult::NotAWebName, "{asked}");
     }
     for asked in ["missing.club", "example.org", "localhost"] {
-        assert_eq!(look_up(&view, &name(asked)), Lookup::NoSuchName, "{asked}");
+        assert_eq!(look_up_web_name(&view, &name(asked)), WebLookupResult::NoSuchName, "{asked}");
     }
-    let missing = Lookup::PageMissing { page: id("far.club"), name: name("far.club") };
-    assert_eq!(look_up(&view, &name("to-far.club")), missing);
-    assert_eq!(look_up(&view, &name("www.far.club")), missing);
+    let missing = WebLookupResult::PageMissing { page: id("far.club"), name: name("far.club") };
+    assert_eq!(look_up_web_name(&view, &name("to-far.club")), missing);
+    assert_eq!(look_up_web_name(&view, &name("www.far.club")), missing);
     let damaged = view.with_trouble(&id("far.club"), Trouble::Damaged);
-    assert_eq!(look_up(&damaged, &name("www.far.club")), missing);
+    assert_eq!(look_up_web_name(&damaged, &name("www.far.club")), missing);
 }
 
 #[test]
 fn the_list_is_sorted_and_bounded() {
-    let names = |view: &View| list(view).iter().map(|web_name| web_name.name.to_string()).collect::<Vec<_>>();
+    let names = |view: &View| list_web_names(view).iter().map(|web_name| web_name.name.to_string()).collect::<Vec<_>>();
     let all = ["own.club.", "pinned.club.", "shop.club.", "sub.club.", "www.club.", "www.other."];
     assert_eq!(names(&view()), all);
     let lines: Vec<String> =

@@ -7,28 +7,28 @@ use crate::{
     daemon::{handle::DaemonHandle, handlers::Api},
     features::{
         gateway::{
-            api::public::{GatewayProblem, PublicPage, PublicReport, UncertifiableHost},
+            api::public::{GatewayProblem, PublicPageStatus, PublicGatewayReport, UncertifiableHost},
             dns::public,
         },
-        web::Destination,
+        web::WebDestination,
     },
     page::name::Name,
 };
 
 /// `None` unless this machine is a public gateway.
-pub(crate) fn report(api: Api<'_>) -> Option<Box<PublicReport>> {
+pub(crate) fn report_public_gateway(api: Api<'_>) -> Option<Box<PublicGatewayReport>> {
     let settings = api.node.public_settings()?;
     let view = api.node.view().load_full();
     let node = api.node.key();
-    let all = public::list(&view, &settings);
+    let all = public::list_served_names(&view, &settings);
     let page = |name: &Name| {
-        let id = public::page(&view, name).map(|page| page.meta().id);
+        let id = public::find_trusted_page(&view, name).map(|page| page.meta().id);
         let names = |is_site: bool| -> Vec<Name> {
             let own = all.iter().filter(|found| Some(found.page) == id);
-            let kind = own.filter(|found| matches!(found.destination, Destination::Site(_)) == is_site);
+            let kind = own.filter(|found| matches!(found.destination, WebDestination::Site(_)) == is_site);
             kind.map(|found| found.name.clone()).collect()
         };
-        PublicPage {
+        PublicPageStatus {
             name: name.clone(),
             is_served: id.is_some(),
             sites: names(true),
@@ -37,14 +37,14 @@ pub(crate) fn report(api: Api<'_>) -> Option<Box<PublicReport>> {
     };
     let listener = api.daemon.and_then(|daemon| daemon.public_listener().get().cloned());
     let pages = settings.pages.iter().map(page).collect();
-    Some(Box::new(PublicReport { settings: (*settings).clone(), node, listener, pages }))
+    Some(Box::new(PublicGatewayReport { settings: (*settings).clone(), node, listener, pages }))
 }
 
-pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
+pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
     let Some(settings) = api.node.public_settings() else { return Vec::new() };
     let unbound = api.daemon.and_then(|daemon| daemon.public_listener().get()?.clone().err());
     let view = api.node.view().load();
-    let is_missing = |name: &&Name| public::page(&view, name).is_none() && !api.node.is_loading();
+    let is_missing = |name: &&Name| public::find_trusted_page(&view, name).is_none() && !api.node.is_loading();
     let missing =
         settings.pages.iter().filter(is_missing).cloned().map(GatewayProblem::PageMissing);
     let problems = unbound.map(GatewayProblem::NotBound).into_iter().chain(missing);
@@ -56,10 +56,10 @@ pub(crate) fn problems(api: Api<'_>) -> Vec<Problem> {
 
 /// The address of the public gateway, if the daemon was started with one.
 #[derive(Default)]
-struct PublicListener(OnceLock<Result<SocketAddr, BindFailure>>);
+struct PublicListenerAddress(OnceLock<Result<SocketAddr, BindFailure>>);
 
 impl DaemonHandle {
     pub(crate) fn public_listener(&self) -> &OnceLock<Result<SocketAddr, BindFailure>> {
-        &self.features.get_or_default::<PublicListener>().0
+        &self.features.get_or_default::<PublicListenerAddress>().0
     }
 }

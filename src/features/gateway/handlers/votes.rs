@@ -8,14 +8,14 @@ use crate::{
         sentence::ChangeReview,
     },
     daemon::handlers::{Api, keys, news, review},
-    features::gateway::{limits::passes::START_VOTES_MAX, pass::Bearer},
+    features::gateway::{limits::passes::START_PAGE_VOTES_MAX, pass::PassBearer},
     id::Id,
     page::name::Name,
     text::people::DisplayNames,
 };
 
 /// What waits for one member.
-pub(crate) struct Waiting {
+pub(crate) struct PendingVotes {
     /// The names that the members of these pages give themselves.
     pub people: DisplayNames,
     /// Proposals and requests, each with its page.
@@ -25,10 +25,10 @@ pub(crate) struct Waiting {
 }
 
 /// The proposals and requests that wait in the served pages of a bearer.
-pub(crate) fn waiting(api: Api<'_>, bearer: &Bearer) -> Result<Waiting, Failure> {
+pub(crate) fn collect_pending_votes(api: Api<'_>, bearer: &PassBearer) -> Result<PendingVotes, Failure> {
     let pages = bearer.pages.iter().filter_map(|id| api.node.page(id));
     let names = pages.flat_map(|page| keys::list_key_names_on_page(api.node, &page));
-    let mut waiting = Waiting { people: DisplayNames::from_chosen_names(names), votes: Vec::new(), more: 0 };
+    let mut waiting = PendingVotes { people: DisplayNames::from_chosen_names(names), votes: Vec::new(), more: 0 };
     let mut clubs = news::collect_news(api, &[bearer.key])?;
     clubs.retain(|club| bearer.pages.contains(&club.page_id));
     for club in clubs {
@@ -36,7 +36,7 @@ pub(crate) fn waiting(api: Api<'_>, bearer: &Bearer) -> Result<Waiting, Failure>
             matches!(item.kind, NewsKind::Vote | NewsKind::Join { .. } | NewsKind::Request)
         });
         let mut ids: Vec<Id> = items.map(|item| item.id).collect();
-        let room = START_VOTES_MAX.saturating_sub(waiting.votes.len());
+        let room = START_PAGE_VOTES_MAX.saturating_sub(waiting.votes.len());
         waiting.more += ids.len().saturating_sub(room);
         ids.truncate(room);
         let page = club.page_id.to_string();

@@ -6,13 +6,13 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use hyper::{Response, StatusCode};
 
-use super::{owners::Owners, visitor::Visitor};
+use super::{owners::HostOwners, visitor::Visitor};
 use crate::{
     features::{
-        sites::{File, Index, Part, rules::Rules},
+        sites::{SiteFile, SiteIndex, SitePart, rules::SiteRules},
         web::{
-            Lookup, WebName,
-            http::{Stream, body::Body},
+            WebLookupResult, WebName,
+            http::{AsyncStream, body::Body},
         },
     },
     id::Id,
@@ -24,21 +24,21 @@ use crate::{
 
 /// The daemon, as the gateway sees it. Only the methods that say so may block.
 #[async_trait]
-pub(crate) trait Backend: Send + Sync + 'static {
+pub(crate) trait GatewayBackend: Send + Sync + 'static {
     /// Where a name leads now.
-    fn look_up(&self, name: &Name) -> Lookup;
+    fn look_up_name(&self, name: &Name) -> WebLookupResult;
 
     /// Fetches a missing page, as a DNS query does (N2). Returns whether it has arrived.
     async fn fetch_page(&self, page: Id, name: Name) -> bool;
 
     /// Whether a name is below a label that `djdns system https` has enabled.
-    fn is_enabled(&self, name: &Name) -> bool;
+    fn is_https_enabled(&self, name: &Name) -> bool;
 
     /// The web names of the stored pages. May block.
-    fn list(&self) -> Vec<WebName>;
+    fn list_web_names(&self) -> Vec<WebName>;
 
     /// The version of a site that has this label, if a stored proposal has it.
-    fn proposed(&self, label: &str) -> Option<SiteRecord>;
+    fn find_proposed_site(&self, label: &str) -> Option<SiteRecord>;
 
     /// Whether this machine's user lets sites load from other hosts.
     fn allows_other_hosts(&self) -> bool;
@@ -52,7 +52,7 @@ pub(crate) trait Backend: Send + Sync + 'static {
         record: &ServiceRecord,
         name: &WebName,
         visitor: &Visitor,
-    ) -> Result<Box<dyn Stream>, Box<Response<Body>>>;
+    ) -> Result<Box<dyn AsyncStream>, Box<Response<Body>>>;
 
     /// The names that a service allows as origins. Empty if its machine does not tell this visitor.
     async fn allowed_origins(
@@ -63,7 +63,7 @@ pub(crate) trait Backend: Send + Sync + 'static {
     ) -> Vec<Name>;
 
     /// The same list, as the public gateway gets it for a member with a pass.
-    async fn origins_for_passes(&self, record: &ServiceRecord, name: &WebName) -> Vec<Name>;
+    async fn allowed_origins_for_members(&self, record: &ServiceRecord, name: &WebName) -> Vec<Name>;
 
     /// The address by which services know a visitor.
     fn visitor_address(&self, visitor: &Visitor) -> Ipv6Addr;
@@ -72,28 +72,28 @@ pub(crate) trait Backend: Send + Sync + 'static {
     fn is_successor(&self, old: &Id, new: &Id) -> bool;
 
     /// Stores the pages of the visited hosts. May block.
-    fn save_owners(&self, owners: &Owners);
+    fn save_host_owners(&self, owners: &HostOwners);
 }
 
 /// One version of a site.
 #[async_trait]
 pub(crate) trait SiteFiles: Send + Sync {
-    fn index(&self) -> &Index;
+    fn index(&self) -> &SiteIndex;
 
     /// The rules of `_redirects` and `_headers`, if they have been read.
-    fn known_rules(&self) -> Option<&Rules>;
+    fn cached_rules(&self) -> Option<&SiteRules>;
 
     /// Reads the rules, and fetches their files if necessary.
-    async fn rules(&self) -> Result<&Rules, SiteFailure>;
+    async fn load_rules(&self) -> Result<&SiteRules, SiteFailure>;
 
     /// The verified file of a part, if it is on disk.
-    async fn stored_part(&self, part: Part) -> Option<std::fs::File>;
+    async fn open_stored_part(&self, part: SitePart) -> Option<std::fs::File>;
 
     /// How many reads have got their part from a peer.
-    fn fetched_parts(&self) -> usize;
+    fn fetched_part_count(&self) -> usize;
 
     /// At most `max` verified bytes of a file, up to the end of the part that has `offset`.
-    async fn read(&self, file: &File, offset: u64, max: usize) -> Result<Bytes, SiteFailure>;
+    async fn read(&self, file: &SiteFile, offset: u64, max: usize) -> Result<Bytes, SiteFailure>;
 }
 
 /// Why a site or a file cannot be served.

@@ -12,22 +12,22 @@ use std::{
 
 use tokio::io::{AsyncRead, AsyncWrite, BufWriter, ReadBuf};
 
-use crate::features::{gateway::limits::https::HTTP2_BATCH_BYTES, web::http::Stream};
+use crate::features::{gateway::limits::https::HTTP2_BATCH_BYTES, web::http::AsyncStream};
 
 /// A stream that sends its frames when the buffer is full, or when h2 has no more.
-pub(super) struct Batches {
-    stream: BufWriter<Box<dyn Stream>>,
+pub(super) struct BatchingStream {
+    stream: BufWriter<Box<dyn AsyncStream>>,
     /// Whether there was a write since the last flush. Waking the task for every flush would never let it sleep.
     is_written: bool,
 }
 
-impl Batches {
-    pub(crate) fn new(stream: Box<dyn Stream>) -> Batches {
-        Batches { stream: BufWriter::with_capacity(HTTP2_BATCH_BYTES, stream), is_written: false }
+impl BatchingStream {
+    pub(crate) fn new(stream: Box<dyn AsyncStream>) -> BatchingStream {
+        BatchingStream { stream: BufWriter::with_capacity(HTTP2_BATCH_BYTES, stream), is_written: false }
     }
 }
 
-impl AsyncRead for Batches {
+impl AsyncRead for BatchingStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -39,7 +39,7 @@ impl AsyncRead for Batches {
     }
 }
 
-impl AsyncWrite for Batches {
+impl AsyncWrite for BatchingStream {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -90,7 +90,7 @@ mod tests {
         let lengths = [1, 20_000, 3 * HTTP2_BATCH_BYTES + 1];
         let (near, far) = duplex(1000);
         runtime::spawn(async move {
-            let mut server = h2::server::handshake(Batches::new(Box::new(near))).await.unwrap();
+            let mut server = h2::server::handshake(BatchingStream::new(Box::new(near))).await.unwrap();
             for length in lengths {
                 let (_, mut respond) = server.accept().await.unwrap().unwrap();
                 let mut body = respond.send_response(Response::new(()), false).unwrap();

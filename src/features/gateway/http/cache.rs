@@ -12,22 +12,22 @@ use super::backend::{SiteFailure, SiteFiles};
 use crate::{
     features::{
         gateway::{
-            limits::{WEB_CACHE_BYTES, WEB_FETCH_TIME},
-            notice::Notice,
+            limits::{WEB_CACHE_BYTES, WEB_FETCH_TIMEOUT},
+            notice::GatewayNotice,
         },
-        sites::File,
+        sites::SiteFile,
     },
     id::Id,
     util::mutex::lock,
 };
 
 /// About how much memory an entry takes besides its bytes.
-const ENTRY_BYTES: usize = 192;
+const ENTRY_OVERHEAD_BYTES: usize = 192;
 
 /// The bytes that one file has in one part. The root of the part is in the key, so that a false index cannot put other bytes
 /// under another site's file hash.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct Key {
+struct FileBlockKey {
     part: Id,
     file: Id,
     length: usize,
@@ -35,49 +35,49 @@ struct Key {
     end: usize,
 }
 
-struct Blocks {
-    recent: LruCache<Key, Bytes, foldhash::fast::RandomState>,
+struct CachedBlocks {
+    recent: LruCache<FileBlockKey, Bytes, foldhash::fast::RandomState>,
     bytes: usize,
 }
 
-pub(super) struct Cache(Mutex<Blocks>);
+pub(super) struct SiteFileCache(Mutex<CachedBlocks>);
 
-impl Cache {
-    pub(crate) fn new() -> Cache {
+impl SiteFileCache {
+    pub(crate) fn new() -> SiteFileCache {
         let recent = LruCache::unbounded_with_hasher(Default::default());
-        Cache(Mutex::new(Blocks { recent, bytes: 0 }))
+        SiteFileCache(Mutex::new(CachedBlocks { recent, bytes: 0 }))
     }
 
     /// The bytes of a file from `from` to before `end`, or to the end of the part that has `from`.
     pub(crate) async fn read(
         &self,
         site: &dyn SiteFiles,
-        file: &File,
+        file: &SiteFile,
         (from, end): (u64, u64),
     ) -> Result<Bytes, SiteFailure> {
-        let Some((part, rest)) = site.index().locate(file, from) else { return Ok(Bytes::new()) };
+        let Some((part, rest)) = site.index().locate_offset(file, from) else { return Ok(Bytes::new()) };
         // A large file has whole parts. A small file lies within one part.
         let skipped = if file.is_large() { rest.start } else { from as usize };
         let key =
-            Key { part: part.root, file: file.hash, length: skipped + rest.len(), end: rest.end };
+            FileBlockKey { part: part.root, file: file.hash, length: skipped + rest.len(), end: rest.end };
         let cached = lock(&self.0).recent.get(&key).cloned();
         let block = match cached {
             Some(block) => block,
-            None => Box::pin(self.load(site, file, from - skipped as u64, key)).await?,
+            None => Box::pin(self.load_block(site, file, from - skipped as u64, key)).await?,
         };
         let wanted = usize::try_from(end - from).unwrap_or(usize::MAX);
         Ok(block.slice(skipped..skipped + wanted.min(rest.len())))
     }
 
-    async fn load(
+    async fn load_block(
         &self,
         site: &dyn SiteFiles,
-        file: &File,
+        file: &SiteFile,
         start: u64,
-        key: Key,
+        key: FileBlockKey,
     ) -> Result<Bytes, SiteFailure> {
         let read = site.read(file, start, key.length);
-        let block = while_parts_arrive(read, || site.fetched_parts()).await?;
+        let block = read_with_idle_timeout(read, || site.fetched_part_count()).await?;
         if block.len() != key.length {
             return Err(SiteFailure {
                 status: StatusCode::BAD_GATEWAY,
@@ -91,38 +91,38 @@ impl Cache {
         }
         let mut blocks = lock(&self.0);
         if blocks.recent.put(key, block.clone()).is_none() {
-            blocks.bytes += key.length + ENTRY_BYTES;
+            blocks.bytes += key.length + ENTRY_OVERHEAD_BYTES;
         }
         while blocks.bytes > WEB_CACHE_BYTES
             && let Some((oldest, _)) = blocks.recent.pop_lru()
         {
-            blocks.bytes -= oldest.length + ENTRY_BYTES;
+            blocks.bytes -= oldest.length + ENTRY_OVERHEAD_BYTES;
         }
         Ok(block)
     }
 }
 
-/// Waits for a read until no part of its site has arrived for [`WEB_FETCH_TIME`]. The fetches of an album wait for each other.
-async fn while_parts_arrive(
+/// Waits for a read until no part of its site has arrived for [`WEB_FETCH_TIMEOUT`]. The fetches of an album wait for each other.
+async fn read_with_idle_timeout(
     mut read: BoxFuture<'_, Result<Bytes, SiteFailure>>,
     fetched_parts: impl Fn() -> usize,
 ) -> Result<Bytes, SiteFailure> {
     loop {
         let before = fetched_parts();
-        match timeout(WEB_FETCH_TIME, &mut read).await {
+        match timeout(WEB_FETCH_TIMEOUT, &mut read).await {
             Ok(result) => return result,
-            Err(_) if fetched_parts() == before => return Err(timed_out()),
+            Err(_) if fetched_parts() == before => return Err(timeout_failure()),
             Err(_) => {}
         }
     }
 }
 
-/// The failure after [`WEB_FETCH_TIME`].
-pub(super) fn timed_out() -> SiteFailure {
+/// The failure after [`WEB_FETCH_TIMEOUT`].
+pub(super) fn timeout_failure() -> SiteFailure {
     SiteFailure {
         status: StatusCode::GATEWAY_TIMEOUT,
         reason: "no peer has sent these files yet".to_owned(),
-        advice: Notice::SiteAbsent.to_string(),
+        advice: GatewayNotice::SiteAbsent.to_string(),
     }
 }
 
@@ -136,7 +136,7 @@ mod tests {
 
     fn slow_read() -> BoxFuture<'static, Result<Bytes, SiteFailure>> {
         Box::pin(async {
-            sleep(10 * WEB_FETCH_TIME).await;
+            sleep(10 * WEB_FETCH_TIMEOUT).await;
             Ok(Bytes::new())
         })
     }
@@ -145,9 +145,9 @@ mod tests {
     async fn a_read_waits_only_while_parts_arrive() {
         let parts = Cell::new(0);
         let rising = || parts.replace(parts.get() + 1);
-        assert!(while_parts_arrive(slow_read(), rising).await.is_ok());
+        assert!(read_with_idle_timeout(slow_read(), rising).await.is_ok());
 
-        let failure = while_parts_arrive(slow_read(), || 7).await.unwrap_err();
+        let failure = read_with_idle_timeout(slow_read(), || 7).await.unwrap_err();
         assert_eq!(failure.status, StatusCode::GATEWAY_TIMEOUT);
     }
 }

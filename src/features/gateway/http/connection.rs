@@ -19,12 +19,12 @@ use tokio::{
     time::{Sleep, sleep},
 };
 
-use super::{public::HeldTicket, send_file::FileQueue};
+use super::{public::CurrentRequestTicket, send_file::SendfileQueue};
 use crate::{
     features::{
-        gateway::limits::{WEB_LINGER_TIME, WEB_STALL_TIME, public::PUBLIC_STALL_TIME},
+        gateway::limits::{WEB_LINGER_TIME, WEB_STALL_TIMEOUT, public::PUBLIC_STALL_TIMEOUT},
         web::http::{
-            Stream,
+            AsyncStream,
             body::{Body, BodyError},
         },
     },
@@ -32,27 +32,27 @@ use crate::{
 };
 
 /// The stream of a connection.
-pub(super) enum Socket {
+pub(super) enum ConnectionStream {
     /// Unencrypted, so files are sent directly.
-    Tcp(TcpStream, FileQueue),
-    Other(Box<dyn Stream>),
+    Tcp(TcpStream, SendfileQueue),
+    Other(Box<dyn AsyncStream>),
     /// Carries HTTP/2, which also writes between requests.
-    Http2(Box<dyn Stream>),
+    Http2(Box<dyn AsyncStream>),
 }
 
-impl Socket {
-    fn stream(&mut self) -> Pin<&mut dyn Stream> {
-        let stream: &mut dyn Stream = match self {
-            Socket::Tcp(stream, _) => stream,
-            Socket::Other(stream) | Socket::Http2(stream) => &mut **stream,
+impl ConnectionStream {
+    fn stream(&mut self) -> Pin<&mut dyn AsyncStream> {
+        let stream: &mut dyn AsyncStream = match self {
+            ConnectionStream::Tcp(stream, _) => stream,
+            ConnectionStream::Other(stream) | ConnectionStream::Http2(stream) => &mut **stream,
         };
         Pin::new(stream)
     }
 }
 
 /// An admitted connection. It keeps its slot after an upgrade, too.
-pub(super) struct Connection {
-    io: Socket,
+pub(super) struct GatewayConnection {
+    io: ConnectionStream,
     pub slot: HttpConnectionSlot,
     /// Runs while the client reads nothing.
     stall: Option<Pin<Box<Sleep>>>,
@@ -61,34 +61,34 @@ pub(super) struct Connection {
     /// Runs once the last response is sent, until the client closes too.
     linger: Option<Pin<Box<Sleep>>>,
     /// Set at the public gateway.
-    pub ticket: Option<HeldTicket>,
+    pub ticket: Option<CurrentRequestTicket>,
 }
 
 /// The text after the status line of the response to a request that cannot be parsed.
-const UNPARSED: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncontent-length: 39\r\n\
+const BAD_REQUEST_RESPONSE_TAIL: &str = "\r\nconnection: close\r\ncontent-type: text/plain\r\ncontent-length: 39\r\n\
     content-security-policy: default-src 'none'; sandbox\r\n\r\n\
     The request is malformed or too large.\n";
 
-impl Connection {
-    pub(crate) fn new(io: Socket, slot: HttpConnectionSlot) -> Connection {
-        Connection { io, slot, stall: None, stalled: Duration::ZERO, linger: None, ticket: None }
+impl GatewayConnection {
+    pub(crate) fn new(io: ConnectionStream, slot: HttpConnectionSlot) -> GatewayConnection {
+        GatewayConnection { io, slot, stall: None, stalled: Duration::ZERO, linger: None, ticket: None }
     }
 
     /// A connection of the public gateway's reverse proxy.
-    pub(crate) fn public(io: Socket, slot: HttpConnectionSlot) -> Connection {
-        Connection { ticket: Some(HeldTicket::default()), ..Connection::new(io, slot) }
+    pub(crate) fn for_public_gateway(io: ConnectionStream, slot: HttpConnectionSlot) -> GatewayConnection {
+        GatewayConnection { ticket: Some(CurrentRequestTicket::default()), ..GatewayConnection::new(io, slot) }
     }
 
     /// The queue by which this connection sends files directly, if it can.
-    pub(crate) fn file_queue(&self) -> Option<FileQueue> {
+    pub(crate) fn file_queue(&self) -> Option<SendfileQueue> {
         match &self.io {
-            Socket::Tcp(_, files) => Some(files.clone()),
-            Socket::Other(_) | Socket::Http2(_) => None,
+            ConnectionStream::Tcp(_, files) => Some(files.clone()),
+            ConnectionStream::Other(_) | ConnectionStream::Http2(_) => None,
         }
     }
 
     /// Turns a write that has been pending for too long into an error.
-    fn watch<T>(
+    fn enforce_write_timeout<T>(
         &mut self,
         cx: &mut Context<'_>,
         write: Poll<io::Result<T>>,
@@ -100,14 +100,14 @@ impl Connection {
         }
 
         loop {
-            let stall = self.stall.get_or_insert_with(|| Box::pin(sleep(WEB_STALL_TIME)));
+            let stall = self.stall.get_or_insert_with(|| Box::pin(sleep(WEB_STALL_TIMEOUT)));
             ready!(stall.as_mut().poll(cx));
             self.stall = None;
-            self.stalled += WEB_STALL_TIME;
+            self.stalled += WEB_STALL_TIMEOUT;
 
             // A reverse proxy reads nothing of a response while it sends the same browser other responses.
-            let may_wait = self.stalled < PUBLIC_STALL_TIME
-                && self.ticket.as_ref().is_some_and(|ticket| !ticket.is_in_the_way());
+            let may_wait = self.stalled < PUBLIC_STALL_TIMEOUT
+                && self.ticket.as_ref().is_some_and(|ticket| !ticket.is_blocking_others());
             if !may_wait {
                 return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
             }
@@ -135,16 +135,16 @@ impl Connection {
     /// Replaces the response that hyper itself sends to a request that it cannot parse.
     ///
     /// That response has no content security policy. A site could provoke it with a long URL, and run scripts in it (W2).
-    fn write_refusal(&mut self, cx: &mut Context<'_>, response: &[u8]) -> Poll<io::Result<usize>> {
+    fn write_bad_request_response(&mut self, cx: &mut Context<'_>, response: &[u8]) -> Poll<io::Result<usize>> {
         let status_line = response.split(|byte| *byte == b'\r').next().unwrap_or_default();
-        let refusal = [status_line, UNPARSED.as_bytes()].concat();
+        let refusal = [status_line, BAD_REQUEST_RESPONSE_TAIL.as_bytes()].concat();
         // The connection ends here, so a partial write is not continued.
         let write = self.io.stream().poll_write(cx, &refusal);
-        self.watch(cx, write).map_ok(|_| response.len())
+        self.enforce_write_timeout(cx, write).map_ok(|_| response.len())
     }
 }
 
-impl AsyncRead for Connection {
+impl AsyncRead for GatewayConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -154,7 +154,7 @@ impl AsyncRead for Connection {
     }
 }
 
-impl AsyncWrite for Connection {
+impl AsyncWrite for GatewayConnection {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -168,28 +168,28 @@ impl AsyncWrite for Connection {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let is_unasked = self.slot.activity.is_idle() && !matches!(self.io, Socket::Http2(_));
+        let is_unasked = self.slot.activity.is_idle() && !matches!(self.io, ConnectionStream::Http2(_));
         if let (true, Some(first)) = (is_unasked, slices.first()) {
-            return self.write_refusal(cx, first);
+            return self.write_bad_request_response(cx, first);
         }
         let write = match &mut self.io {
-            Socket::Tcp(stream, files) => files.poll_write(stream, cx, slices),
+            ConnectionStream::Tcp(stream, files) => files.poll_write(stream, cx, slices),
             other => other.stream().poll_write_vectored(cx, slices),
         };
-        self.watch(cx, write)
+        self.enforce_write_timeout(cx, write)
     }
 
     fn is_write_vectored(&self) -> bool {
         match &self.io {
-            // A `FileQueue` depends on it.
-            Socket::Tcp(..) => true,
-            Socket::Other(stream) | Socket::Http2(stream) => stream.is_write_vectored(),
+            // A `SendfileQueue` depends on it.
+            ConnectionStream::Tcp(..) => true,
+            ConnectionStream::Other(stream) | ConnectionStream::Http2(stream) => stream.is_write_vectored(),
         }
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flush = self.io.stream().poll_flush(cx);
-        ready!(self.watch(cx, flush))?;
+        ready!(self.enforce_write_timeout(cx, flush))?;
         // hyper flushes the stream only when its own buffer is empty.
         self.slot.activity.on_flushed();
         if let Some(ticket) = self.ticket.as_ref().filter(|_| self.slot.activity.is_idle()) {
@@ -201,11 +201,11 @@ impl AsyncWrite for Connection {
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if self.linger.is_none() {
             let shutdown = self.io.stream().poll_shutdown(cx);
-            ready!(self.watch(cx, shutdown))?;
+            ready!(self.enforce_write_timeout(cx, shutdown))?;
         }
 
         // An upgraded connection stays busy, and what its client still sends is data.
-        if !self.slot.activity.is_idle() || matches!(self.io, Socket::Http2(_)) {
+        if !self.slot.activity.is_idle() || matches!(self.io, ConnectionStream::Http2(_)) {
             return Poll::Ready(Ok(()));
         }
         self.poll_linger(cx).map(Ok)
@@ -269,7 +269,7 @@ mod tests {
     async fn an_upload_is_read_for_a_while_after_the_end() {
         let (server, mut client) = duplex(1);
         let slot = ConnectionTracker::new(1).acquire_slot().await;
-        let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
+        let mut connection = GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
 
         let began = Instant::now();
         let (closed, sent) = tokio::join!(connection.shutdown(), client.write_all(b"the rest"));
@@ -282,7 +282,7 @@ mod tests {
         let (server, mut client) = duplex(1);
         let slot = ConnectionTracker::new(1).acquire_slot().await;
         slot.activity.begin_request();
-        let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
+        let mut connection = GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
 
         client.write_u8(7).await.unwrap();
         connection.shutdown().await.unwrap();
@@ -295,14 +295,14 @@ mod tests {
         let (server, mut client) = duplex(1);
         let slot = ConnectionTracker::new(1).acquire_slot().await;
         slot.activity.begin_request();
-        let mut connection = Connection::new(Socket::Other(Box::new(server)), slot);
+        let mut connection = GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
         let began = Instant::now();
         let read_once = async {
-            sleep(WEB_STALL_TIME / 2).await;
+            sleep(WEB_STALL_TIMEOUT / 2).await;
             client.read_u8().await.unwrap();
         };
         let (written, ()) = tokio::join!(connection.write_all(b"abc"), read_once);
         assert_eq!(written.unwrap_err().kind(), io::ErrorKind::TimedOut);
-        assert_eq!(began.elapsed().as_secs(), WEB_STALL_TIME.as_secs() * 3 / 2);
+        assert_eq!(began.elapsed().as_secs(), WEB_STALL_TIMEOUT.as_secs() * 3 / 2);
     }
 }

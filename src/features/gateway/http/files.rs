@@ -14,58 +14,58 @@ use tokio::time::timeout;
 
 use super::{
     backend::{SiteFailure, SiteFiles},
-    cache::{self, Cache},
+    cache::{self, SiteFileCache},
     media_types,
     pages::error_page,
-    public_site::PublicSite,
+    public_site::PublicSiteExtension,
     read_ahead::{self, ReadAhead},
     rewritten_page::RewrittenPage,
-    send_file::FileQueue,
+    send_file::SendfileQueue,
 };
 use crate::{
     features::{
-        gateway::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIME},
-        sites::{File, Index, paths, rules::Route},
-        web::http::body::{Body, BodyError, full},
+        gateway::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIMEOUT},
+        sites::{SiteFile, SiteIndex, paths, rules::RoutingDecision},
+        web::http::body::{Body, BodyError, from_bytes},
     },
     http::range::{self, EntityTag, RangeOutcome},
 };
 
 /// Capacity for the headers of a response, including the headers that `isolation` adds.
-const HEADERS: usize = 16;
+const HEADER_CAPACITY: usize = 16;
 
 /// Answers a GET or HEAD request.
-pub(super) async fn serve(
+pub(super) async fn serve_file(
     request: &Request<()>,
     site: Arc<dyn SiteFiles>,
-    cache: &Arc<Cache>,
+    cache: &Arc<SiteFileCache>,
 ) -> Result<Response<Body>, SiteFailure> {
-    let Some(path) = paths::decode(request.uri().path()) else {
+    let Some(path) = paths::decode_request_path(request.uri().path()) else {
         let text = "The path has a `..` segment, an encoded slash or an invalid escape.";
         return Ok(error_page(StatusCode::BAD_REQUEST, "Invalid path", text));
     };
-    let rules = match site.known_rules() {
+    let rules = match site.cached_rules() {
         Some(rules) => rules,
-        None => timeout(WEB_FETCH_TIME, site.rules()).await.map_err(|_| cache::timed_out())??,
+        None => timeout(WEB_FETCH_TIMEOUT, site.load_rules()).await.map_err(|_| cache::timeout_failure())??,
     };
     let code = |status: u16| StatusCode::from_u16(status).unwrap_or(StatusCode::NOT_FOUND);
     let index = site.index();
     let query = request.uri().query();
-    let route = rules.route(&path, query, &|path| choose(index, path, request.headers()));
+    let route = rules.route_path(&path, query, &|path| select_file_and_encoding(index, path, request.headers()));
     let (file_path, (file, coding), status) = match route {
-        Route::File { path, file, status } => (path, file, code(status)),
-        Route::Redirect { status, location } => return Ok(redirect(code(status), &location)),
-        Route::Nothing => return Ok(not_found(request.uri().path())),
+        RoutingDecision::File { path, file, status } => (path, file, code(status)),
+        RoutingDecision::Redirect { status, location } => return Ok(redirect_response(code(status), &location)),
+        RoutingDecision::Nothing => return Ok(not_found_response(request.uri().path())),
     };
     let mut rewritten = None;
-    if let Some(PublicSite { hosts }) = request.extensions().get::<PublicSite>() {
+    if let Some(PublicSiteExtension { hosts }) = request.extensions().get::<PublicSiteExtension>() {
         let measuring = RewrittenPage::measure(&*site, cache, rules, &file_path, hosts.clone());
         rewritten = Box::pin(measuring).await?;
     }
     let (file, coding) = rewritten.as_ref().map_or((file, coding), |page| (page.file, None));
 
     let mut response = Response::new(Body::default());
-    let mut headers = HeaderMap::with_capacity(HEADERS);
+    let mut headers = HeaderMap::with_capacity(HEADER_CAPACITY);
     // A vote may replace the file at any time, so browsers revalidate it.
     headers.insert(header::CACHE_CONTROL, const { HeaderValue::from_static("no-cache") });
     if index.has_precompressed() {
@@ -73,8 +73,8 @@ pub(super) async fn serve(
     }
     let mut selection = RangeOutcome::Whole;
     if status == StatusCode::OK {
-        let hash = rules.tag(file.hash);
-        let tag = EntityTag::from_hash(&rewritten.as_ref().map_or(hash, |page| page.tag(hash)));
+        let hash = rules.entity_tag_hash(file.hash);
+        let tag = EntityTag::from_hash(&rewritten.as_ref().map_or(hash, |page| page.entity_tag_hash(hash)));
         let ignores_range = request.method() == Method::HEAD || rewritten.is_some();
         selection = range::evaluate_conditions_and_range(request.headers(), ignores_range, &tag, file.size);
         headers.extend(tag.to_header());
@@ -105,7 +105,7 @@ pub(super) async fn serve(
             return Ok(response);
         }
     };
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::of(&file_path)));
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::for_path(&file_path)));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
     rules.set_headers(&path, &file_path, &mut headers);
     if let Some(coding) = coding {
@@ -116,14 +116,14 @@ pub(super) async fn serve(
     if request.method() == Method::GET {
         let queue = request
             .extensions()
-            .get::<FileQueue>()
+            .get::<SendfileQueue>()
             .filter(|_| end - from > WEB_COPIED_BYTES_MAX && rewritten.is_none())
             .cloned();
         let ahead = ReadAhead::new(&*site);
-        let reader = Reader { site, cache: cache.clone(), queue, file, from, end, ahead };
+        let reader = FileBodyReader { site, cache: cache.clone(), queue, file, from, end, ahead };
         let body = reader.into_body().await?;
         *response.body_mut() = match rewritten {
-            Some(page) => page.rewrite(body),
+            Some(page) => page.rewrite_body(body),
             None => body,
         };
     }
@@ -132,38 +132,38 @@ pub(super) async fn serve(
 }
 
 /// The bytes of a response that are still to be sent.
-struct Reader {
+struct FileBodyReader {
     site: Arc<dyn SiteFiles>,
-    cache: Arc<Cache>,
+    cache: Arc<SiteFileCache>,
     /// Set for a long response on a connection that can send files directly.
-    queue: Option<FileQueue>,
-    file: File,
+    queue: Option<SendfileQueue>,
+    file: SiteFile,
     from: u64,
     end: u64,
     ahead: ReadAhead,
 }
 
 /// The bytes of a response that one part has.
-enum Chunk {
+enum FileBodyChunk {
     Read(Bytes),
     /// A range of a verified file, which is queued only when hyper takes the chunk.
-    Stored(FileQueue, std::fs::File, Range<usize>),
+    Stored(SendfileQueue, std::fs::File, Range<usize>),
 }
 
-impl Chunk {
+impl FileBodyChunk {
     fn into_frame(self) -> Frame<Bytes> {
         match self {
-            Chunk::Read(bytes) => Frame::data(bytes),
-            Chunk::Stored(queue, file, range) => Frame::data(queue.push(file, range)),
+            FileBodyChunk::Read(bytes) => Frame::data(bytes),
+            FileBodyChunk::Stored(queue, file, range) => Frame::data(queue.push(file, range)),
         }
     }
 }
 
-impl Reader {
+impl FileBodyReader {
     /// Reads the first part now, while a failure can still become an error page. Later parts are read as the client takes them.
     async fn into_body(mut self) -> Result<Body, SiteFailure> {
         let first = match self.next_part().await? {
-            Chunk::Read(bytes) if self.from == self.end => return Ok(full(bytes)),
+            FileBodyChunk::Read(bytes) if self.from == self.end => return Ok(from_bytes(bytes)),
             first => first,
         };
         let parts = stream::try_unfold((self, Some(first)), |(mut reader, first)| async move {
@@ -177,24 +177,24 @@ impl Reader {
         Ok(StreamBody::new(parts).boxed_unsync())
     }
 
-    async fn next_part(&mut self) -> Result<Chunk, SiteFailure> {
+    async fn next_part(&mut self) -> Result<FileBodyChunk, SiteFailure> {
         if !self.file.is_large() {
             return self.read_part().await;
         }
 
         let bytes =
-            self.site.index().locate(&self.file, self.from).map_or(0, |(part, _)| part.size);
-        let (chunk, is_quick) = read_ahead::with_speed(Box::pin(self.read_part()), bytes).await;
+            self.site.index().locate_offset(&self.file, self.from).map_or(0, |(part, _)| part.size);
+        let (chunk, is_quick) = read_ahead::read_and_check_speed(Box::pin(self.read_part()), bytes).await;
         if is_quick && chunk.is_ok() {
-            self.ahead.advance(&self.site, self.file, self.from..self.end);
+            self.ahead.prefetch_next_parts(&self.site, self.file, self.from..self.end);
         }
         chunk
     }
 
-    async fn read_part(&mut self) -> Result<Chunk, SiteFailure> {
+    async fn read_part(&mut self) -> Result<FileBodyChunk, SiteFailure> {
         if let Some(queue) = &self.queue
-            && let Some((part, rest)) = self.site.index().locate(&self.file, self.from)
-            && let Some(stored) = self.site.stored_part(part).await
+            && let Some((part, rest)) = self.site.index().locate_offset(&self.file, self.from)
+            && let Some(stored) = self.site.open_stored_part(part).await
         {
             if !self.file.is_large() {
                 // The file shares its part, so its own hash has to be checked too.
@@ -202,33 +202,33 @@ impl Reader {
             }
             let length = (self.end - self.from).min(rest.len() as u64) as usize;
             self.from += length as u64;
-            return Ok(Chunk::Stored(queue.clone(), stored, rest.start..rest.start + length));
+            return Ok(FileBodyChunk::Stored(queue.clone(), stored, rest.start..rest.start + length));
         }
 
         let bytes = self.cache.read(&*self.site, &self.file, (self.from, self.end)).await?;
         self.from += bytes.len() as u64;
-        Ok(Chunk::Read(bytes))
+        Ok(FileBodyChunk::Read(bytes))
     }
 }
 
 /// The file at a path, or its precompressed form with the content coding. A range is a range of the plain file.
-fn choose(index: &Index, path: &str, request: &HeaderMap) -> Option<(File, Option<&'static str>)> {
-    let plain = index.find_in_any_form(path).map(|file| (file, None));
+fn select_file_and_encoding(index: &SiteIndex, path: &str, request: &HeaderMap) -> Option<(SiteFile, Option<&'static str>)> {
+    let plain = index.find_in_any_unicode_form(path).map(|file| (file, None));
     if !index.has_precompressed()
         || !paths::may_be_precompressed(path)
         || plain.is_some() && request.contains_key(header::RANGE)
     {
         return plain;
     }
-    let mut accepted = paths::CODINGS.into_iter().filter(|(_, coding)| accepts(request, coding));
+    let mut accepted = paths::CONTENT_CODINGS.into_iter().filter(|(_, coding)| accepts_encoding(request, coding));
     let compressed = accepted.find_map(|(extension, coding)| {
-        Some((index.find_in_any_form(&format!("{path}.{extension}"))?, Some(coding)))
+        Some((index.find_in_any_unicode_form(&format!("{path}.{extension}"))?, Some(coding)))
     });
     compressed.or(plain)
 }
 
 /// Whether `Accept-Encoding` names a content coding, with a weight above zero.
-fn accepts(request: &HeaderMap, coding: &str) -> bool {
+fn accepts_encoding(request: &HeaderMap, coding: &str) -> bool {
     let lists = request.get_all(header::ACCEPT_ENCODING).into_iter();
     lists.filter_map(|list| list.to_str().ok()).flat_map(|list| list.split(',')).any(|item| {
         let (name, weight) = item.split_once(';').unwrap_or((item, "q=1"));
@@ -237,7 +237,7 @@ fn accepts(request: &HeaderMap, coding: &str) -> bool {
 }
 
 /// A redirect that browsers do not reuse without asking.
-pub(super) fn redirect(status: StatusCode, location: &str) -> Response<Body> {
+pub(super) fn redirect_response(status: StatusCode, location: &str) -> Response<Body> {
     let mut response = Response::new(Body::default());
     *response.status_mut() = status;
     let headers = response.headers_mut();
@@ -246,7 +246,7 @@ pub(super) fn redirect(status: StatusCode, location: &str) -> Response<Body> {
     response
 }
 
-fn not_found(path: &str) -> Response<Body> {
+fn not_found_response(path: &str) -> Response<Body> {
     let text = match path.ends_with('/') {
         true => format!("This site has no `index.html` in `{path}`."),
         false => format!("This site has no file `{path}`.\nUpper and lower case matter in paths."),
@@ -262,7 +262,7 @@ mod tests {
     fn a_coding_needs_a_weight_above_zero() {
         let list = HeaderValue::from_static("GZip;q=0.5, br; q=0.0,zstd");
         let request = HeaderMap::from_iter([(header::ACCEPT_ENCODING, list)]);
-        let accepted = ["gzip", "br", "zstd", "deflate"].map(|coding| accepts(&request, coding));
+        let accepted = ["gzip", "br", "zstd", "deflate"].map(|coding| accepts_encoding(&request, coding));
         assert_eq!(accepted, [true, false, true, false]);
     }
 }

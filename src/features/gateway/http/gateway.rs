@@ -14,24 +14,24 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 
 use super::{
-    backend::Backend,
-    batches::Batches,
-    connection::{Connection, Socket, TrackedBody},
+    backend::GatewayBackend,
+    batches::BatchingStream,
+    connection::{GatewayConnection, ConnectionStream, TrackedBody},
     http2,
-    owners::Owners,
-    proxy::Upstreams,
+    owners::HostOwners,
+    proxy::UpstreamPool,
     public::{self, PublicBackend, PublicRouter},
-    router::{Naming, Router},
-    send_file::FileQueue,
-    visitor::{Scheme, Via, Visitor},
+    router::{HostNamingScheme, GatewayRouter},
+    send_file::SendfileQueue,
+    visitor::{Scheme, RequestRoute, Visitor},
 };
 use crate::{
     features::{
         gateway::limits::{
-            WEB_BACKLOG, WEB_CONNECTIONS_MAX, WEB_HEAD_TIME, WEB_UNSENT_BYTES_MAX,
-            WEB_VISITOR_CHECK, https::HTTP2_ALL_STREAMS_MAX,
+            WEB_BACKLOG, WEB_CONNECTIONS_MAX, WEB_REQUEST_HEAD_TIMEOUT, WEB_UNSENT_BYTES_MAX,
+            WEB_VISITOR_CHECK_INTERVAL, https::HTTP2_ALL_STREAMS_MAX,
         },
-        web::{http::Stream, limits::WEB_BUFFER_BYTES},
+        web::{http::AsyncStream, limits::WEB_BUFFER_BYTES},
     },
     http::{
         Admits, Serving,
@@ -57,17 +57,17 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
 #[derive(Clone)]
 pub(crate) struct Gateway {
     runtime: Spawner,
-    router: Arc<Router>,
+    router: Arc<GatewayRouter>,
     connections: Arc<ConnectionTracker>,
     http2_streams: Arc<Semaphore>,
 }
 
 impl Gateway {
     /// Creates a gateway without listeners.
-    pub(crate) fn new(runtime: &Spawner, backend: Arc<dyn Backend>, owners: Owners) -> Gateway {
+    pub(crate) fn new(runtime: &Spawner, backend: Arc<dyn GatewayBackend>, owners: HostOwners) -> Gateway {
         Gateway {
             runtime: runtime.clone(),
-            router: Arc::new(Router::new(backend, owners)),
+            router: Arc::new(GatewayRouter::new(backend, owners)),
             connections: ConnectionTracker::new(WEB_CONNECTIONS_MAX),
             http2_streams: Arc::new(Semaphore::new(HTTP2_ALL_STREAMS_MAX)),
         }
@@ -86,11 +86,11 @@ impl Gateway {
             admits,
             connections: self.connections.clone(),
             converse: Box::new(move |AcceptedConnection { stream, peer, local, slot }| {
-                let visitor = greet(&stream, Scheme::Http, peer, local);
+                let visitor = prepare_connection(&stream, Scheme::Http, peer, local);
                 limit_unsent(&stream, WEB_UNSENT_BYTES_MAX);
-                let connection = Connection::new(Socket::Tcp(stream, FileQueue::default()), slot);
-                let answering = Answering::Own(router.clone(), Naming::Localhost);
-                Box::pin(converse(answering, connection, visitor))
+                let connection = GatewayConnection::new(ConnectionStream::Tcp(stream, SendfileQueue::default()), slot);
+                let answering = ConnectionRouter::Own(router.clone(), HostNamingScheme::Localhost);
+                Box::pin(serve_http1(answering, connection, visitor))
             }),
         };
         server.start(&self.runtime, listener)
@@ -110,60 +110,60 @@ impl Gateway {
             admits,
             connections: ConnectionTracker::new(connections),
             converse: Box::new(move |AcceptedConnection { stream, peer, local, slot }| {
-                let visitor = greet(&stream, Scheme::Https, peer, local);
+                let visitor = prepare_connection(&stream, Scheme::Https, peer, local);
                 // Otherwise the kernel would take whole photos, which the queue no longer counts.
                 limit_unsent(&stream, WEB_UNSENT_BYTES_MAX);
                 // Files are not sent directly, because their links may be rewritten.
-                let connection = Connection::public(Socket::Other(Box::new(stream)), slot);
-                Box::pin(converse(Answering::Public(router.clone()), connection, visitor))
+                let connection = GatewayConnection::for_public_gateway(ConnectionStream::Other(Box::new(stream)), slot);
+                Box::pin(serve_http1(ConnectionRouter::Public(router.clone()), connection, visitor))
             }),
         };
         server.start(&self.runtime, listener)
     }
 
     /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
-    pub(crate) async fn serve_connection(&self, io: Box<dyn Stream>, visitor: Visitor, is_http2: bool) {
-        let Ok(slot) = timeout(WEB_HEAD_TIME, self.connections.acquire_slot()).await else { return };
+    pub(crate) async fn serve_connection(&self, io: Box<dyn AsyncStream>, visitor: Visitor, is_http2: bool) {
+        let Ok(slot) = timeout(WEB_REQUEST_HEAD_TIMEOUT, self.connections.acquire_slot()).await else { return };
         let activity = slot.activity.clone();
         let router = self.router.clone();
         let conversation: BoxFuture<'static, ()> = if is_http2 {
-            let connection = Connection::new(Socket::Http2(Box::new(Batches::new(io))), slot);
-            Box::pin(http2::converse(router, connection, visitor, self.http2_streams.clone()))
+            let connection = GatewayConnection::new(ConnectionStream::Http2(Box::new(BatchingStream::new(io))), slot);
+            Box::pin(http2::serve_http2(router, connection, visitor, self.http2_streams.clone()))
         } else {
-            let connection = Connection::new(Socket::Other(io), slot);
-            Box::pin(converse(Answering::Own(router, Naming::Plain), connection, visitor))
+            let connection = GatewayConnection::new(ConnectionStream::Other(io), slot);
+            Box::pin(serve_http1(ConnectionRouter::Own(router, HostNamingScheme::Plain), connection, visitor))
         };
         activity.run_until_evicted(conversation).await;
     }
 }
 
 /// Prepares an accepted connection, and describes its client.
-fn greet(stream: &TcpStream, scheme: Scheme, peer: SocketAddr, local: SocketAddr) -> Visitor {
+fn prepare_connection(stream: &TcpStream, scheme: Scheme, peer: SocketAddr, local: SocketAddr) -> Visitor {
     // The end of a response must not wait for an acknowledgement.
     let _ = stream.set_nodelay(true);
     if !peer.ip().to_canonical().is_loopback() {
         // Another machine may vanish without closing the connection.
-        let probes = TcpKeepalive::new().with_time(WEB_VISITOR_CHECK);
+        let probes = TcpKeepalive::new().with_time(WEB_VISITOR_CHECK_INTERVAL);
         let _ =
-            SockRef::from(stream).set_tcp_keepalive(&probes.with_interval(WEB_VISITOR_CHECK / 4));
+            SockRef::from(stream).set_tcp_keepalive(&probes.with_interval(WEB_VISITOR_CHECK_INTERVAL / 4));
     }
-    Visitor { scheme, peer, local, tls_name: None, via: Via::Direct }
+    Visitor { scheme, peer, local, tls_name: None, via: RequestRoute::Direct }
 }
 
 /// The router of a connection.
-enum Answering {
-    Own(Arc<Router>, Naming),
+enum ConnectionRouter {
+    Own(Arc<GatewayRouter>, HostNamingScheme),
     Public(Arc<PublicRouter>),
 }
 
 /// Answers the requests of one connection by HTTP/1.1.
-async fn converse(router: Answering, connection: Connection, visitor: Visitor) {
+async fn serve_http1(router: ConnectionRouter, connection: GatewayConnection, visitor: Visitor) {
     let activity = connection.slot.activity.clone();
     let files = connection.file_queue();
     let router = &router;
     let visitor = &visitor;
     let activity = &activity;
-    let upstreams = &Upstreams::default();
+    let upstreams = &UpstreamPool::default();
     let ticket = connection.ticket.clone();
     let service = service_fn(move |mut request: Request<Incoming>| {
         activity.begin_request();
@@ -176,22 +176,22 @@ async fn converse(router: Answering, connection: Connection, visitor: Visitor) {
         request.extensions_mut().insert(upstreams.clone());
         async move {
             let response = match router {
-                Answering::Own(router, naming) => router.answer(request, visitor, *naming).await,
-                Answering::Public(router) => Box::pin(router.answer(request, visitor)).await,
+                ConnectionRouter::Own(router, naming) => router.serve_request(request, visitor, *naming).await,
+                ConnectionRouter::Public(router) => Box::pin(router.serve_request(request, visitor)).await,
             };
             Ok::<_, Infallible>(TrackedBody::wrap(response, activity.clone()))
         }
     });
     let served = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(WEB_HEAD_TIME)
+        .header_read_timeout(WEB_REQUEST_HEAD_TIMEOUT)
         .max_buf_size(WEB_BUFFER_BYTES)
         .serve_connection(TokioIo::new(connection), service)
         .with_upgrades();
     // hyper reads nothing while a server takes no more of an upload, and so does not notice that the visitor has left.
     let gone = async {
-        upstreams.until_used().await;
-        Box::pin(visitor.until_gone()).await;
+        upstreams.wait_until_used().await;
+        Box::pin(visitor.wait_until_disconnected()).await;
     };
     tokio::select! {
         biased;

@@ -33,16 +33,16 @@ use tokio::{
 };
 
 use super::{
-    connection::Connection,
+    connection::GatewayConnection,
     pages::error_page,
-    proxy::Upstreams,
-    router::{Naming, Router},
+    proxy::UpstreamPool,
+    router::{HostNamingScheme, GatewayRouter},
     visitor::Visitor,
 };
 use crate::{
     features::{
         gateway::limits::{
-            WEB_HEAD_TIME, WEB_STALL_TIME,
+            WEB_REQUEST_HEAD_TIMEOUT, WEB_STALL_TIMEOUT,
             https::{
                 HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_STREAM_WINDOW_BYTES,
                 HTTP2_STREAMS_MAX,
@@ -58,29 +58,29 @@ use crate::{
 };
 
 /// Answers the requests of one connection. Each stream takes a permit of `all_streams`.
-pub(super) async fn converse(
-    router: Arc<Router>,
-    connection: Connection,
+pub(super) async fn serve_http2(
+    router: Arc<GatewayRouter>,
+    connection: GatewayConnection,
     visitor: Visitor,
     all_streams: Arc<Semaphore>,
 ) {
     let activity = connection.slot.activity.clone();
-    let streams = Streams { open: watch::Sender::new(0), all: all_streams.clone() };
+    let streams = StreamExecutor { open: watch::Sender::new(0), all: all_streams.clone() };
     let mut open = streams.open.subscribe();
-    let upstreams = Upstreams::default();
+    let upstreams = UpstreamPool::default();
     let service = service_fn(|mut request: Request<Incoming>| {
         activity.begin_request();
         request.extensions_mut().insert(upstreams.clone());
         let router = router.clone();
         let visitor = visitor.clone();
         let is_full = all_streams.available_permits() == 0;
-        let answering: BoxFuture<'static, Result<Response<Watched>, Infallible>> =
+        let answering: BoxFuture<'static, Result<Response<StallTrackingBody>, Infallible>> =
             Box::pin(async move {
                 // hyper would send the body of an error page.
                 let has_body = request.method() != Method::HEAD;
                 let response =
-                    if is_full { busy() } else { answer(&router, request, &visitor).await };
-                Ok(response.map(|body| Watched(if has_body { body } else { Body::default() })))
+                    if is_full { busy_response() } else { serve_request(&router, request, &visitor).await };
+                Ok(response.map(|body| StallTrackingBody(if has_body { body } else { Body::default() })))
             });
         answering
     });
@@ -101,25 +101,25 @@ pub(super) async fn converse(
                 }
                 return;
             }
-            () = until_idle(&mut open, &activity) => {}
+            () = wait_until_idle(&mut open, &activity) => {}
         }
         served.as_mut().graceful_shutdown();
     }
 }
 
-/// Returns once a connection has had no stream for [`WEB_HEAD_TIME`].
-async fn until_idle(open: &mut watch::Receiver<usize>, activity: &ConnectionActivity) {
+/// Returns once a connection has had no stream for [`WEB_REQUEST_HEAD_TIMEOUT`].
+async fn wait_until_idle(open: &mut watch::Receiver<usize>, activity: &ConnectionActivity) {
     while open.wait_for(|count| *count == 0).await.is_ok() {
         activity.end_response();
         activity.on_flushed();
-        if !matches!(timeout(WEB_HEAD_TIME, open.changed()).await, Ok(Ok(()))) {
+        if !matches!(timeout(WEB_REQUEST_HEAD_TIMEOUT, open.changed()).await, Ok(Ok(()))) {
             return;
         }
     }
 }
 
-async fn answer(
-    router: &Arc<Router>,
+async fn serve_request(
+    router: &Arc<GatewayRouter>,
     request: Request<Incoming>,
     visitor: &Visitor,
 ) -> Response<Body> {
@@ -130,8 +130,8 @@ async fn answer(
         let text = "Delete its cookies.";
         return error_page(status, "The request to this site is too large", text);
     }
-    let proof = into_http1(&mut head);
-    let mut response = router.answer(Request::from_parts(head, body), visitor, Naming::Plain).await;
+    let proof = rewrite_head_to_http1(&mut head);
+    let mut response = router.serve_request(Request::from_parts(head, body), visitor, HostNamingScheme::Plain).await;
     let Some(proof) = proof else { return response };
     let is_proven = response.headers_mut().remove(header::SEC_WEBSOCKET_ACCEPT) == Some(proof);
     let switches = response.status() == StatusCode::SWITCHING_PROTOCOLS;
@@ -148,14 +148,14 @@ async fn answer(
     response
 }
 
-fn busy() -> Response<Body> {
+fn busy_response() -> Response<Body> {
     let text = "The programs of this machine have too many open requests.";
     error_page(StatusCode::SERVICE_UNAVAILABLE, "The gateway is busy", text)
 }
 
 /// Rewrites a head as RFC 9113 section 8 asks of an intermediary. For a WebSocket, returns the `Sec-WebSocket-Accept` with
 /// which a server has to answer.
-fn into_http1(head: &mut request::Parts) -> Option<HeaderValue> {
+fn rewrite_head_to_http1(head: &mut request::Parts) -> Option<HeaderValue> {
     let headers = &mut head.headers;
     let authority = head.uri.authority().and_then(|authority| HeaderValue::from_str(authority.as_str()).ok());
     // A `Host` that differs stays, and the router refuses a request with two.
@@ -189,13 +189,13 @@ tokio::task_local! {
 
 /// Runs the task of each stream of one connection.
 #[derive(Clone)]
-struct Streams {
+struct StreamExecutor {
     open: watch::Sender<usize>,
     all: Arc<Semaphore>,
 }
 
-impl Streams {
-    fn run(&self, mut stream: BoxFuture<'static, ()>) {
+impl StreamExecutor {
+    fn spawn_stream_task(&self, mut stream: BoxFuture<'static, ()>) {
         let open = self.open.clone();
         let permit = self.all.clone().try_acquire_owned();
         open.send_modify(|count| *count += 1);
@@ -215,16 +215,16 @@ impl Streams {
     }
 }
 
-impl<F: Future<Output = ()> + Send + 'static> Executor<F> for Streams {
+impl<F: Future<Output = ()> + Send + 'static> Executor<F> for StreamExecutor {
     fn execute(&self, stream: F) {
-        self.run(Box::pin(stream));
+        self.spawn_stream_task(Box::pin(stream));
     }
 }
 
 /// A response body that sets the [`STALL`] of its stream.
-struct Watched(Body);
+struct StallTrackingBody(Body);
 
-impl hyper::body::Body for Watched {
+impl hyper::body::Body for StallTrackingBody {
     type Data = Bytes;
     type Error = BodyError;
 
@@ -234,7 +234,7 @@ impl hyper::body::Body for Watched {
     ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
         let frame = Pin::new(&mut self.0).poll_frame(cx);
         STALL
-            .with(|stall| stall.replace(frame.is_ready().then(|| Box::pin(sleep(WEB_STALL_TIME)))));
+            .with(|stall| stall.replace(frame.is_ready().then(|| Box::pin(sleep(WEB_STALL_TIMEOUT)))));
         frame
     }
 
@@ -254,13 +254,13 @@ mod tests {
     use http_body_util::BodyExt;
 
     use super::*;
-    use crate::features::web::http::body::full;
+    use crate::features::web::http::body::from_bytes;
 
     #[test]
     fn a_request_gets_the_form_of_http1() {
         let request = Request::get("https://a.club/b?c").header("cookie", "a=1");
         let (mut head, ()) = request.header("cookie", "b=2").body(()).unwrap().into_parts();
-        assert_eq!(into_http1(&mut head), None);
+        assert_eq!(rewrite_head_to_http1(&mut head), None);
         assert_eq!(head.uri, "/b?c");
         assert_eq!(head.headers["host"], "a.club");
         assert_eq!(head.headers["cookie"], "a=1; b=2");
@@ -268,15 +268,15 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_stream_that_is_not_read_is_ended() {
-        let streams = Streams { open: watch::Sender::new(0), all: Arc::new(Semaphore::new(2)) };
+        let streams = StreamExecutor { open: watch::Sender::new(0), all: Arc::new(Semaphore::new(2)) };
         streams.execute(pending());
         streams.execute(async {
-            Watched(full("a")).frame().await;
+            StallTrackingBody(from_bytes("a")).frame().await;
             pending::<()>().await;
         });
-        sleep(WEB_STALL_TIME / 2).await;
+        sleep(WEB_STALL_TIMEOUT / 2).await;
         assert_eq!((*streams.open.borrow(), streams.all.available_permits()), (2, 0));
-        sleep(WEB_STALL_TIME).await;
+        sleep(WEB_STALL_TIMEOUT).await;
         assert_eq!((*streams.open.borrow(), streams.all.available_permits()), (1, 1));
     }
 }

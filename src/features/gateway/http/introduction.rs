@@ -3,18 +3,18 @@
 use hyper::{Response, StatusCode};
 use maud::{Markup, html};
 
-use super::pages::{own_page, paragraph};
+use super::pages::{render_gateway_page, render_paragraph};
 use crate::{
     features::{
-        gateway::notice::Notice,
+        gateway::notice::GatewayNotice,
         sites::built_in,
-        web::{Destination, WebName, host, http::body::Body},
+        web::{WebDestination, WebName, host, http::body::Body},
     },
     page::name::Name,
 };
 
 /// The introduction. `has_https`: whether a name also opens without `.localhost`.
-pub(super) fn page(
+pub(super) fn render_page(
     names: &[WebName],
     port: u16,
     has_https: &dyn Fn(&Name) -> bool,
@@ -23,10 +23,10 @@ pub(super) fn page(
         let url = host::name_url(&found.name, port)?;
         let name = found.name.to_host();
         let kind = match found.destination {
-            Destination::Site(_) => "site",
-            Destination::Service(_) => "service",
+            WebDestination::Site(_) => "site",
+            WebDestination::Service(_) => "service",
             // The demonstration has origins, at addresses without servers.
-            Destination::Origin(_) => return None,
+            WebDestination::Origin(_) => return None,
         };
         Some(html! {
             tr {
@@ -39,7 +39,7 @@ pub(super) fn page(
     let rows: Vec<Markup> = names.iter().filter_map(row).collect();
     let demonstration = names.iter().find(|found| is_demonstration(found));
     let demonstration = demonstration.and_then(|found| host::name_url(&found.name, port));
-    let steps = Notice::FirstSteps.to_string();
+    let steps = GatewayNotice::FirstSteps.to_string();
     let content = html! {
         h1 { "djdns runs on this machine" }
         p {
@@ -62,12 +62,12 @@ pub(super) fn page(
             }
         }
         h2 { "Add your own" }
-        @for line in steps.lines() { (paragraph(line)) }
+        @for line in steps.lines() { (render_paragraph(line)) }
     };
-    own_page(StatusCode::OK, "djdns", &content)
+    render_gateway_page(StatusCode::OK, "djdns", &content)
 }
 
 fn is_demonstration(found: &WebName) -> bool {
-    matches!(&found.destination, Destination::Site(record) if built_in::has_version(record))
+    matches!(&found.destination, WebDestination::Site(record) if built_in::has_version(record))
         && found.name.to_host() == built_in::HOST
 }

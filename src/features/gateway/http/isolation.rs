@@ -13,20 +13,20 @@ use super::visitor::Scheme;
 use crate::http::is_prefetch;
 
 /// Any script may run, but everything that it loads, sends or submits stays at its origin.
-const POLICY: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval'; form-action 'self'; \
+const CSP_OWN_ORIGIN: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval'; form-action 'self'; \
     frame-ancestors 'self'";
 
 /// The same, and other hosts over TLS. `https://*` matches only port 443, whereas `https:` would match every local port.
-const POLICY_WITH_HOSTS: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval' https://* wss://*; \
+const CSP_OTHER_HOSTS: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval' https://* wss://*; \
     form-action 'self' https://*; frame-ancestors 'self'";
 
 /// The same, but the browser uses https for `http://` addresses of other hosts. `//cdn.example/a.js` is such an address.
-const POLICY_WITH_UPGRADE: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval' https://* wss://*; \
+const CSP_UPGRADED_HOSTS: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval' https://* wss://*; \
     form-action 'self' https://*; frame-ancestors 'self'; upgrade-insecure-requests";
 
 /// Where a document may send requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Reach {
+pub(super) enum AllowedDestinations {
     OwnOrigin,
     /// Also port 443 of any host, over TLS.
     OtherHosts,
@@ -34,17 +34,17 @@ pub(super) enum Reach {
     UpgradedHosts,
 }
 
-impl Reach {
+impl AllowedDestinations {
     /// The reach of a site that may load from other hosts.
     ///
     /// An upgrade must spare the site's own address, which has no TLS below `.localhost`. Chromium and Firefox do that.
-    pub(super) fn of_site(request: &HeaderMap, host: &str, scheme: Scheme) -> Reach {
+    pub(super) fn for_site_with_other_hosts(request: &HeaderMap, host: &str, scheme: Scheme) -> AllowedDestinations {
         let agent = request.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
         let spares_localhost =
             |agent: &str| agent.contains("Chrome/") || agent.contains("Firefox/");
         let can_upgrade = matches!(scheme, Scheme::Https)
             || host.ends_with(".localhost") && agent.is_some_and(spares_localhost);
-        if can_upgrade { Reach::UpgradedHosts } else { Reach::OtherHosts }
+        if can_upgrade { AllowedDestinations::UpgradedHosts } else { AllowedDestinations::OtherHosts }
     }
 }
 
@@ -54,7 +54,7 @@ const SEC_FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
 /// Whether another origin caused this request. A link that opens a whole window does not count.
 ///
 /// Browsers send Fetch Metadata only to secure contexts, and not with every WebSocket handshake. They send `Origin` then.
-pub(crate) fn is_foreign<B>(request: &Request<B>, scheme: Scheme) -> bool {
+pub(crate) fn is_cross_origin<B>(request: &Request<B>, scheme: Scheme) -> bool {
     let headers = request.headers();
     let Some(site) = headers.get(SEC_FETCH_SITE) else {
         return headers.get(header::ORIGIN).is_some_and(|origin| {
@@ -63,13 +63,13 @@ pub(crate) fn is_foreign<B>(request: &Request<B>, scheme: Scheme) -> bool {
             host.is_none() || host != headers.get(header::HOST).map(HeaderValue::as_bytes)
         });
     };
-    let is_link = request.method() == Method::GET && is_visit(headers);
+    let is_link = request.method() == Method::GET && is_top_level_navigation(headers);
     let is_typed = site == "none" && !is_prefetch(headers);
     site != "same-origin" && !is_typed && !is_link
 }
 
 /// Whether a request loads a whole window now, or comes from a client that does not say what it is for.
-pub(super) fn is_visit(headers: &HeaderMap) -> bool {
+pub(super) fn is_top_level_navigation(headers: &HeaderMap) -> bool {
     headers.get(SEC_FETCH_DEST).is_none_or(|destination| destination == "document")
         && !is_prefetch(headers)
 }
@@ -81,29 +81,29 @@ pub(super) fn is_service_worker(headers: &HeaderMap) -> bool {
 }
 
 /// Adds the headers that limit a response to its reach, and that keep other origins from using it.
-pub(super) fn confine(headers: &mut HeaderMap, reach: Reach) {
+pub(super) fn add_isolation_headers(headers: &mut HeaderMap, reach: AllowedDestinations) {
     let policy = match reach {
-        Reach::OwnOrigin => const { HeaderValue::from_static(POLICY) },
-        Reach::OtherHosts => const { HeaderValue::from_static(POLICY_WITH_HOSTS) },
-        Reach::UpgradedHosts => const { HeaderValue::from_static(POLICY_WITH_UPGRADE) },
+        AllowedDestinations::OwnOrigin => const { HeaderValue::from_static(CSP_OWN_ORIGIN) },
+        AllowedDestinations::OtherHosts => const { HeaderValue::from_static(CSP_OTHER_HOSTS) },
+        AllowedDestinations::UpgradedHosts => const { HeaderValue::from_static(CSP_UPGRADED_HOSTS) },
     };
-    confine_by(headers, policy);
+    add_isolation_headers_with_csp(headers, policy);
 }
 
-/// [`confine`] for the response of a server, whose forms and scripts may also reach these origins of the gateway.
-pub(super) fn confine_server(headers: &mut HeaderMap, origins: &[String]) {
+/// [`add_isolation_headers`] for the response of a server, whose forms and scripts may also reach these origins of the gateway.
+pub(super) fn add_service_isolation_headers(headers: &mut HeaderMap, origins: &[String]) {
     if origins.is_empty() {
-        return confine(headers, Reach::OwnOrigin);
+        return add_isolation_headers(headers, AllowedDestinations::OwnOrigin);
     }
     let list = origins.join(" ");
     let sockets = list.replace("http://", "ws://");
     let wider =
         format!("connect-src 'self' data: blob: {list} {sockets}; form-action 'self' {list}");
-    let policy = HeaderValue::try_from(POLICY.replace("form-action 'self'", &wider));
-    confine_by(headers, policy.unwrap_or(HeaderValue::from_static(POLICY)));
+    let policy = HeaderValue::try_from(CSP_OWN_ORIGIN.replace("form-action 'self'", &wider));
+    add_isolation_headers_with_csp(headers, policy.unwrap_or(HeaderValue::from_static(CSP_OWN_ORIGIN)));
 }
 
-fn confine_by(headers: &mut HeaderMap, policy: HeaderValue) {
+fn add_isolation_headers_with_csp(headers: &mut HeaderMap, policy: HeaderValue) {
     // A browser enforces each policy of a response.
     headers.append(header::CONTENT_SECURITY_POLICY, policy);
     let same_origin = const { HeaderValue::from_static("same-origin") };
@@ -129,7 +129,7 @@ pub(super) fn limit_connections(headers: &mut HeaderMap, port: u16) {
 }
 
 /// Removes the headers by which a server makes the browser send requests that no policy covers.
-pub(super) fn remove_reporting(headers: &mut HeaderMap) {
+pub(super) fn remove_reporting_headers(headers: &mut HeaderMap) {
     let reporting = ["report-to", "reporting-endpoints", "nel", "speculation-rules", "alt-svc"];
     for name in reporting
         .into_iter()
@@ -156,7 +156,7 @@ mod tests {
     fn is_refused(method: &str, headers: &[(&str, &str)]) -> bool {
         let request = Request::builder().method(method).header("host", "a.localhost:1");
         let request = headers.iter().fold(request, |all, (name, value)| all.header(*name, *value));
-        is_foreign(&request.body(()).unwrap(), Scheme::Http)
+        is_cross_origin(&request.body(()).unwrap(), Scheme::Http)
     }
 
     /// W2 accepts: a site's own requests, links from other sites, and clients that are no browsers.
@@ -197,7 +197,7 @@ mod tests {
         let policy = "img-src 'none'; Report-URI http://127.0.0.1:9/, report-to a";
         headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
         headers.insert("nel", HeaderValue::from_static("{}"));
-        remove_reporting(&mut headers);
+        remove_reporting_headers(&mut headers);
         let left: Vec<_> = headers.values().collect();
         assert_eq!(left, ["img-src 'none'", ""]);
     }

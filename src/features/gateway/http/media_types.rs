@@ -1,13 +1,13 @@
 //! The media types of a site's files. They depend only on the extension, so that every node sends the same type.
 
 /// The media type of the file at this path.
-pub(super) fn of(path: &str) -> &'static str {
+pub(super) fn for_path(path: &str) -> &'static str {
     let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
-    let known = TYPES.iter().find(|(known, _)| known.eq_ignore_ascii_case(extension));
+    let known = TYPES_BY_EXTENSION.iter().find(|(known, _)| known.eq_ignore_ascii_case(extension));
     known.map_or("application/octet-stream", |(_, media_type)| media_type)
 }
 
-const TYPES: &[(&str, &str)] = &[
+const TYPES_BY_EXTENSION: &[(&str, &str)] = &[
     ("html", "text/html; charset=utf-8"),
     ("htm", "text/html; charset=utf-8"),
     ("css", "text/css; charset=utf-8"),

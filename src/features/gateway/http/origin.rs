@@ -20,12 +20,12 @@ use crate::{
     features::{
         gateway::{
             limits::origins::{ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT},
-            notice::Notice,
+            notice::GatewayNotice,
         },
         web::{
-            http::{Stream, body::Body, dane},
+            http::{AsyncStream, body::Body, dane},
             limits::ORIGIN_KEEPALIVE,
-            origin::{Origin, is_never_remote},
+            origin::{TlsaOrigin, is_never_remote},
         },
     },
     http::upload_socket::ResetOnDropSocket,
@@ -55,12 +55,12 @@ enum OriginError {
 pub(super) async fn connect(
     host: &Name,
     base: &Name,
-    origin: &Origin,
-) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
+    origin: &TlsaOrigin,
+) -> Result<Box<dyn AsyncStream>, Box<Response<Body>>> {
     let connected = timeout(ORIGIN_CONNECT_TIMEOUT, connect_to_any(host, base, origin)).await;
     connected.unwrap_or(Err(OriginError::Timeout)).map_err(|error| {
         tracing::debug!(?error, "cannot connect to an origin");
-        Box::new(error.page(host, base))
+        Box::new(error.to_error_page(host, base))
     })
 }
 
@@ -68,8 +68,8 @@ pub(super) async fn connect(
 async fn connect_to_any(
     host: &Name,
     base: &Name,
-    origin: &Origin,
-) -> Result<Box<dyn Stream>, OriginError> {
+    origin: &TlsaOrigin,
+) -> Result<Box<dyn AsyncStream>, OriginError> {
     if origin.tlsa.iter().all(|record| record.usage().is_none()) {
         return Err(OriginError::NoUsableRecord);
     }
@@ -82,7 +82,7 @@ async fn connect_to_any(
     let mut failure = OriginError::Timeout;
     loop {
         if let Some(address) = addresses.next() {
-            attempts.push(attempt(&connector, server_name.clone(), address));
+            attempts.push(connect_to_address(&connector, server_name.clone(), address));
         }
         let finished = tokio::select! {
             finished = attempts.next() => finished,
@@ -90,7 +90,7 @@ async fn connect_to_any(
         };
         match finished {
             Some(Ok(stream)) => return Ok(stream),
-            Some(Err(error)) if error.progress() > failure.progress() => failure = error,
+            Some(Err(error)) if error.stage_reached() > failure.stage_reached() => failure = error,
             Some(Err(_)) => {}
             None => return Err(failure),
         }
@@ -109,11 +109,11 @@ fn alternate_families(addresses: &[IpAddr]) -> Vec<IpAddr> {
     pairs.flatten().copied().take(ORIGIN_ADDRESSES_MAX).collect()
 }
 
-async fn attempt(
+async fn connect_to_address(
     connector: &TlsConnector,
     name: ServerName<'static>,
     address: IpAddr,
-) -> Result<Box<dyn Stream>, OriginError> {
+) -> Result<Box<dyn AsyncStream>, OriginError> {
     if is_never_remote(address) || os::interfaces::is_local(address) {
         return Err(OriginError::OwnAddress(address));
     }
@@ -140,7 +140,7 @@ async fn attempt(
 
 impl OriginError {
     /// How far an attempt got. The visitor sees the error of the attempt that got furthest.
-    fn progress(&self) -> u8 {
+    fn stage_reached(&self) -> u8 {
         match self {
             OriginError::NoUsableRecord | OriginError::NotAHostName | OriginError::Timeout => 0,
             OriginError::OwnAddress(_) => 1,
@@ -151,10 +151,10 @@ impl OriginError {
     }
 
     /// The error page, with the status that RFC 9209 section 2.3 recommends.
-    fn page(&self, host: &Name, base: &Name) -> Response<Body> {
+    fn to_error_page(&self, host: &Name, base: &Name) -> Response<Body> {
         let name = host;
         let host = host.to_host();
-        let show = Notice::ShowTlsa(base);
+        let show = GatewayNotice::ShowTlsa(base);
         let (title, text) = match self {
             OriginError::NoUsableRecord => (
                 "The server cannot be checked",
@@ -170,7 +170,7 @@ impl OriginError {
             ),
             OriginError::OwnAddress(address) => (
                 "This name points at your own machine",
-                Notice::OwnAddress(name, *address).to_string(),
+                GatewayNotice::OwnAddress(name, *address).to_string(),
             ),
             OriginError::Unreachable(address, error) => (
                 "The server cannot be reached",
@@ -189,7 +189,7 @@ impl OriginError {
                     "The certificate of the server at {address} {}. Your request was not sent.\n\
                      Either another server answers in place of {host}, or the certificate has changed and the \
                      participants of the page have to vote on a new record. {show}",
-                    certificate_fault(why)
+                    describe_certificate_error(why)
                 ),
             ),
             OriginError::Handshake(address, error) => (
@@ -205,13 +205,13 @@ impl OriginError {
     }
 }
 
-fn certificate_fault(why: &CertificateError) -> String {
+fn describe_certificate_error(why: &CertificateError) -> String {
     use CertificateError::{
         BadSignature, Expired, ExpiredContext, NotValidForName, NotValidForNameContext,
         NotValidYet, NotValidYetContext, UnknownIssuer,
     };
     match why {
-        _ if *why == dane::NO_MATCH => "is not the one that the record names".to_owned(),
+        _ if *why == dane::NO_TLSA_MATCH_ERROR => "is not the one that the record names".to_owned(),
         UnknownIssuer | BadSignature => "is not signed by the key that the record names".to_owned(),
         Expired | ExpiredContext { .. } => "has expired".to_owned(),
         NotValidYet | NotValidYetContext { .. } => "is not valid yet".to_owned(),

@@ -13,24 +13,24 @@ use crate::{
 
 /// The page of each visited host.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Owners {
-    hosts: BTreeMap<String, Owner>,
+pub(crate) struct HostOwners {
+    hosts: BTreeMap<String, HostOwner>,
     /// Counts the insertions.
     inserted: u64,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Owner {
+struct HostOwner {
     page: Id,
-    /// The value of [`Owners::inserted`] at the first visit.
+    /// The value of [`HostOwners::inserted`] at the first visit.
     order: u64,
     /// The browsers that have cleared the previous page's data. `None` if the host never had another page.
     cleared: Option<Vec<String>>,
 }
 
-/// The result of [`Owners::check`].
+/// The result of [`HostOwners::record_visit`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Check {
+pub(super) struct OwnerCheckResult {
     /// The browser may still have another page's data for this host.
     pub must_clear: bool,
     /// The state has to be saved.
@@ -38,23 +38,23 @@ pub(super) struct Check {
 }
 
 /// Tells the browsers of a machine apart. Version numbers are left out, so that an update clears nothing again.
-pub(super) fn browser(scheme: &str, user_agent: &[u8]) -> String {
+pub(super) fn identify_browser(scheme: &str, user_agent: &[u8]) -> String {
     let letters: Vec<u8> = user_agent.iter().copied().filter(u8::is_ascii_alphabetic).collect();
     Id::hash(&[scheme.as_bytes(), &letters]).short()
 }
 
-impl Owners {
+impl HostOwners {
     pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
     /// Malformed bytes count as empty.
-    pub(crate) fn decode(bytes: &[u8]) -> Owners {
+    pub(crate) fn decode(bytes: &[u8]) -> HostOwners {
         codec::reader::from_slice(bytes).unwrap_or_default()
     }
 
     /// Gives a host to the successor of its page without clearing anything. Returns whether the state has to be saved.
-    pub(super) fn follow(&mut self, host: &str, page: Id, succeeds: &dyn Fn(&Id) -> bool) -> bool {
+    pub(super) fn transfer_to_successor(&mut self, host: &str, page: Id, succeeds: &dyn Fn(&Id) -> bool) -> bool {
         let owner = self.hosts.get_mut(host);
         let Some(owner) = owner.filter(|owner| owner.page != page && succeeds(&owner.page)) else {
             return false;
@@ -64,24 +64,24 @@ impl Owners {
         true
     }
 
-    /// Records a request for a host that `page` serves now. `visitor` returns its [`browser`].
+    /// Records a request for a host that `page` serves now. `visitor` returns its [`identify_browser`].
     /// A browser may ignore `Clear-Site-Data` unless the request loads a whole window, so only a visit counts as cleared.
-    pub(super) fn check(
+    pub(super) fn record_visit(
         &mut self,
         host: &str,
         page: Id,
         is_visit: bool,
         visitor: &dyn Fn() -> String,
-    ) -> Check {
+    ) -> OwnerCheckResult {
         let Some(owner) = self.hosts.get_mut(host) else {
             self.insert(host, page);
-            return Check { must_clear: false, is_changed: true };
+            return OwnerCheckResult { must_clear: false, is_changed: true };
         };
         let is_taken = owner.page != page;
         if is_taken {
             (owner.page, owner.cleared) = (page, Some(Vec::new()));
         }
-        let Some(cleared) = &mut owner.cleared else { return Check::default() };
+        let Some(cleared) = &mut owner.cleared else { return OwnerCheckResult::default() };
         let browser = visitor();
         let must_clear = !cleared.contains(&browser);
         if must_clear && is_visit {
@@ -90,7 +90,7 @@ impl Owners {
             }
             cleared.push(browser);
         }
-        Check { must_clear, is_changed: is_taken || must_clear && is_visit }
+        OwnerCheckResult { must_clear, is_changed: is_taken || must_clear && is_visit }
     }
 
     /// At the limit, the page with the most hosts loses its oldest. So a wildcard cannot push out the hosts of other pages.
@@ -98,14 +98,14 @@ impl Owners {
         if self.hosts.len() >= WEB_HOSTS_REMEMBERED_MAX {
             let mut counts = HashMap::<Id, usize>::new();
             self.hosts.values().for_each(|owner| *counts.entry(owner.page).or_default() += 1);
-            let rank = |owner: &Owner| (counts.get(&owner.page).copied(), u64::MAX - owner.order);
+            let rank = |owner: &HostOwner| (counts.get(&owner.page).copied(), u64::MAX - owner.order);
             let oldest = self.hosts.iter().max_by_key(|(_, owner)| rank(owner));
             if let Some(oldest) = oldest.map(|(host, _)| host.clone()) {
                 self.hosts.remove(&oldest);
             }
         }
         self.inserted += 1;
-        self.hosts.insert(host.to_owned(), Owner { page, order: self.inserted, cleared: None });
+        self.hosts.insert(host.to_owned(), HostOwner { page, order: self.inserted, cleared: None });
     }
 }
 
@@ -116,10 +116,10 @@ mod tests {
     #[test]
     fn each_browser_clears_once() {
         let [old, new] = [1, 2].map(|byte| Id::from_bytes([byte; 32]));
-        let mut owners = Owners::default();
+        let mut owners = HostOwners::default();
         let mut must_clear = |page: Id, is_visit: bool, agent: &str| {
-            owners = Owners::decode(&owners.encode());
-            owners.check("www", page, is_visit, &|| browser("http", agent.as_bytes())).must_clear
+            owners = HostOwners::decode(&owners.encode());
+            owners.record_visit("www", page, is_visit, &|| identify_browser("http", agent.as_bytes())).must_clear
         };
         assert!(!must_clear(old, true, "Firefox/1"));
         assert!(must_clear(new, false, "Firefox/1"));
@@ -132,12 +132,12 @@ mod tests {
     #[test]
     fn a_wildcard_displaces_only_its_own_hosts() {
         let [club, wildcard] = [1, 2].map(|byte| Id::from_bytes([byte; 32]));
-        let mut owners = Owners::default();
-        owners.check("www", club, true, &String::new);
+        let mut owners = HostOwners::default();
+        owners.record_visit("www", club, true, &String::new);
         for number in 0..WEB_HOSTS_REMEMBERED_MAX + 2 {
-            owners.check(&number.to_string(), wildcard, true, &String::new);
+            owners.record_visit(&number.to_string(), wildcard, true, &String::new);
         }
         assert_eq!(owners.hosts.len(), WEB_HOSTS_REMEMBERED_MAX);
-        assert!(owners.check("www", wildcard, true, &String::new).must_clear);
+        assert!(owners.record_visit("www", wildcard, true, &String::new).must_clear);
     }
 }

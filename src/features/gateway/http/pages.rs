@@ -9,17 +9,17 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::{
     features::web::http::{
-        body::{Body, full},
-        headers::set,
+        body::{Body, from_bytes},
+        headers::set_header,
     },
     id::Id,
 };
 
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'none'; base-uri 'none'; \
+const CSP: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'none'; base-uri 'none'; \
     frame-ancestors 'self'";
 
 /// The `Retry-After` of what is not available now, in seconds.
-const RETRY_SECONDS: &str = "5";
+const RETRY_AFTER_SECONDS: &str = "5";
 
 /// An error page. Each line of `text` is a paragraph, with commands in backticks.
 ///
@@ -30,27 +30,27 @@ pub(crate) fn error_page(status: StatusCode, title: &str, text: &str) -> Respons
     let content = html! {
         div.dim { (status) }
         h1 { (title) }
-        @for line in text.lines() { (paragraph(line)) }
-        @if is_temporary { p.dim { "This page reloads every " (RETRY_SECONDS) " seconds." } }
+        @for line in text.lines() { (render_paragraph(line)) }
+        @if is_temporary { p.dim { "This page reloads every " (RETRY_AFTER_SECONDS) " seconds." } }
     };
-    let mut response = own_page(status, title, &content);
+    let mut response = render_gateway_page(status, title, &content);
     if is_temporary {
         for name in [header::RETRY_AFTER, header::REFRESH] {
-            response.headers_mut().insert(name, HeaderValue::from_static(RETRY_SECONDS));
+            response.headers_mut().insert(name, HeaderValue::from_static(RETRY_AFTER_SECONDS));
         }
     }
     response
 }
 
 /// An error message as a sentence.
-pub(crate) fn sentence(message: &str) -> String {
+pub(crate) fn format_as_sentence(message: &str) -> String {
     let mut letters = message.trim_end_matches('.').chars();
     let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
     format!("{first}{}.", letters.as_str())
 }
 
 /// A paragraph in which text between backticks is code, or a link if it is an https URL.
-pub(crate) fn paragraph(line: &str) -> Markup {
+pub(crate) fn render_paragraph(line: &str) -> Markup {
     html! {
         p {
             @for (index, part) in line.split('`').enumerate() {
@@ -62,22 +62,22 @@ pub(crate) fn paragraph(line: &str) -> Markup {
     }
 }
 
-/// [`own_page`] with a script at its end.
-pub(super) fn scripted_page(
+/// [`render_gateway_page`] with a script at its end.
+pub(super) fn render_page_with_script(
     status: StatusCode,
     title: &str,
     content: &Markup,
     script: &'static str,
 ) -> Response<Body> {
-    let mut page = own_page(status, title, &html! { (content) script { (PreEscaped(script)) } });
+    let mut page = render_gateway_page(status, title, &html! { (content) script { (PreEscaped(script)) } });
     let hash = BASE64.encode(Id::hash(&[script.as_bytes()]).as_bytes());
-    let policy = format!("{POLICY}; script-src 'sha256-{hash}'");
-    set(page.headers_mut(), "content-security-policy", &policy);
+    let policy = format!("{CSP}; script-src 'sha256-{hash}'");
+    set_header(page.headers_mut(), "content-security-policy", &policy);
     page
 }
 
 /// A page of the gateway with this content.
-pub(super) fn own_page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
+pub(super) fn render_gateway_page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -93,13 +93,13 @@ pub(super) fn own_page(status: StatusCode, title: &str, content: &Markup) -> Res
             }
         }
     };
-    let mut response = Response::new(full(page.into_string()));
+    let mut response = Response::new(from_bytes(page.into_string()));
     *response.status_mut() = status;
     for (name, value) in [
         (header::CONTENT_TYPE, "text/html; charset=utf-8"),
         (header::CACHE_CONTROL, "no-store"),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (header::CONTENT_SECURITY_POLICY, POLICY),
+        (header::CONTENT_SECURITY_POLICY, CSP),
     ] {
         response.headers_mut().insert(name, HeaderValue::from_static(value));
     }

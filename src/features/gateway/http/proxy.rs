@@ -31,20 +31,20 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use headers::Addresses;
+use headers::RequestAddresses;
 
-use super::{backend::Backend, origin, pages::error_page, public::Expiring, visitor::Visitor};
+use super::{backend::GatewayBackend, origin, pages::error_page, public::PassBoundStream, visitor::Visitor};
 use crate::{
     features::{
         gateway::limits::origins::{
-            PROXY_BURST_MAX, PROXY_BURST_TIME, PROXY_KEPT_MAX, PROXY_RESPONSE_TIMEOUT,
+            PROXY_BURST_MAX, PROXY_BURST_WINDOW, PROXY_IDLE_CONNECTIONS_MAX, PROXY_RESPONSE_TIMEOUT,
         },
         web::{
-            Destination, Lookup, WebName,
+            WebDestination, WebLookupResult, WebName,
             http::{
-                Stream,
-                body::{Body, BodyError, full},
-                headers::{has_other_coding, is_websocket},
+                AsyncStream,
+                body::{Body, BodyError, from_bytes},
+                headers::{has_unsupported_transfer_coding, is_websocket},
             },
         },
     },
@@ -56,8 +56,8 @@ use crate::{
 };
 
 /// Where a request goes, and who sent it.
-pub(super) struct Route<'a> {
-    pub backend: &'a dyn Backend,
+pub(super) struct ProxyRoute<'a> {
+    pub backend: &'a dyn GatewayBackend,
     /// The name that the visitor asked for.
     pub host: &'a Name,
     pub name: &'a WebName,
@@ -66,16 +66,16 @@ pub(super) struct Route<'a> {
 
 /// The connections to servers of one connection of a visitor. It is an extension of each request.
 #[derive(Clone, Default)]
-pub(super) struct Upstreams(Arc<Pool>);
+pub(super) struct UpstreamPool(Arc<UpstreamPoolState>);
 
-struct Pool {
-    idle: Mutex<Vec<Kept>>,
+struct UpstreamPoolState {
+    idle: Mutex<Vec<IdleUpstream>>,
     /// With HTTP/2 a browser sends a hundred requests at once, and each needs a connection to the server.
     burst: Semaphore,
     used: Notify,
 }
 
-struct Kept {
+struct IdleUpstream {
     host: Name,
     name: WebName,
     /// The member for whose pass it was opened. A reverse proxy sends the requests of many visitors on one connection.
@@ -83,15 +83,15 @@ struct Kept {
     upstream: BackendConnection,
 }
 
-impl Default for Pool {
-    fn default() -> Pool {
-        Pool { idle: Mutex::default(), burst: Semaphore::new(PROXY_BURST_MAX), used: Notify::new() }
+impl Default for UpstreamPoolState {
+    fn default() -> UpstreamPoolState {
+        UpstreamPoolState { idle: Mutex::default(), burst: Semaphore::new(PROXY_BURST_MAX), used: Notify::new() }
     }
 }
 
-impl Upstreams {
+impl UpstreamPool {
     /// Returns once a request has been passed to a server.
-    pub(crate) async fn until_used(&self) {
+    pub(crate) async fn wait_until_used(&self) {
         self.0.used.notified().await;
     }
 
@@ -101,10 +101,10 @@ impl Upstreams {
     }
 
     /// Runs an exchange once fewer than [`PROXY_BURST_MAX`] have just begun.
-    async fn in_turn<T>(&self, mut exchange: impl Future<Output = T> + Unpin) -> T {
+    async fn run_with_burst_limit<T>(&self, mut exchange: impl Future<Output = T> + Unpin) -> T {
         self.0.used.notify_one();
         let turn = self.0.burst.acquire().await;
-        let early = timeout(PROXY_BURST_TIME, &mut exchange).await;
+        let early = timeout(PROXY_BURST_WINDOW, &mut exchange).await;
         drop(turn);
         match early {
             Ok(exchanged) => exchanged,
@@ -123,38 +123,38 @@ enum ProxyError {
 }
 
 /// Passes a request to the server of a route, and returns its response or an error page. `is_allowed` is the result of
-/// [`Route::is_allowed`].
-pub(super) async fn forward(
+/// [`ProxyRoute::is_allowed_cross_origin`].
+pub(super) async fn forward_request(
     request: Request<Incoming>,
-    route: &Route<'_>,
+    route: &ProxyRoute<'_>,
     is_allowed: bool,
 ) -> Response<Body> {
-    let addresses = route.addresses(request.uri(), request.headers());
+    let addresses = route.request_addresses(request.uri(), request.headers());
     if addresses.is_service
         && let Some(detour) =
-            guard::detour(&request, &addresses, &route.name.name.to_host(), is_allowed)
+            guard::intercept_request(&request, &addresses, &route.name.name.to_host(), is_allowed)
     {
         return detour;
     }
-    let is_window = addresses.is_service && allowed::makes_requests(request.headers());
-    let responding = Box::pin(pass_on(request, route, &addresses));
+    let is_window = addresses.is_service && allowed::is_document_or_worker(request.headers());
+    let responding = Box::pin(rewrite_and_send(request, route, &addresses));
     if is_window {
         return route.with_allowed_origins(&addresses, responding).await;
     }
     responding.await
 }
 
-async fn pass_on(
+async fn rewrite_and_send(
     mut request: Request<Incoming>,
-    route: &Route<'_>,
-    addresses: &Addresses,
+    route: &ProxyRoute<'_>,
+    addresses: &RequestAddresses,
 ) -> Response<Body> {
-    if request.method() == Method::CONNECT || has_other_coding(request.headers()) {
+    if request.method() == Method::CONNECT || has_unsupported_transfer_coding(request.headers()) {
         let text =
             "The gateway supports neither CONNECT nor transfer codings other than `chunked`.";
         return error_page(StatusCode::NOT_IMPLEMENTED, "This request is not supported", text);
     }
-    let upstreams = request.extensions_mut().remove::<Upstreams>().unwrap_or_default();
+    let upstreams = request.extensions_mut().remove::<UpstreamPool>().unwrap_or_default();
     let tunnel = is_websocket(request.headers()).then(|| upgrade::on(&mut request));
     let (mut head, body) = request.into_parts();
     addresses.rewrite_request(&mut head, tunnel.is_some());
@@ -162,88 +162,88 @@ async fn pass_on(
         head.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
     }
     let sending = Box::pin(route.send(Request::from_parts(head, body), &upstreams));
-    let Exchanged { upstream, mut response, upload } = match upstreams.in_turn(sending).await {
+    let StartedExchange { upstream, mut response, upload } = match upstreams.run_with_burst_limit(sending).await {
         Ok(exchanged) => exchanged,
         Err(page) => return *page,
     };
 
-    let holder = route.visitor.holder().map(|holder| holder.key);
+    let holder = route.visitor.pass_holder().map(|holder| holder.key);
     let switches = response.status() == StatusCode::SWITCHING_PROTOCOLS;
     let kept = match tunnel {
-        _ if has_other_coding(response.headers()) => {
-            return ProxyError::Unsupported.page(route.host);
+        _ if has_unsupported_transfer_coding(response.headers()) => {
+            return ProxyError::Unsupported.to_error_page(route.host);
         }
         Some(near) if switches && is_websocket(response.headers()) => {
             let ends = [near, upgrade::on(&mut response)];
-            runtime::spawn(tunnel::join(ends, upstream, route.visitor.clone()));
+            runtime::spawn(tunnel::run_websocket_tunnel(ends, upstream, route.visitor.clone()));
             None
         }
-        _ if switches => return ProxyError::Unsupported.page(route.host),
-        _ => Some(Kept { host: route.host.clone(), name: route.name.clone(), holder, upstream }),
+        _ if switches => return ProxyError::Unsupported.to_error_page(route.host),
+        _ => Some(IdleUpstream { host: route.host.clone(), name: route.name.clone(), holder, upstream }),
     };
     // A guest's connection ends with its response, since only open requests count towards the limits of guests.
     let is_guest = route.visitor.lacks_pass();
-    let upstreams = if is_guest { Upstreams::default() } else { upstreams };
+    let upstreams = if is_guest { UpstreamPool::default() } else { upstreams };
     let (mut head, body) = response.into_parts();
     addresses.rewrite_response(&mut head, &|host| route.is_web_name(host));
-    let download = Download { body, has_ended: false, upload, kept, upstreams };
+    let download = UpstreamResponseBody { body, has_ended: false, upload, kept, upstreams };
     Response::from_parts(head, download.boxed_unsync())
 }
 
-impl Route<'_> {
-    fn addresses(&self, uri: &Uri, headers: &HeaderMap) -> Addresses {
+impl ProxyRoute<'_> {
+    fn request_addresses(&self, uri: &Uri, headers: &HeaderMap) -> RequestAddresses {
         let host = self.host.to_host();
         // The router has checked the host, but not that a request with an absolute URL repeats it in `Host`.
         let named = headers.get(header::HOST).and_then(|host| host.to_str().ok());
         let authority = uri.authority().map(http::uri::Authority::as_str).or(named);
         let authority = authority.unwrap_or_default().to_ascii_lowercase();
         let suffix = authority.strip_prefix(host.as_str()).unwrap_or_default().to_owned();
-        let is_service = matches!(self.name.destination, Destination::Service(_));
+        let is_service = matches!(self.name.destination, WebDestination::Service(_));
         let scheme = self.visitor.scheme.as_str();
         let client = self.backend.visitor_address(self.visitor);
-        Addresses { scheme, host, suffix, is_service, client, member: self.visitor.member() }
+        RequestAddresses { scheme, host, suffix, is_service, client, member: self.visitor.member_key() }
     }
 
     fn is_web_name(&self, host: &str) -> bool {
         Name::from_host(host)
-            .is_some_and(|name| matches!(self.backend.look_up(&name), Lookup::Found(_)))
+            .is_some_and(|name| matches!(self.backend.look_up_name(&name), WebLookupResult::Found(_)))
     }
 
     /// Sends a request on a kept connection or on a new one. The error is a page for the visitor.
     async fn send(
         &self,
         request: Request<Incoming>,
-        upstreams: &Upstreams,
-    ) -> Result<Exchanged, Box<Response<Body>>> {
-        let page = |error: ProxyError| Box::new(error.page(self.host));
+        upstreams: &UpstreamPool,
+    ) -> Result<StartedExchange, Box<Response<Body>>> {
+        let page = |error: ProxyError| Box::new(error.to_error_page(self.host));
         let (head, body) = request.into_parts();
         // A server may close a kept connection at any moment, so only a request that may be sent twice uses it.
         let is_repeatable = head.method.is_idempotent() && body.is_end_stream();
         let kept = lock(&upstreams.0.idle).pop();
-        let holder = self.visitor.holder().map(|holder| holder.key);
+        let holder = self.visitor.pass_holder().map(|holder| holder.key);
         let usable = kept.filter(|connection| {
             is_repeatable && connection.host == *self.host && connection.name == *self.name && connection.holder == holder
         });
-        if let Some(Kept { upstream, .. }) = usable {
-            match exchange(upstream, Request::from_parts(head.clone(), full(""))).await {
+        if let Some(IdleUpstream { upstream, .. }) = usable {
+            match send_request(upstream, Request::from_parts(head.clone(), from_bytes(""))).await {
                 Err(ProxyError::Http(_)) => {}
                 result => return result.map_err(page),
             }
         }
         let stream = Box::pin(self.connect()).await?;
         let body = body.map_err(BodyError::from).boxed_unsync();
-        exchange_on(stream, Request::from_parts(head, body)).await.map_err(page)
+        exchange_on_new_stream(stream, Request::from_parts(head, body)).await.map_err(page)
     }
 
-    async fn connect(&self) -> Result<Box<dyn Stream>, Box<Response<Body>>> {
+    async fn connect(&self) -> Result<Box<dyn AsyncStream>, Box<Response<Body>>> {
         match &self.name.destination {
-            Destination::Service(service) => {
+            WebDestination::Service(service) => {
                 let stream = self.backend.open_service(service, self.name, self.visitor).await?;
-                let Some(holder) = self.visitor.holder() else { return Ok(stream) };
-                Ok(Box::new(Expiring::new(stream, (holder.ended)())))
+                let Some(holder) = self.visitor.pass_holder() else { return Ok(stream) };
+                Ok(Box::new(PassBoundStream::new(stream, (holder.ended)())))
             }
-            Destination::Origin(found) => origin::connect(self.host, &self.name.name, found).await,
-            Destination::Site(_) => {
+            WebDestination::Origin(found) => origin::connect(self.host, &self.name.name, found).await,
+            WebDestination::Site(_) => {
                 let text = "A site has no server.";
                 Err(Box::new(error_page(StatusCode::BAD_GATEWAY, "Nothing to connect to", text)))
             }
@@ -252,41 +252,41 @@ impl Route<'_> {
 }
 
 /// A request whose response has begun.
-struct Exchanged {
+struct StartedExchange {
     upstream: BackendConnection,
     response: Response<Incoming>,
     /// Closed once the request's body is sent.
     upload: watch::Receiver<bool>,
 }
 
-async fn exchange_on(
-    stream: Box<dyn Stream>,
+async fn exchange_on_new_stream(
+    stream: Box<dyn AsyncStream>,
     request: Request<Body>,
-) -> Result<Exchanged, ProxyError> {
-    exchange(BackendConnection::new(stream).await.map_err(ProxyError::Http)?, request).await
+) -> Result<StartedExchange, ProxyError> {
+    send_request(BackendConnection::new(stream).await.map_err(ProxyError::Http)?, request).await
 }
 
 /// A response body that owns its connection. After a complete exchange the connection is kept, and otherwise it ends.
-struct Download {
+struct UpstreamResponseBody {
     body: Incoming,
     has_ended: bool,
     upload: watch::Receiver<bool>,
-    kept: Option<Kept>,
-    upstreams: Upstreams,
+    kept: Option<IdleUpstream>,
+    upstreams: UpstreamPool,
 }
 
-impl Drop for Download {
+impl Drop for UpstreamResponseBody {
     fn drop(&mut self) {
         let is_complete =
             (self.has_ended || self.body.is_end_stream()) && self.upload.has_changed().is_err();
         let mut idle = lock(&self.upstreams.0.idle);
-        if is_complete && idle.len() < PROXY_KEPT_MAX {
+        if is_complete && idle.len() < PROXY_IDLE_CONNECTIONS_MAX {
             idle.extend(self.kept.take());
         }
     }
 }
 
-impl hyper::body::Body for Download {
+impl hyper::body::Body for UpstreamResponseBody {
     type Data = Bytes;
     type Error = BodyError;
 
@@ -314,12 +314,12 @@ impl hyper::body::Body for Download {
 }
 
 /// A request body that reports its progress. hyper drops it when it is sent.
-struct Upload {
+struct TrackedUploadBody {
     body: Body,
     awaits_visitor: watch::Sender<bool>,
 }
 
-impl hyper::body::Body for Upload {
+impl hyper::body::Body for TrackedUploadBody {
     type Data = Bytes;
     type Error = BodyError;
 
@@ -343,9 +343,9 @@ impl hyper::body::Body for Upload {
 
 /// Sends a request, and waits for the head of its response. The timeout begins after the upload, or when the server
 /// stops reading it.
-async fn exchange(mut upstream: BackendConnection, request: Request<Body>) -> Result<Exchanged, ProxyError> {
+async fn send_request(mut upstream: BackendConnection, request: Request<Body>) -> Result<StartedExchange, ProxyError> {
     let (awaits_visitor, mut progress) = watch::channel(false);
-    let request = request.map(|body| Upload { body, awaits_visitor }.boxed_unsync());
+    let request = request.map(|body| TrackedUploadBody { body, awaits_visitor }.boxed_unsync());
     let deadline = async {
         loop {
             match timeout(PROXY_RESPONSE_TIMEOUT, progress.changed()).await {
@@ -360,11 +360,11 @@ async fn exchange(mut upstream: BackendConnection, request: Request<Body>) -> Re
         response = upstream.send(request) => response.map_err(ProxyError::Http)?,
         () = deadline => return Err(ProxyError::Timeout),
     };
-    Ok(Exchanged { upstream, response, upload: progress })
+    Ok(StartedExchange { upstream, response, upload: progress })
 }
 
 impl ProxyError {
-    fn page(&self, host: &Name) -> Response<Body> {
+    fn to_error_page(&self, host: &Name) -> Response<Body> {
         tracing::debug!(error = ?self, "a server behind the gateway gave no response");
         let host = host.to_host();
         let text = match self {
@@ -412,9 +412,9 @@ mod tests {
             Ok::<_, BodyError>(Frame::data(Bytes::from_static(b"late")))
         });
         let request = Request::post("/").body(StreamBody::new(upload).boxed_unsync()).unwrap();
-        let error = exchange_on(Box::new(gateway), request).await.err().unwrap();
+        let error = exchange_on_new_stream(Box::new(gateway), request).await.err().unwrap();
         assert_eq!(begun.elapsed(), upload_time + PROXY_RESPONSE_TIMEOUT);
-        assert_eq!(error.page(&Name::root()).status(), StatusCode::GATEWAY_TIMEOUT);
+        assert_eq!(error.to_error_page(&Name::root()).status(), StatusCode::GATEWAY_TIMEOUT);
     }
 
     #[tokio::test(start_paused = true)]
@@ -423,7 +423,7 @@ mod tests {
         let upload =
             stream::repeat_with(|| Ok::<_, BodyError>(Frame::data(Bytes::from_static(&[0; 4096]))));
         let request = Request::post("/").body(StreamBody::new(upload).boxed_unsync()).unwrap();
-        let error = exchange_on(Box::new(gateway), request).await.err().unwrap();
+        let error = exchange_on_new_stream(Box::new(gateway), request).await.err().unwrap();
         assert!(matches!(error, ProxyError::Timeout), "{error:?}");
     }
 }

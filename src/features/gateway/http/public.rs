@@ -9,8 +9,8 @@ mod manifest;
 mod queue;
 mod schedule;
 
-pub(super) use expiring::Expiring;
-pub(super) use queue::{HeldTicket, connections_max};
+pub(super) use expiring::PassBoundStream;
+pub(super) use queue::{CurrentRequestTicket, connections_max};
 
 use std::{net::IpAddr, sync::Arc};
 
@@ -22,27 +22,27 @@ use hyper::{
 };
 
 use self::{
-    links::Hosts,
-    queue::{Arrival, Queue, Ticket},
-    schedule::{Client, Target},
+    links::PublicHostLookup,
+    queue::{IncomingRequestInfo, RequestQueue, QueueTicket},
+    schedule::{RequestSender, RequestTarget},
 };
 use super::{
     pages::error_page,
     proxy,
-    public_site::PublicSite,
-    router::{self, Router},
-    visitor::{Holder, Via, Visitor},
+    public_site::PublicSiteExtension,
+    router::{self, GatewayRouter},
+    visitor::{PassHolder, RequestRoute, Visitor},
 };
 use crate::{
     beacon::{scope::rate_limit_subnet, web_address},
     features::{
         gateway::{
             pass::PassRefusal,
-            public::{CERTIFICATE_PATH, NODE_PATH, PASS_COOKIE, PublicHost, PublicSettings},
+            public::{CERTIFICATE_APPROVAL_PATH, NODE_KEY_PATH, PASS_COOKIE, PublicHost, PublicSettings},
         },
         web::{
-            Destination, WebName,
-            http::body::{Body, full},
+            WebDestination, WebName,
+            http::body::{Body, from_bytes},
         },
     },
     id::Id,
@@ -63,18 +63,18 @@ pub(crate) trait PublicBackend: Send + Sync + 'static {
     fn network(&self) -> Option<&Network>;
 
     /// The site or service of a name, if it is served.
-    fn look_up(&self, settings: &PublicSettings, name: &Name) -> Option<WebName>;
+    fn look_up_served_name(&self, settings: &PublicSettings, name: &Name) -> Option<WebName>;
 
     /// The member of this page whose valid pass a request has.
-    async fn holder(
+    async fn find_pass_holder(
         &self,
         settings: &PublicSettings,
         headers: &HeaderMap,
         page: Id,
-    ) -> Result<Holder, PassRefusal>;
+    ) -> Result<PassHolder, PassRefusal>;
 
     /// Answers a request for the bare domain.
-    async fn answer_domain(
+    async fn serve_domain_request(
         &self,
         settings: Arc<PublicSettings>,
         request: Request<Incoming>,
@@ -83,52 +83,52 @@ pub(crate) trait PublicBackend: Send + Sync + 'static {
 }
 
 pub(super) struct PublicRouter {
-    router: Arc<Router>,
+    router: Arc<GatewayRouter>,
     backend: Arc<dyn PublicBackend>,
-    queue: Arc<Queue>,
+    queue: Arc<RequestQueue>,
 }
 
 impl PublicRouter {
     pub(crate) fn new(
-        router: Arc<Router>,
+        router: Arc<GatewayRouter>,
         backend: Arc<dyn PublicBackend>,
         connections: usize,
     ) -> PublicRouter {
-        PublicRouter { router, backend, queue: Queue::new(connections) }
+        PublicRouter { router, backend, queue: RequestQueue::new(connections) }
     }
 
-    pub(crate) async fn answer(&self, request: Request<Incoming>, proxy: &Visitor) -> Response<Body> {
-        let (Some(settings), Some(host)) = (self.backend.settings(), router::host(&request)) else {
-            return misdirected();
+    pub(crate) async fn serve_request(&self, request: Request<Incoming>, proxy: &Visitor) -> Response<Body> {
+        let (Some(settings), Some(host)) = (self.backend.settings(), router::normalize_request_host(&request)) else {
+            return misdirected_response();
         };
         let client = client_address(request.headers(), proxy.peer.ip());
-        match settings.read_host(&host) {
-            Some(PublicHost::Domain) if request.uri().path() == NODE_PATH => {
-                plain(StatusCode::OK, self.backend.node_key().to_string())
+        match settings.parse_host(&host) {
+            Some(PublicHost::Domain) if request.uri().path() == NODE_KEY_PATH => {
+                plain_text_response(StatusCode::OK, self.backend.node_key().to_string())
             }
             Some(PublicHost::Domain)
                 if request.uri().path() == web_address::DEFAULT_PATH
                     && let Some(network) = self.backend.network() =>
             {
-                network.accept_websocket(request, client).map(full)
+                network.accept_websocket(request, client).map(from_bytes)
             }
             Some(PublicHost::Domain) => {
-                let arrival = Arrival::new(&request, proxy);
+                let arrival = IncomingRequestInfo::new(&request, proxy);
                 let entering =
-                    self.queue.enter(&arrival, self.queue.client_at(client), Target::Domain);
-                let Some(_ticket) = entering.await else { return busy() };
-                self.backend.answer_domain(settings, request, client).await
+                    self.queue.wait_for_admission(&arrival, self.queue.client_for_address(client), RequestTarget::Domain);
+                let Some(_ticket) = entering.await else { return busy_response() };
+                self.backend.serve_domain_request(settings, request, client).await
             }
             Some(PublicHost::Name(name)) => {
-                self.answer_name(settings, &name, request, proxy, client).await
+                self.serve_web_name(settings, &name, request, proxy, client).await
             }
             // The proxy's own question is the only request that it does not mark as forwarded.
-            None if request.uri().path() == CERTIFICATE_PATH
+            None if request.uri().path() == CERTIFICATE_APPROVAL_PATH
                 && !proxy::is_proxied(request.headers()) =>
             {
                 self.approve_certificate(&settings, request.uri())
             }
-            None => misdirected(),
+            None => misdirected_response(),
         }
     }
 
@@ -136,16 +136,16 @@ impl PublicRouter {
     fn approve_certificate(&self, settings: &PublicSettings, uri: &Uri) -> Response<Body> {
         let mut fields = uri.query().unwrap_or_default().split('&');
         let host = fields.find_map(|field| field.strip_prefix("domain=")).unwrap_or_default();
-        match settings.read_host(&host.to_ascii_lowercase()) {
-            Some(PublicHost::Domain) => plain(StatusCode::OK, "yes\n"),
-            Some(PublicHost::Name(name)) if self.backend.look_up(settings, &name).is_some() => {
-                plain(StatusCode::OK, "yes\n")
+        match settings.parse_host(&host.to_ascii_lowercase()) {
+            Some(PublicHost::Domain) => plain_text_response(StatusCode::OK, "yes\n"),
+            Some(PublicHost::Name(name)) if self.backend.look_up_served_name(settings, &name).is_some() => {
+                plain_text_response(StatusCode::OK, "yes\n")
             }
-            _ => plain(StatusCode::NOT_FOUND, "no\n"),
+            _ => plain_text_response(StatusCode::NOT_FOUND, "no\n"),
         }
     }
 
-    async fn answer_name(
+    async fn serve_web_name(
         &self,
         settings: Arc<PublicSettings>,
         name: &Name,
@@ -153,36 +153,36 @@ impl PublicRouter {
         proxy: &Visitor,
         address: IpAddr,
     ) -> Response<Body> {
-        let Some(found) = self.backend.look_up(&settings, name) else {
-            let text = format!("`{}` lists the club's sites.", settings.start_url());
+        let Some(found) = self.backend.look_up_served_name(&settings, name) else {
+            let text = format!("`{}` lists the club's sites.", settings.start_page_url());
             return error_page(StatusCode::NOT_FOUND, "The club has no such site", &text);
         };
-        let arrival = Arrival::new(&request, proxy);
-        let admitting = self.admit(&settings, &found, request.headers(), &arrival, address);
-        let Some((ticket, holder)) = admitting.await else { return busy() };
+        let arrival = IncomingRequestInfo::new(&request, proxy);
+        let admitting = self.check_pass_and_enqueue(&settings, &found, request.headers(), &arrival, address);
+        let Some((ticket, holder)) = admitting.await else { return busy_response() };
         if let Some(others) = cookies_without_pass(request.headers()) {
             request.headers_mut().remove(header::COOKIE);
             request.headers_mut().extend(others.map(|others| (header::COOKIE, others)));
         }
-        let is_service = matches!(found.destination, Destination::Service(_));
-        let host = settings.host(name);
+        let is_service = matches!(found.destination, WebDestination::Service(_));
+        let host = settings.host_for_name(name);
         *request.uri_mut() =
             request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
-        crate::features::web::http::headers::set(request.headers_mut(), "host", &host);
-        let hosts = self.hosts(settings);
+        crate::features::web::http::headers::set_header(request.headers_mut(), "host", &host);
+        let hosts = self.public_host_lookup(settings);
         if !is_service {
-            request.extensions_mut().insert(PublicSite { hosts: hosts.clone() });
-        } else if crate::features::web::http::headers::text(request.headers(), "accept")
+            request.extensions_mut().insert(PublicSiteExtension { hosts: hosts.clone() });
+        } else if crate::features::web::http::headers::get_str(request.headers(), "accept")
             .is_some_and(|accept| accept.contains("text/html"))
         {
             // The links of a compressed document could not be rewritten.
             request.headers_mut().remove(header::ACCEPT_ENCODING);
         }
         let members_host = (is_service && holder.is_ok()).then(|| host.clone());
-        let via = Via::Internet { holder, address };
+        let via = RequestRoute::Internet { holder, address };
         let visitor = Visitor { via, ..proxy.clone() };
-        let serving = Box::pin(self.router.serve(request, &host, name, &found, &visitor, false));
-        let mut response = if is_service { ticket.pass_on(serving).await } else { serving.await };
+        let serving = Box::pin(self.router.serve_web_name(request, &host, name, &found, &visitor, false));
+        let mut response = if is_service { ticket.await_service_response(serving).await } else { serving.await };
         if is_service {
             // All hosts below the domain share the browser's cache. A site could read a cached response past the check of origins.
             let initiator = HeaderValue::from_static("sec-fetch-site, origin");
@@ -194,42 +194,42 @@ impl PublicRouter {
             response.headers_mut().append(header::CACHE_CONTROL, private);
         }
         links::rewrite_redirect(response.headers_mut(), &hosts);
-        if is_service || links::is_unmeasured(response.headers()) {
+        if is_service || links::is_too_large_to_measure(response.headers()) {
             links::rewrite_document(&mut response, hosts, members_host);
         }
         response
     }
 
     /// Checks the pass of a request, and waits until the request may begin. `None`: the queue has refused it.
-    async fn admit(
+    async fn check_pass_and_enqueue(
         &self,
         settings: &PublicSettings,
         found: &WebName,
         headers: &HeaderMap,
-        arrival: &Arrival,
+        arrival: &IncomingRequestInfo,
         address: IpAddr,
-    ) -> Option<(Arc<Ticket>, Result<Holder, PassRefusal>)> {
+    ) -> Option<(Arc<QueueTicket>, Result<PassHolder, PassRefusal>)> {
         let mut holder = Err(PassRefusal::Absent);
         if cookies_without_pass(headers).is_some() {
-            let sender = self.queue.client_at(address);
-            let _checking = self.queue.enter(arrival, sender, Target::Check).await?;
-            holder = self.backend.holder(settings, headers, found.page).await;
+            let sender = self.queue.client_for_address(address);
+            let _checking = self.queue.wait_for_admission(arrival, sender, RequestTarget::Check).await?;
+            holder = self.backend.find_pass_holder(settings, headers, found.page).await;
         }
         if holder.is_ok() {
-            self.queue.note_member(address);
+            self.queue.record_member_address(address);
         }
 
-        let client = holder.as_ref().map_or(Client::Guest(address), |holder| Client::Member(holder.key));
-        let ticket = self.queue.enter(arrival, client, arrival.target(found)).await?;
+        let client = holder.as_ref().map_or(RequestSender::Guest(address), |holder| RequestSender::Member(holder.key));
+        let ticket = self.queue.wait_for_admission(arrival, client, arrival.target(found)).await?;
         if ticket.is_late && holder.is_ok() {
-            holder = self.backend.holder(settings, headers, found.page).await;
+            holder = self.backend.find_pass_holder(settings, headers, found.page).await;
         }
         Some((ticket, holder))
     }
 
-    fn hosts(&self, settings: Arc<PublicSettings>) -> Hosts {
+    fn public_host_lookup(&self, settings: Arc<PublicSettings>) -> PublicHostLookup {
         let backend = self.backend.clone();
-        Arc::new(move |name: &Name| backend.look_up(&settings, name).map(|_| settings.host(name)))
+        Arc::new(move |name: &Name| backend.look_up_served_name(&settings, name).map(|_| settings.host_for_name(name)))
     }
 }
 
@@ -252,19 +252,19 @@ fn cookies_without_pass(headers: &HeaderMap) -> Option<Option<HeaderValue>> {
     (!passes.is_empty()).then(|| others.filter(|others| !others.is_empty()))
 }
 
-fn plain(status: StatusCode, text: impl Into<String>) -> Response<Body> {
-    let mut response = Response::new(full(text.into()));
+fn plain_text_response(status: StatusCode, text: impl Into<String>) -> Response<Body> {
+    let mut response = Response::new(from_bytes(text.into()));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("text/plain"));
     response
 }
 
-fn misdirected() -> Response<Body> {
+fn misdirected_response() -> Response<Body> {
     let text = "This gateway serves only the names of its club, below its own domain.";
     error_page(StatusCode::MISDIRECTED_REQUEST, "Wrong host name", text)
 }
 
-fn busy() -> Response<Body> {
+fn busy_response() -> Response<Body> {
     let text = "Too many requests are waiting, from your address or from all visitors.\nTry again in a minute.";
     let mut page = error_page(StatusCode::SERVICE_UNAVAILABLE, "The gateway is busy", text);
     page.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("60"));

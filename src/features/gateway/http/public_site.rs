@@ -9,69 +9,69 @@ use hyper::{
 };
 
 use super::{
-    isolation::{self, Reach},
-    public::links::Hosts,
+    isolation::{self, AllowedDestinations},
+    public::links::PublicHostLookup,
 };
 use crate::features::{
     gateway::public::COMPRESS_HEADER,
     web::http::{
         body::Body,
-        headers::{items, set, text},
+        headers::{list_items, set_header, get_str},
     },
 };
 
-const RESOURCE_POLICY: &str = "cross-origin-resource-policy";
+const RESOURCE_POLICY_HEADER: &str = "cross-origin-resource-policy";
 
 /// An extension of each request for a site at the public gateway.
 #[derive(Clone)]
-pub(super) struct PublicSite {
-    pub hosts: Hosts,
+pub(super) struct PublicSiteExtension {
+    pub hosts: PublicHostLookup,
 }
 
 /// Whether a page below the gateway's domain reads a file of a public site. A browser without Fetch Metadata does not tell.
-pub(super) fn is_read_by_club<B>(request: &Request<B>) -> bool {
-    request.extensions().get::<PublicSite>().is_some()
+pub(super) fn is_request_from_sibling_site<B>(request: &Request<B>) -> bool {
+    request.extensions().get::<PublicSiteExtension>().is_some()
         && [Method::GET, Method::HEAD].contains(request.method())
         && request.headers().get("sec-fetch-site").is_none_or(|site| site == "same-site")
 }
 
-/// [`isolation::confine`] for the response of a public site, which also gets its headers for compression.
-pub(super) fn set_headers(request: &Request<()>, response: &mut Response<Body>, reach: Reach) {
+/// [`isolation::add_isolation_headers`] for the response of a public site, which also gets its headers for compression.
+pub(super) fn set_headers(request: &Request<()>, response: &mut Response<Body>, reach: AllowedDestinations) {
     let status = response.status();
     let headers = response.headers_mut();
 
     let origin_only = HeaderValue::from_static("strict-origin-when-cross-origin");
     headers.entry(header::REFERRER_POLICY).or_insert(origin_only);
     // Only the site's `_headers` can have set this policy so far.
-    let is_shared = !headers.contains_key(RESOURCE_POLICY);
-    isolation::confine(headers, reach);
+    let is_shared = !headers.contains_key(RESOURCE_POLICY_HEADER);
+    isolation::add_isolation_headers(headers, reach);
     if is_shared {
-        set(headers, RESOURCE_POLICY, "same-site");
+        set_header(headers, RESOURCE_POLICY_HEADER, "same-site");
         // Fonts, modules and `fetch` need CORS.
-        set(headers, "access-control-allow-origin", "*");
+        set_header(headers, "access-control-allow-origin", "*");
     }
 
-    let is_compressed = may_compress(request, status, headers);
+    let is_compressed = should_compress(request, status, headers);
     if is_compressed {
-        set(headers, COMPRESS_HEADER, "1");
+        set_header(headers, COMPRESS_HEADER, "1");
     }
 
     // A strong tag names exact bytes, which the proxy changes. Caddy would also add a suffix to it, and never get a 304.
-    let Some(weak) = text(headers, "etag").map(|tag| format!("W/{tag}")) else { return };
-    let mut known = items(request.headers(), header::IF_NONE_MATCH);
+    let Some(weak) = get_str(headers, "etag").map(|tag| format!("W/{tag}")) else { return };
+    let mut known = list_items(request.headers(), header::IF_NONE_MATCH);
     if is_compressed || known.any(|tag| tag == weak.as_bytes()) {
-        set(headers, "etag", &weak);
+        set_header(headers, "etag", &weak);
     }
 }
 
 /// Whether the proxy should compress a response. Caddy 2.6 would also compress a range, and give HEAD a false length.
-fn may_compress(request: &Request<()>, status: StatusCode, headers: &HeaderMap) -> bool {
-    let mut codings = items(request.headers(), header::ACCEPT_ENCODING);
+fn should_compress(request: &Request<()>, status: StatusCode, headers: &HeaderMap) -> bool {
+    let mut codings = list_items(request.headers(), header::ACCEPT_ENCODING);
     request.method() == Method::GET
         && codings.any(|coding| coding.starts_with(b"gzip") || coding.starts_with(b"zstd"))
         && status != StatusCode::PARTIAL_CONTENT
         && !headers.contains_key(header::CONTENT_ENCODING)
-        && text(headers, "content-type").is_some_and(is_compressible)
+        && get_str(headers, "content-type").is_some_and(is_compressible)
 }
 
 fn is_compressible(media_type: &str) -> bool {
@@ -93,7 +93,7 @@ mod tests {
     const GZIP: (&str, &str) = ("accept-encoding", "br, gzip");
 
     fn request(method: &str, fields: Fields<'_>) -> Request<()> {
-        let site = PublicSite { hosts: Arc::new(|_: &Name| None) };
+        let site = PublicSiteExtension { hosts: Arc::new(|_: &Name| None) };
         let mut request = Request::builder().method(method).extension(site);
         for (name, value) in fields {
             request = request.header(*name, *value);
@@ -107,7 +107,7 @@ mod tests {
             response = response.header(*name, *value);
         }
         let mut response = response.body(Body::default()).unwrap();
-        set_headers(request, &mut response, Reach::OwnOrigin);
+        set_headers(request, &mut response, AllowedDestinations::OwnOrigin);
         response.headers().clone()
     }
 
@@ -115,24 +115,24 @@ mod tests {
     #[test]
     fn only_the_club_reads_the_files_of_a_site() {
         let sibling = ("sec-fetch-site", "same-site");
-        assert!(is_read_by_club(&request("GET", &[sibling])));
-        assert!(!is_read_by_club(&request("POST", &[sibling])));
-        assert!(!is_read_by_club(&request("GET", &[("sec-fetch-site", "cross-site")])));
+        assert!(is_request_from_sibling_site(&request("GET", &[sibling])));
+        assert!(!is_request_from_sibling_site(&request("POST", &[sibling])));
+        assert!(!is_request_from_sibling_site(&request("GET", &[("sec-fetch-site", "cross-site")])));
 
         let mut local = request("GET", &[sibling]);
         local.extensions_mut().clear();
-        assert!(!is_read_by_club(&local));
+        assert!(!is_request_from_sibling_site(&local));
     }
 
     #[test]
     fn a_site_can_keep_its_files_and_its_address() {
         let open = sent(&request("GET", &[]), 200, &[]);
-        assert_eq!(open[RESOURCE_POLICY], "same-site");
+        assert_eq!(open[RESOURCE_POLICY_HEADER], "same-site");
         assert_eq!(open["referrer-policy"], "strict-origin-when-cross-origin");
 
-        let own = [(RESOURCE_POLICY, "same-origin"), ("referrer-policy", "no-referrer")];
+        let own = [(RESOURCE_POLICY_HEADER, "same-origin"), ("referrer-policy", "no-referrer")];
         let closed = sent(&request("GET", &[]), 200, &own);
-        assert_eq!(closed[RESOURCE_POLICY], "same-origin");
+        assert_eq!(closed[RESOURCE_POLICY_HEADER], "same-origin");
         assert_eq!(closed["referrer-policy"], "no-referrer");
         assert!(!closed.contains_key("access-control-allow-origin"));
     }

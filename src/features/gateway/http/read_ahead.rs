@@ -6,7 +6,7 @@ use tokio::time::timeout;
 
 use super::backend::SiteFiles;
 use crate::{
-    features::sites::{File, limits::SITE_FETCHES_OF_ONE_MAX},
+    features::sites::{SiteFile, limits::SITE_FETCHES_PER_VERSION_MAX},
     runtime::{self, AbortOnDropTask},
 };
 
@@ -14,7 +14,7 @@ use crate::{
 const RATE_MIN: u32 = 250_000;
 
 /// The result of reading a part of this size, and whether the part has arrived quickly enough to read ahead.
-pub(super) async fn with_speed<T>(
+pub(super) async fn read_and_check_speed<T>(
     mut read: impl Future<Output = T> + Unpin,
     bytes: u32,
 ) -> (T, bool) {
@@ -34,12 +34,12 @@ pub(super) struct ReadAhead {
 
 impl ReadAhead {
     pub(crate) fn new(site: &dyn SiteFiles) -> ReadAhead {
-        ReadAhead { fetched_before: site.fetched_parts(), fetches: VecDeque::new() }
+        ReadAhead { fetched_before: site.fetched_part_count(), fetches: VecDeque::new() }
     }
 
     /// Fetches the first parts of `rest`, which is the range that the visitor still wants.
-    pub(crate) fn advance(&mut self, site: &Arc<dyn SiteFiles>, file: File, rest: Range<u64>) {
-        let is_local = site.fetched_parts() == self.fetched_before;
+    pub(crate) fn prefetch_next_parts(&mut self, site: &Arc<dyn SiteFiles>, file: SiteFile, rest: Range<u64>) {
+        let is_local = site.fetched_part_count() == self.fetched_before;
         if is_local {
             return;
         }
@@ -47,8 +47,8 @@ impl ReadAhead {
 
         let mut offset = self.fetches.back().map_or(rest.start, |(end, _)| *end);
         while offset < rest.end
-            && self.fetches.len() < SITE_FETCHES_OF_ONE_MAX
-            && let Some((_, range)) = site.index().locate(&file, offset)
+            && self.fetches.len() < SITE_FETCHES_PER_VERSION_MAX
+            && let Some((_, range)) = site.index().locate_offset(&file, offset)
         {
             let site = site.clone();
             // The visitor's own read reports a failure.

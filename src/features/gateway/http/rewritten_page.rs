@@ -15,14 +15,14 @@ use hyper::{
 
 use super::{
     backend::{SiteFailure, SiteFiles},
-    cache::Cache,
+    cache::SiteFileCache,
     media_types,
-    public::links::{self, Document, Hosts},
+    public::links::{self, HtmlLinkRewriter, PublicHostLookup},
 };
 use crate::{
     features::{
         gateway::limits::public::PUBLIC_MEASURED_PAGE_BYTES_MAX,
-        sites::{File, rules::Rules},
+        sites::{SiteFile, rules::SiteRules},
         web::http::body::Body,
     },
     id::Id,
@@ -31,36 +31,36 @@ use crate::{
 };
 
 /// The public host of each served name that a page links to.
-type Linked = BTreeMap<String, String>;
+type LinkedHostMap = BTreeMap<String, String>;
 
 /// A page that links to served names.
 pub(super) struct RewrittenPage {
     /// The plain file, also if the site has a precompressed form.
-    pub file: File,
+    pub file: SiteFile,
     /// The bytes after rewriting.
     pub size: u64,
-    linked: Linked,
+    linked: LinkedHostMap,
 }
 
 impl RewrittenPage {
     /// Reads the file at `path` if it is a page. `None` if no link changes, or if the page is too large to be read twice.
     pub(crate) async fn measure(
         site: &dyn SiteFiles,
-        cache: &Cache,
-        rules: &Rules,
+        cache: &SiteFileCache,
+        rules: &SiteRules,
         path: &str,
-        hosts: Hosts,
+        hosts: PublicHostLookup,
     ) -> Result<Option<RewrittenPage>, SiteFailure> {
         let mut headers = HeaderMap::new();
-        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::of(path)));
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::for_path(path)));
         rules.set_headers(path, path, &mut headers);
-        let Some(file) = site.index().find_in_any_form(path) else { return Ok(None) };
-        if !links::is_document(&headers) || file.size > PUBLIC_MEASURED_PAGE_BYTES_MAX {
+        let Some(file) = site.index().find_in_any_unicode_form(path) else { return Ok(None) };
+        if !links::is_rewritable_html(&headers) || file.size > PUBLIC_MEASURED_PAGE_BYTES_MAX {
             return Ok(None);
         }
 
-        let linked = Arc::new(Mutex::new(Linked::new()));
-        let mut document = Document::new(recording(hosts, linked.clone()), None);
+        let linked = Arc::new(Mutex::new(LinkedHostMap::new()));
+        let mut document = HtmlLinkRewriter::new(record_host_lookups(hosts, linked.clone()), None);
         let mut read = 0;
         let mut size = 0;
         while read < file.size {
@@ -69,7 +69,7 @@ impl RewrittenPage {
                 break;
             }
             read += part.len() as u64;
-            size += document.push(&part).len() as u64;
+            size += document.rewrite_chunk(&part).len() as u64;
         }
         size += document.finish().len() as u64;
 
@@ -81,22 +81,22 @@ impl RewrittenPage {
     }
 
     /// The hash for the entity tag, given that of the file. It changes when a linked name begins or ceases to be served.
-    pub(crate) fn tag(&self, of_file: Id) -> Id {
+    pub(crate) fn entity_tag_hash(&self, of_file: Id) -> Id {
         let hosts: Vec<&str> = self.linked.values().map(String::as_str).collect();
         let changes = format!("{} {}", self.size, hosts.join(" "));
         Id::hash(&[of_file.as_bytes(), changes.as_bytes()])
     }
 
     /// Rewrites the file's bytes as they were measured, also if a vote has changed the names since.
-    pub(crate) fn rewrite(self, body: Body) -> Body {
+    pub(crate) fn rewrite_body(self, body: Body) -> Body {
         let linked = self.linked;
-        let hosts: Hosts = Arc::new(move |name: &Name| linked.get(&name.to_host()).cloned());
-        Document::new(hosts, None).rewrite(body)
+        let hosts: PublicHostLookup = Arc::new(move |name: &Name| linked.get(&name.to_host()).cloned());
+        HtmlLinkRewriter::new(hosts, None).rewrite_body(body)
     }
 }
 
 /// Looks up names by `hosts`, and adds the served names to `linked`.
-fn recording(hosts: Hosts, linked: Arc<Mutex<Linked>>) -> Hosts {
+fn record_host_lookups(hosts: PublicHostLookup, linked: Arc<Mutex<LinkedHostMap>>) -> PublicHostLookup {
     Arc::new(move |name: &Name| {
         let host = hosts(name)?;
         lock(&linked).insert(name.to_host(), host.clone());

@@ -13,23 +13,23 @@ use hyper::{
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
-    backend::{Backend, SiteFailure},
-    cache::{self, Cache},
+    backend::{GatewayBackend, SiteFailure},
+    cache::{self, SiteFileCache},
     files, introduction,
-    isolation::{self, Reach},
-    owners::{self, Owners},
-    pages::{error_page, sentence},
-    proxy::{self, AllowedOrigins, Route},
-    public_site::{self, PublicSite},
+    isolation::{self, AllowedDestinations},
+    owners::{self, HostOwners},
+    pages::{error_page, format_as_sentence},
+    proxy::{self, AllowedOrigins, ProxyRoute},
+    public_site::{self, PublicSiteExtension},
     shared_cookies,
-    visitor::{Via, Visitor},
+    visitor::{RequestRoute, Visitor},
 };
 use crate::{
     features::{
-        gateway::{limits::WEB_FETCH_TIME, notice::Notice},
+        gateway::{limits::WEB_FETCH_TIMEOUT, notice::GatewayNotice},
         web::{
-            Destination, Lookup, WebName,
-            host::{self, Target},
+            WebDestination, WebLookupResult, WebName,
+            host::{self, LocalhostTarget},
             http::body::Body,
         },
     },
@@ -43,28 +43,28 @@ use crate::{
 
 /// How the hosts of a connection name sites.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Naming {
+pub(super) enum HostNamingScheme {
     /// `NAME.localhost`, on the gateway's own port.
     Localhost,
     /// The name itself, if it is below an enabled label, on the ports 80 and 443.
     Plain,
 }
 
-pub(super) struct Router {
-    backend: Arc<dyn Backend>,
-    cache: Arc<Cache>,
-    owners: Mutex<Owners>,
+pub(super) struct GatewayRouter {
+    backend: Arc<dyn GatewayBackend>,
+    cache: Arc<SiteFileCache>,
+    owners: Mutex<HostOwners>,
     /// Held while the owners are saved, so that an older state cannot overwrite a newer state.
     saving: Mutex<()>,
     /// Whether a thread is about to save the owners.
     is_save_due: AtomicBool,
 }
 
-impl Router {
-    pub(crate) fn new(backend: Arc<dyn Backend>, owners: Owners) -> Router {
-        let cache = Arc::new(Cache::new());
+impl GatewayRouter {
+    pub(crate) fn new(backend: Arc<dyn GatewayBackend>, owners: HostOwners) -> GatewayRouter {
+        let cache = Arc::new(SiteFileCache::new());
         let owners = Mutex::new(owners);
-        Router {
+        GatewayRouter {
             backend,
             cache,
             owners,
@@ -73,17 +73,17 @@ impl Router {
         }
     }
 
-    pub(crate) async fn answer(
+    pub(crate) async fn serve_request(
         self: &Arc<Self>,
         request: Request<Incoming>,
         visitor: &Visitor,
-        naming: Naming,
+        naming: HostNamingScheme,
     ) -> Response<Body> {
         // Browsers treat the address for the ports 80 and 443 as a server on the internet, unless it is a loopback address.
         let is_local =
-            naming == Naming::Localhost || visitor.local.ip().to_canonical().is_loopback();
-        let port = port(&request);
-        let mut response = self.route(request, visitor, naming, is_local).await;
+            naming == HostNamingScheme::Localhost || visitor.local.ip().to_canonical().is_loopback();
+        let port = request_port(&request);
+        let mut response = self.route_request(request, visitor, naming, is_local).await;
         // Error pages get the limit too, because a site can script an error page of its origin.
         if is_local {
             isolation::limit_connections(response.headers_mut(), port);
@@ -91,45 +91,45 @@ impl Router {
         response
     }
 
-    async fn route(
+    async fn route_request(
         self: &Arc<Self>,
         request: Request<Incoming>,
         visitor: &Visitor,
-        naming: Naming,
+        naming: HostNamingScheme,
         is_local: bool,
     ) -> Response<Body> {
-        let Some(host) = host(&request) else {
+        let Some(host) = normalize_request_host(&request) else {
             let text = "A request needs exactly one `Host` header.";
             return error_page(StatusCode::BAD_REQUEST, "Invalid request", text);
         };
         let target = match naming {
-            Naming::Localhost => host::target(&host),
-            Naming::Plain => Name::from_host(&host)
+            HostNamingScheme::Localhost => host::parse_localhost_target(&host),
+            HostNamingScheme::Plain => Name::from_host(&host)
                 .filter(|name| visitor.tls_name.as_ref().is_none_or(|tls| tls == name))
-                .filter(|name| self.backend.is_enabled(name))
-                .map(Target::Name),
+                .filter(|name| self.backend.is_https_enabled(name))
+                .map(LocalhostTarget::Name),
         };
         let name = match target {
-            Some(Target::Name(name)) => name,
+            Some(LocalhostTarget::Name(name)) => name,
             Some(own) => {
                 let request = request.map(drop);
-                return Box::pin(self.answer_own(own, &host, &request, visitor)).await;
+                return Box::pin(self.serve_builtin_host(own, &host, &request, visitor)).await;
             }
-            None => return misdirected(naming, visitor.local.port()),
+            None => return misdirected_response(naming, visitor.local.port()),
         };
-        let found = match self.look_up(&name).await {
-            Lookup::Found(found) => found,
-            other => return not_served(&name, &other),
+        let found = match self.look_up_name(&name).await {
+            WebLookupResult::Found(found) => found,
+            other => return unserved_name_page(&name, &other),
         };
-        let is_service = matches!(found.destination, Destination::Service(_));
+        let is_service = matches!(found.destination, WebDestination::Service(_));
         let proxied = (is_service && proxy::is_proxied(request.headers()))
-            .then(|| Box::new(Visitor { via: Via::Proxy, ..visitor.clone() }));
+            .then(|| Box::new(Visitor { via: RequestRoute::Proxy, ..visitor.clone() }));
         let visitor = proxied.as_deref().unwrap_or(visitor);
-        self.serve(request, &host, &name, &found, visitor, is_local).await
+        self.serve_web_name(request, &host, &name, &found, visitor, is_local).await
     }
 
     /// Serves a site, a service or an origin. The visitor has asked for `name`, under `host`.
-    pub(crate) async fn serve(
+    pub(crate) async fn serve_web_name(
         self: &Arc<Self>,
         request: Request<Incoming>,
         host: &str,
@@ -138,36 +138,36 @@ impl Router {
         visitor: &Visitor,
         is_local: bool,
     ) -> Response<Body> {
-        let is_site = matches!(found.destination, Destination::Site(_));
+        let is_site = matches!(found.destination, WebDestination::Site(_));
         let is_confined = is_site || is_local;
-        let is_service = matches!(found.destination, Destination::Service(_));
+        let is_service = matches!(found.destination, WebDestination::Service(_));
         // An origin can be reached without the gateway, so it decides itself who may use it.
         let is_guarded = is_confined || is_service;
-        let route = Route { backend: &*self.backend, host: name, name: found, visitor };
+        let route = ProxyRoute { backend: &*self.backend, host: name, name: found, visitor };
         let is_allowed =
-            is_service && Box::pin(route.is_allowed(request.uri(), request.headers())).await;
+            is_service && Box::pin(route.is_allowed_cross_origin(request.uri(), request.headers())).await;
         if is_service && !is_allowed {
             let answer = route.answer_preflight(request.method(), request.uri(), request.headers());
             if let Some(response) = Box::pin(answer).await {
                 return response;
             }
         }
-        let is_open = is_allowed || public_site::is_read_by_club(&request);
-        if is_guarded && !is_open && isolation::is_foreign(&request, visitor.scheme) {
-            return foreign();
+        let is_open = is_allowed || public_site::is_request_from_sibling_site(&request);
+        if is_guarded && !is_open && isolation::is_cross_origin(&request, visitor.scheme) {
+            return cross_origin_refusal();
         }
         if is_confined && isolation::is_service_worker(request.headers()) {
-            return no_service_worker();
+            return service_worker_refusal();
         }
         // The internet's browsers cannot be told apart, must not cause writes to the disk, and would lose their pass.
-        let must_clear = !matches!(visitor.via, Via::Internet { .. })
-            && self.must_clear(host, found.page, &request, visitor);
+        let must_clear = !matches!(visitor.via, RequestRoute::Internet { .. })
+            && self.must_clear_site_data(host, found.page, &request, visitor);
         let mut response = match &found.destination {
-            Destination::Site(record) => {
+            WebDestination::Site(record) => {
                 let reach = if self.backend.allows_other_hosts() {
-                    Reach::of_site(request.headers(), host, visitor.scheme)
+                    AllowedDestinations::for_site_with_other_hosts(request.headers(), host, visitor.scheme)
                 } else {
-                    Reach::OwnOrigin
+                    AllowedDestinations::OwnOrigin
                 };
                 let request = request.map(drop);
                 self.serve_site(record, host, &request, reach).await
@@ -177,12 +177,12 @@ impl Router {
                 if must_clear {
                     request.headers_mut().remove(header::COOKIE);
                 }
-                let mut response = Box::pin(proxy::forward(request, &route, is_allowed)).await;
+                let mut response = Box::pin(proxy::forward_request(request, &route, is_allowed)).await;
                 if is_confined {
-                    isolation::remove_reporting(response.headers_mut());
+                    isolation::remove_reporting_headers(response.headers_mut());
                     let allowed = response.extensions_mut().remove::<AllowedOrigins>();
                     let origins = allowed.map(|allowed| allowed.0).unwrap_or_default();
-                    isolation::confine_server(response.headers_mut(), &origins);
+                    isolation::add_service_isolation_headers(response.headers_mut(), &origins);
                 }
                 response
             }
@@ -198,58 +198,58 @@ impl Router {
     }
 
     /// Answers for a host that is not a name of a page.
-    async fn answer_own(
+    async fn serve_builtin_host(
         &self,
-        target: Target,
+        target: LocalhostTarget,
         host: &str,
         request: &Request<()>,
         visitor: &Visitor,
     ) -> Response<Body> {
-        if isolation::is_foreign(request, visitor.scheme) {
-            return foreign();
+        if isolation::is_cross_origin(request, visitor.scheme) {
+            return cross_origin_refusal();
         }
         if isolation::is_service_worker(request.headers()) {
-            return no_service_worker();
+            return service_worker_refusal();
         }
-        if let Some(refusal) = wrong_method(request) {
+        if let Some(refusal) = reject_wrong_method(request) {
             return refusal;
         }
-        let port = port(request);
+        let port = request_port(request);
         match target {
-            Target::Preview(label) => match self.backend.proposed(&label) {
+            LocalhostTarget::Preview(label) => match self.backend.find_proposed_site(&label) {
                 // This version is not accepted yet, so it must not tell other hosts who looks at it.
-                Some(record) => self.serve_site(&record, host, request, Reach::OwnOrigin).await,
+                Some(record) => self.serve_site(&record, host, request, AllowedDestinations::OwnOrigin).await,
                 None => error_page(
                     StatusCode::NOT_FOUND,
                     "No such preview",
-                    &Notice::NoPreview.to_string(),
+                    &GatewayNotice::NoPreview.to_string(),
                 ),
             },
-            Target::Introduction if request.uri().path() == "/" => {
+            LocalhostTarget::Introduction if request.uri().path() == "/" => {
                 static LISTING: Semaphore = Semaphore::const_new(1);
                 let backend = self.backend.clone();
-                let names = spawn_blocking_with_permit(&LISTING, move || backend.list()).await.unwrap_or_default();
-                introduction::page(&names, port, &|name| self.backend.is_enabled(name))
+                let names = spawn_blocking_with_permit(&LISTING, move || backend.list_web_names()).await.unwrap_or_default();
+                introduction::render_page(&names, port, &|name| self.backend.is_https_enabled(name))
             }
-            Target::Introduction => {
+            LocalhostTarget::Introduction => {
                 let text = format!("The introduction is at `{}`.", host::introduction_url(port));
                 error_page(StatusCode::NOT_FOUND, "No such page", &text)
             }
-            _ => files::redirect(StatusCode::FOUND, &host::introduction_url(port)),
+            _ => files::redirect_response(StatusCode::FOUND, &host::introduction_url(port)),
         }
     }
 
     /// Looks up a name. Waits for the missing pages on its way as long as a DNS query does.
-    async fn look_up(&self, name: &Name) -> Lookup {
-        let mut lookup = self.backend.look_up(name);
-        if matches!(lookup, Lookup::PageMissing { .. }) {
+    async fn look_up_name(&self, name: &Name) -> WebLookupResult {
+        let mut lookup = self.backend.look_up_name(name);
+        if matches!(lookup, WebLookupResult::PageMissing { .. }) {
             let fetch = async {
                 for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
-                    let Lookup::PageMissing { page, name: missing } = lookup.clone() else { break };
+                    let WebLookupResult::PageMissing { page, name: missing } = lookup.clone() else { break };
                     if !self.backend.fetch_page(page, missing).await {
                         break;
                     }
-                    lookup = self.backend.look_up(name);
+                    lookup = self.backend.look_up_name(name);
                 }
             };
             let _ = Box::pin(timeout(MISS_PATIENCE, fetch)).await;
@@ -262,27 +262,27 @@ impl Router {
         record: &SiteRecord,
         host: &str,
         request: &Request<()>,
-        reach: Reach,
+        reach: AllowedDestinations,
     ) -> Response<Body> {
-        if let Some(refusal) = wrong_method(request) {
+        if let Some(refusal) = reject_wrong_method(request) {
             return refusal;
         }
-        let served = match timeout(WEB_FETCH_TIME, self.backend.open_site(record)).await {
-            Ok(Ok(site)) => files::serve(request, site, &self.cache).await,
+        let served = match timeout(WEB_FETCH_TIMEOUT, self.backend.open_site(record)).await {
+            Ok(Ok(site)) => files::serve_file(request, site, &self.cache).await,
             Ok(Err(failure)) => Err(failure),
-            Err(_) => Err(cache::timed_out()),
+            Err(_) => Err(cache::timeout_failure()),
         };
-        let mut response = served.unwrap_or_else(|failure| site_failure(&failure));
-        match request.extensions().get::<PublicSite>() {
+        let mut response = served.unwrap_or_else(|failure| site_failure_page(&failure));
+        match request.extensions().get::<PublicSiteExtension>() {
             Some(_) => public_site::set_headers(request, &mut response, reach),
-            None => isolation::confine(response.headers_mut(), reach),
+            None => isolation::add_isolation_headers(response.headers_mut(), reach),
         }
-        shared_cookies::expire(request, host, response.headers_mut());
+        shared_cookies::expire_domain_cookies(request, host, response.headers_mut());
         response
     }
 
     /// Whether the browser may have data that another page stored for this host.
-    fn must_clear(
+    fn must_clear_site_data(
         self: &Arc<Self>,
         host: &str,
         page: Id,
@@ -292,23 +292,23 @@ impl Router {
         let headers = request.headers();
         let browser = || {
             let agent = headers.get(header::USER_AGENT).map_or(&b""[..], HeaderValue::as_bytes);
-            owners::browser(visitor.scheme.as_str(), agent)
+            owners::identify_browser(visitor.scheme.as_str(), agent)
         };
         let succeeds = |old: &Id| self.backend.is_successor(old, &page);
         let mut visited = lock(&self.owners);
-        let has_moved = visited.follow(host, page, &succeeds);
-        let check = visited.check(host, page, isolation::is_visit(headers), &browser);
+        let has_moved = visited.transfer_to_successor(host, page, &succeeds);
+        let check = visited.record_visit(host, page, isolation::is_top_level_navigation(headers), &browser);
         drop(visited);
 
         if has_moved || check.is_changed {
-            self.save_owners();
+            self.save_host_owners();
         }
         check.must_clear
     }
 
     /// Saves the owners in the background, so that a slow disk delays no response. If a crash comes first, the next request
     /// for the host makes the same change.
-    fn save_owners(self: &Arc<Self>) {
+    fn save_host_owners(self: &Arc<Self>) {
         if self.is_save_due.swap(true, SeqCst) {
             return;
         }
@@ -318,25 +318,25 @@ impl Router {
             let _in_order = lock(&router.saving);
             router.is_save_due.store(false, SeqCst);
             let owners = lock(&router.owners).clone();
-            router.backend.save_owners(&owners);
+            router.backend.save_host_owners(&owners);
         });
     }
 }
 
 /// The host of a request in lower case, without its port and final dot. `None` unless there is exactly one.
-pub(super) fn host<B>(request: &Request<B>) -> Option<String> {
+pub(super) fn normalize_request_host<B>(request: &Request<B>) -> Option<String> {
     let is_single = request.headers().get_all(header::HOST).iter().count() == 1;
     let host = request_host(request).filter(|_| is_single)?;
     Some(host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase())
 }
 
 /// The port in the browser's address. It differs from the listener's port in a tunnel.
-fn port<B>(request: &Request<B>) -> u16 {
+fn request_port<B>(request: &Request<B>) -> u16 {
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
     host.and_then(|host| host.rsplit_once(':')?.1.parse().ok()).unwrap_or(80)
 }
 
-fn wrong_method(request: &Request<()>) -> Option<Response<Body>> {
+fn reject_wrong_method(request: &Request<()>) -> Option<Response<Body>> {
     (![Method::GET, Method::HEAD].contains(request.method())).then(|| {
         let text = "A site consists of files, and cannot receive data.";
         let mut page = error_page(StatusCode::METHOD_NOT_ALLOWED, "This site is read-only", text);
@@ -345,44 +345,44 @@ fn wrong_method(request: &Request<()>) -> Option<Response<Body>> {
     })
 }
 
-fn misdirected(naming: Naming, port: u16) -> Response<Body> {
+fn misdirected_response(naming: HostNamingScheme, port: u16) -> Response<Body> {
     let text = match naming {
-        Naming::Localhost => format!(
+        HostNamingScheme::Localhost => format!(
             "On this port a site's address ends with `.localhost`, as in `http://www.ourclub.localhost:{port}/`.\n\
              `{}` lists the sites on this machine.",
             host::introduction_url(port)
         ),
-        Naming::Plain => Notice::Misdirected.to_string(),
+        HostNamingScheme::Plain => GatewayNotice::Misdirected.to_string(),
     };
     error_page(StatusCode::MISDIRECTED_REQUEST, "Wrong host name", &text)
 }
 
-fn foreign() -> Response<Body> {
+fn cross_origin_refusal() -> Response<Body> {
     let text = "Other sites may link to this address, but may not load it or send data to it.";
     error_page(StatusCode::FORBIDDEN, "Request from another site", text)
 }
 
-fn no_service_worker() -> Response<Body> {
+fn service_worker_refusal() -> Response<Body> {
     let text = "A service worker could bypass the isolation of this site.";
     error_page(StatusCode::FORBIDDEN, "Service workers are not allowed", text)
 }
 
 /// The page for a name that leads nowhere.
-fn not_served(name: &Name, lookup: &Lookup) -> Response<Body> {
+fn unserved_name_page(name: &Name, lookup: &WebLookupResult) -> Response<Body> {
     let (status, state, notice) = match lookup {
-        Lookup::PageMissing { name: page, .. } => {
-            (StatusCode::GATEWAY_TIMEOUT, "is not here yet", Notice::PageMissing(page))
+        WebLookupResult::PageMissing { name: page, .. } => {
+            (StatusCode::GATEWAY_TIMEOUT, "is not here yet", GatewayNotice::PageMissing(page))
         }
-        Lookup::NotAWebName => (StatusCode::NOT_FOUND, "has no site", Notice::NotAWebName(name)),
-        _ => (StatusCode::NOT_FOUND, "does not exist", Notice::NoSuchName),
+        WebLookupResult::NotAWebName => (StatusCode::NOT_FOUND, "has no site", GatewayNotice::NotAWebName(name)),
+        _ => (StatusCode::NOT_FOUND, "does not exist", GatewayNotice::NoSuchName),
     };
     error_page(status, &format!("{} {state}", name.to_host()), &notice.to_string())
 }
 
-fn site_failure(SiteFailure { status, reason, advice }: &SiteFailure) -> Response<Body> {
+fn site_failure_page(SiteFailure { status, reason, advice }: &SiteFailure) -> Response<Body> {
     let title = match *status {
         StatusCode::GATEWAY_TIMEOUT => "This site is not here yet",
         _ => "This site cannot be shown",
     };
-    error_page(*status, title, &format!("{}\n{advice}", sentence(reason)))
+    error_page(*status, title, &format!("{}\n{advice}", format_as_sentence(reason)))
 }

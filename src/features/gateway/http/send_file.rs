@@ -32,17 +32,17 @@ use crate::{
 static PLACEHOLDER: LazyLock<Box<[u8]>> = LazyLock::new(|| vec![0; SITE_PART_BYTES_MAX].into());
 
 /// A file, and the range of it that has not been sent yet.
-type Unsent = (File, Range<usize>);
+type UnsentFileRange = (File, Range<usize>);
 
 /// The files whose placeholders one connection has not written yet. Clones share the queue.
 #[derive(Clone, Default)]
-pub(super) struct FileQueue(Arc<Mutex<VecDeque<Unsent>>>);
+pub(super) struct SendfileQueue(Arc<Mutex<VecDeque<UnsentFileRange>>>);
 
 fn is_placeholder(slice: &IoSlice<'_>) -> bool {
     PLACEHOLDER.as_ptr_range().contains(&slice.as_ptr())
 }
 
-impl FileQueue {
+impl SendfileQueue {
     /// Queues a range of a part's file. hyper has to get the result as the next frame, before it writes again.
     pub(crate) fn push(&self, file: File, range: Range<usize>) -> Bytes {
         lock(&self.0).push_back((file, range.clone()));
@@ -98,7 +98,7 @@ mod tests {
 
     /// A connection with two queued ranges of five bytes.
     struct Sender {
-        queue: FileQueue,
+        queue: SendfileQueue,
         socket: TcpStream,
         visitor: TcpStream,
     }
@@ -108,7 +108,7 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let visitor = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
             let (socket, _) = listener.accept().await.unwrap();
-            let queue = FileQueue::default();
+            let queue = SendfileQueue::default();
             let placeholders = [b"-first", b"-other"].map(|bytes| {
                 let mut file = tempfile::tempfile().unwrap();
                 file.write_all(bytes).unwrap();

@@ -5,13 +5,13 @@ use hyper::{
     header::{self, HeaderValue},
 };
 
-use super::{isolation::is_visit, proxy::is_proxied};
+use super::{isolation::is_top_level_navigation, proxy::is_proxied};
 use crate::features::gateway::limits::{
-    WEB_COOKIE_PATH_BYTES_MAX, WEB_EXPIRY_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
+    WEB_COOKIE_PATH_BYTES_MAX, WEB_COOKIE_EXPIRY_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
 };
 
 /// The bytes of a header line besides its value.
-const LINE_BYTES: usize = "set-cookie: \r\n".len();
+const HEADER_OVERHEAD_BYTES: usize = "set-cookie: \r\n".len();
 
 /// Expires the cookies of a request that have a `Domain`, before the site's scripts can read them.
 ///
@@ -20,26 +20,26 @@ const LINE_BYTES: usize = "set-cookie: \r\n".len();
 ///
 /// Not all lines may fit. A name that is sent twice comes first, since one of its cookies hides the site's own. Then short
 /// paths come before long paths.
-pub(super) fn expire<B>(request: &Request<B>, host: &str, response: &mut HeaderMap) {
+pub(super) fn expire_domain_cookies<B>(request: &Request<B>, host: &str, response: &mut HeaderMap) {
     let headers = request.headers();
-    if !headers.contains_key(header::COOKIE) || !is_visit(headers) {
+    if !headers.contains_key(header::COOKIE) || !is_top_level_navigation(headers) {
         return;
     }
 
     let names = cookie_names(headers);
     let (repeated, single): (Vec<&[&str]>, Vec<&[&str]>) =
         names.chunk_by(|a, b| a == b).partition(|copies| copies.len() > 1);
-    let domains = domains(host);
+    let domains = cookie_domains(host);
     let mut bytes_left =
-        if is_proxied(headers) { WEB_PROXIED_EXPIRY_BYTES_MAX } else { WEB_EXPIRY_BYTES_MAX };
+        if is_proxied(headers) { WEB_PROXIED_EXPIRY_BYTES_MAX } else { WEB_COOKIE_EXPIRY_BYTES_MAX };
 
     for group in [repeated, single] {
-        for path in paths(request.uri().path()) {
+        for path in cookie_paths(request.uri().path()) {
             let cookies = domains.iter().flat_map(|domain| {
-                group.iter().map(move |copies| expired(copies[0], domain, path))
+                group.iter().map(move |copies| format_expired_cookie(copies[0], domain, path))
             });
             for cookie in cookies {
-                let Some(rest) = bytes_left.checked_sub(LINE_BYTES + cookie.len()) else { return };
+                let Some(rest) = bytes_left.checked_sub(HEADER_OVERHEAD_BYTES + cookie.len()) else { return };
                 bytes_left = rest;
                 if let Ok(cookie) = HeaderValue::try_from(cookie) {
                     response.append(header::SET_COOKIE, cookie);
@@ -62,7 +62,7 @@ fn cookie_names(headers: &HeaderMap) -> Vec<&str> {
 }
 
 /// The host and its parents, first the domain for which most names can set cookies. Browsers accept no cookie for a single label.
-fn domains(host: &str) -> Vec<&str> {
+fn cookie_domains(host: &str) -> Vec<&str> {
     let all = std::iter::successors(Some(host), |domain| Some(domain.split_once('.')?.1));
     let mut domains: Vec<&str> = all.filter(|domain| domain.contains('.')).collect();
     domains.reverse();
@@ -70,7 +70,7 @@ fn domains(host: &str) -> Vec<&str> {
 }
 
 /// The cookie paths that match a request's path, shortest first.
-fn paths(path: &str) -> Vec<&str> {
+fn cookie_paths(path: &str) -> Vec<&str> {
     let ends = path.match_indices('/').flat_map(|(slash, _)| [slash, slash + 1]);
     let ends = ends.chain([path.len()]).filter(|end| (1..=WEB_COOKIE_PATH_BYTES_MAX).contains(end));
 
@@ -79,7 +79,7 @@ fn paths(path: &str) -> Vec<&str> {
     paths
 }
 
-fn expired(name: &str, domain: &str, path: &str) -> String {
+fn format_expired_cookie(name: &str, domain: &str, path: &str) -> String {
     // A browser ignores a line for such a name unless it has the attribute.
     let secure = if name.starts_with("__Secure-") { "; Secure" } else { "" };
     format!("{name}=; Domain={domain}; Path={path}; Max-Age=0{secure}")
@@ -95,7 +95,7 @@ mod tests {
         let request =
             headers.iter().fold(Request::get(path), |builder, (name, value)| builder.header(*name, *value));
         let mut response = HeaderMap::new();
-        expire(&request.body(()).unwrap(), host, &mut response);
+        expire_domain_cookies(&request.body(()).unwrap(), host, &mut response);
         response.values().map(|line| line.to_str().unwrap().to_owned()).collect()
     }
 
@@ -126,7 +126,7 @@ mod tests {
     #[test]
     fn a_head_for_a_reverse_proxy_stays_small() {
         let expired = proxied("theme=dark; language=en; consent=no");
-        let bytes: usize = expired.iter().map(|line| LINE_BYTES + line.len()).sum();
+        let bytes: usize = expired.iter().map(|line| HEADER_OVERHEAD_BYTES + line.len()).sum();
         assert!(bytes <= WEB_PROXIED_EXPIRY_BYTES_MAX, "{bytes}");
         assert_eq!(expired.iter().filter(|line| line.contains("Path=/;")).count(), 9);
     }

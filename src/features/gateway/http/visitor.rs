@@ -8,7 +8,7 @@ use std::{
 use futures_util::future::BoxFuture;
 
 use crate::{
-    features::gateway::{limits::WEB_VISITOR_CHECK, pass::PassRefusal},
+    features::gateway::{limits::WEB_VISITOR_CHECK_INTERVAL, pass::PassRefusal},
     http::departure,
     key::PublicKey,
     page::name::Name,
@@ -32,7 +32,7 @@ impl Scheme {
 
 /// A member whose phone has a valid pass.
 #[derive(Clone)]
-pub(crate) struct Holder {
+pub(crate) struct PassHolder {
     pub key: PublicKey,
     /// Whether the request has no pass of another key. A site's script can add its author's pass to the browser's cookies.
     pub is_sole: bool,
@@ -42,13 +42,13 @@ pub(crate) struct Holder {
 
 /// The way on which the current request has come.
 #[derive(Clone)]
-pub(crate) enum Via {
+pub(crate) enum RequestRoute {
     Direct,
     /// A reverse proxy in front of this machine's own gateway.
     Proxy,
     /// The public gateway.
     Internet {
-        holder: Result<Holder, PassRefusal>,
+        holder: Result<PassHolder, PassRefusal>,
         /// The visitor's IPv4 address or IPv6 /64.
         address: IpAddr,
     },
@@ -64,30 +64,30 @@ pub(crate) struct Visitor {
     pub local: SocketAddr,
     /// The server name of the TLS handshake. Requests for another name are refused.
     pub tls_name: Option<Name>,
-    pub via: Via,
+    pub via: RequestRoute,
 }
 
 impl Visitor {
     /// The holder of the current request's pass.
-    pub(crate) fn holder(&self) -> Option<&Holder> {
+    pub(crate) fn pass_holder(&self) -> Option<&PassHolder> {
         match &self.via {
-            Via::Internet { holder, .. } => holder.as_ref().ok(),
-            Via::Direct | Via::Proxy => None,
+            RequestRoute::Internet { holder, .. } => holder.as_ref().ok(),
+            RequestRoute::Direct | RequestRoute::Proxy => None,
         }
     }
 
     /// The member who has sent the current request, if its passes leave no doubt.
-    pub(crate) fn member(&self) -> Option<PublicKey> {
-        self.holder().filter(|holder| holder.is_sole).map(|holder| holder.key)
+    pub(crate) fn member_key(&self) -> Option<PublicKey> {
+        self.pass_holder().filter(|holder| holder.is_sole).map(|holder| holder.key)
     }
 
     /// Whether the current request comes from the internet, without a valid pass.
     pub(crate) fn lacks_pass(&self) -> bool {
-        matches!(self.via, Via::Internet { holder: Err(_), .. })
+        matches!(self.via, RequestRoute::Internet { holder: Err(_), .. })
     }
 
     /// Returns soon after a program of this machine has closed the connection, also if its data is still unread.
-    pub(crate) async fn until_gone(&self) {
-        departure::wait_for_client_close(self.peer, self.local, WEB_VISITOR_CHECK).await;
+    pub(crate) async fn wait_until_disconnected(&self) {
+        departure::wait_for_client_close(self.peer, self.local, WEB_VISITOR_CHECK_INTERVAL).await;
     }
 }

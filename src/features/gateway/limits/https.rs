@@ -6,11 +6,11 @@ const HOUR: u64 = 3600;
 const DAY: u64 = 24 * HOUR;
 
 /// Validity of a root and its intermediate (choice: longer than most machines live, because renewing needs root).
-pub(crate) const HTTPS_ROOT_LIFE: Duration = Duration::from_secs(3650 * DAY);
+pub(crate) const HTTPS_ROOT_LIFETIME: Duration = Duration::from_secs(3650 * DAY);
 /// Time before a root expires in which `status` warns and `system https` replaces it (choice).
-pub(crate) const HTTPS_ROOT_RENEWAL: Duration = Duration::from_secs(60 * DAY);
+pub(crate) const HTTPS_ROOT_RENEWAL_WINDOW: Duration = Duration::from_secs(60 * DAY);
 /// Validity of a leaf. It is replaced after half of this time (choice: a leaf costs one signature).
-pub(crate) const HTTPS_LEAF_LIFE: Duration = Duration::from_secs(DAY);
+pub(crate) const HTTPS_LEAF_LIFETIME: Duration = Duration::from_secs(DAY);
 /// How far a leaf is backdated (choice: the clock is corrected in smaller steps).
 pub(crate) const HTTPS_LEAF_BACKDATING: Duration = Duration::from_secs(HOUR);
 /// How far a root is backdated (choice: a clock that was set to the wrong time zone).
@@ -24,9 +24,9 @@ pub(crate) const HTTPS_HANDSHAKES_MAX: usize = 256;
 /// Timeout of a TLS handshake (choice: the client is on this machine).
 pub(crate) const HTTPS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause after a failed accept (choice: without a free file descriptor the loop would spin).
-pub(crate) const HTTPS_ACCEPT_RETRY: Duration = Duration::from_millis(100);
+pub(crate) const HTTPS_ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How often a daemon that started without the gateway's address looks for it (choice: a look costs one system call).
-pub(crate) const HTTPS_ADDRESS_INTERVAL: Duration = Duration::from_secs(2);
+pub(crate) const HTTPS_ADDRESS_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Timeout of the connection that checks the gateway's ports (choice: without a firewall the kernel answers at once).
 pub(crate) const HTTPS_PROBE_TIMEOUT: Duration = Duration::from_millis(300);
 

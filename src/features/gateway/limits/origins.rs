@@ -20,12 +20,12 @@ pub(crate) const ORIGIN_CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time from the end of a request to the head of its response (Firefox's limit; long polls are shorter).
 pub(crate) const PROXY_RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 /// Idle connections to servers that one connection of a visitor keeps (choice: as many as a browser with HTTP/1.1).
-pub(crate) const PROXY_KEPT_MAX: usize = 6;
+pub(crate) const PROXY_IDLE_CONNECTIONS_MAX: usize = 6;
 /// Requests of one connection that are sent to a server together (choice: a small device survives that).
 pub(crate) const PROXY_BURST_MAX: usize = 16;
 /// Time after which a request without a response no longer counts as part of a burst (choice: long polls block nothing).
-pub(crate) const PROXY_BURST_TIME: Duration = Duration::from_millis(500);
+pub(crate) const PROXY_BURST_WINDOW: Duration = Duration::from_millis(500);
 /// How long a response waits for the list of a service's allowed origins (choice: it was requested first, and is short).
-pub(crate) const PROXY_ORIGINS_PATIENCE: Duration = Duration::from_millis(500);
+pub(crate) const PROXY_ORIGINS_TIMEOUT: Duration = Duration::from_millis(500);
 /// Bytes buffered for each direction of a WebSocket (choice: four TLS records).
 pub(crate) const PROXY_TUNNEL_BUFFER_BYTES: usize = 64 * KIB;

@@ -3,7 +3,7 @@
 use crate::{
     features::gateway::{
         dns,
-        pass::{self, Bearer, Pass, PassRefusal, Register, Scope},
+        pass::{self, PassBearer, Pass, PassRefusal, UsedPassRegister, GatewayScope},
         store::PASSES,
     },
     governance::Governance,
@@ -16,24 +16,24 @@ use crate::{
 
 impl Node {
     /// What this node serves as a public gateway, if it is one.
-    pub(crate) fn gateway_scope(&self) -> Option<Scope> {
+    pub(crate) fn gateway_scope(&self) -> Option<GatewayScope> {
         let settings = self.public_settings()?;
-        let pages = dns::public::pages(&self.view().load(), &settings);
-        Some(Scope { domain: settings.domain.clone(), pages })
+        let pages = dns::public::served_page_ids(&self.view().load(), &settings);
+        Some(GatewayScope { domain: settings.domain.clone(), pages })
     }
 
     /// Decides on the passes of a request. The use of a new pass is on disk when this returns.
     pub(crate) fn admit_passes(
         &self,
-        scope: &Scope,
+        scope: &GatewayScope,
         passes: &[Pass],
-    ) -> Result<Bearer, PassRefusal> {
+    ) -> Result<PassBearer, PassRefusal> {
         let now = self.timestamp();
         let pages_of = |key: &PublicKey| self.pages_of_member(scope, key);
-        let bearer = self.pass_register()?.admit(passes, &scope.domain, &pages_of, now)?;
+        let bearer = self.load_pass_register()?.admit_passes(passes, &scope.domain, &pages_of, now)?;
         let _writing = lock(&self.gateway_state().writing_passes);
-        let mut register = self.pass_register()?;
-        if register.note(&bearer, now)?
+        let mut register = self.load_pass_register()?;
+        if register.record_use(&bearer, now)?
             && let Err(failure) = self.save_restrictive_change(PASSES, &register.encode())
         {
             tracing::warn!(failure = %failure.message, "a member has used a new pass");
@@ -42,49 +42,49 @@ impl Node {
     }
 
     /// The bearer's rights now.
-    pub(crate) fn check_bearer(
+    pub(crate) fn recheck_pass_bearer(
         &self,
-        scope: &Scope,
+        scope: &GatewayScope,
         key: PublicKey,
         issued: Timestamp,
-    ) -> Result<Bearer, PassRefusal> {
+    ) -> Result<PassBearer, PassRefusal> {
         let pages_of = |key: &PublicKey| self.pages_of_member(scope, key);
-        self.pass_register()?.check(key, issued, &pages_of, self.timestamp())
+        self.load_pass_register()?.check_verified_pass(key, issued, &pages_of, self.timestamp())
     }
 
     /// The members whose newest used pass is valid.
-    pub(crate) fn bearers(&self, scope: &Scope) -> Vec<Bearer> {
-        let register = self.pass_register().unwrap_or_default();
+    pub(crate) fn valid_pass_bearers(&self, scope: &GatewayScope) -> Vec<PassBearer> {
+        let register = self.load_pass_register().unwrap_or_default();
         let pages_of = |key: &PublicKey| self.pages_of_member(scope, key);
 
         let bearer = |(key, issued)| {
-            register.check(PublicKey::admit(key).ok()?, issued, &pages_of, self.timestamp()).ok()
+            register.check_verified_pass(PublicKey::admit(key).ok()?, issued, &pages_of, self.timestamp()).ok()
         };
         register.rows().filter_map(bearer).collect()
     }
 
     /// The bearer whose password `is_given` accepts, among the keys that are tried.
-    pub(crate) fn bearer_of_password(
+    pub(crate) fn find_bearer_by_password(
         &self,
-        scope: &Scope,
+        scope: &GatewayScope,
         is_tried: &dyn Fn(&RawKey) -> bool,
         is_given: &dyn Fn(&str) -> bool,
-    ) -> Option<Bearer> {
-        let register = self.pass_register().ok()?;
+    ) -> Option<PassBearer> {
+        let register = self.load_pass_register().ok()?;
         let (key, issued) = register.rows().find(|(key, issued)| {
-            is_tried(key) && is_given(&pass::password(&self.key, &scope.domain, key, *issued))
+            is_tried(key) && is_given(&pass::derive_player_password(&self.key, &scope.domain, key, *issued))
         })?;
-        self.check_bearer(scope, PublicKey::admit(key).ok()?, issued).ok()
+        self.recheck_pass_bearer(scope, PublicKey::admit(key).ok()?, issued).ok()
     }
 
-    fn pass_register(&self) -> Result<Register, PassRefusal> {
+    fn load_pass_register(&self) -> Result<UsedPassRegister, PassRefusal> {
         let bytes = self.store.load_secret(PASSES).ok();
         let bytes = bytes.filter(|_| !self.store.is_file_lost(PASSES));
-        bytes.map(|bytes| Register::decode(&bytes)).ok_or(PassRefusal::Unavailable)
+        bytes.map(|bytes| UsedPassRegister::decode(&bytes)).ok_or(PassRefusal::Unavailable)
     }
 
     /// The keys of a demonstration are public, and prove nothing.
-    fn pages_of_member(&self, scope: &Scope, key: &PublicKey) -> Vec<Id> {
+    fn pages_of_member(&self, scope: &GatewayScope, key: &PublicKey) -> Vec<Id> {
         let state = self.lock_state();
         let takes_part = |id: &Id| {
             let page = state.page(id).map(Governance::page);

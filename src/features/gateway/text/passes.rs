@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// What to know about a new pass, with one sentence on each line.
-pub(crate) fn advice(expires: Timestamp) -> String {
+pub(crate) fn new_pass_advice(expires: Timestamp) -> String {
     format!(
         "Scan the code with your phone's camera, or open the link there.\n\
          Anyone who has the code can use the club's services and music, but cannot vote.\n\

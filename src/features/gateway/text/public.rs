@@ -7,8 +7,8 @@ use std::{
 
 use crate::{
     features::gateway::{
-        api::public::{Finding, GatewayProblem, PublicPage, SetupError, UncertifiableHost},
-        public::{CERTIFICATE_PATH, COMPRESS_HEADER, PublicSettings},
+        api::public::{SetupCheckResult, GatewayProblem, PublicPageStatus, SetupError, UncertifiableHost},
+        public::{CERTIFICATE_APPROVAL_PATH, COMPRESS_HEADER, PublicSettings},
     },
     text::{
         advice::{Advice, advice, display_advice},
@@ -60,10 +60,10 @@ impl Display for SetupError {
     }
 }
 
-impl Finding {
+impl SetupCheckResult {
     /// The name of the step.
-    pub(crate) fn step(&self) -> &'static str {
-        use Finding::*;
+    pub(crate) fn step_name(&self) -> &'static str {
+        use SetupCheckResult::*;
         match self {
             Listens(_) | NoDaemon | NeedsRestart | NotBound(_) => "daemon",
             Resolves(_) | NoAddress(_) | WildcardDiffers(_) => "DNS",
@@ -75,13 +75,13 @@ impl Finding {
     }
 }
 
-fn listed(addresses: &[IpAddr]) -> String {
+fn format_addresses(addresses: &[IpAddr]) -> String {
     addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ")
 }
 
-impl Display for Finding {
+impl Display for SetupCheckResult {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        use Finding::*;
+        use SetupCheckResult::*;
         match self {
             Listens(address) => write!(f, "listens on {address}"),
             NoDaemon => write!(f, "no daemon runs\nStart it with `djdns serve`"),
@@ -90,7 +90,7 @@ impl Display for Finding {
             }
             NotBound(failure) => write!(f, "{}", GatewayProblem::NotBound(failure.clone())),
             Resolves(addresses) => {
-                write!(f, "the domain and the names below it lead to {}", listed(addresses))
+                write!(f, "the domain and the names below it lead to {}", format_addresses(addresses))
             }
             NoAddress(host) => write!(
                 f,
@@ -99,7 +99,7 @@ impl Display for Finding {
             WildcardDiffers(addresses) => write!(
                 f,
                 "the names below the domain lead to {}, but the domain does not\nGive both DNS records below the same addresses",
-                listed(addresses)
+                format_addresses(addresses)
             ),
             ProxyAnswers(address) => write!(f, "answers at {address}"),
             ProxyOnlyHere(address) => write!(
@@ -134,10 +134,10 @@ impl Display for Finding {
                 )
             ),
             Uncertifiable(host) => write!(f, "{host}"),
-            Page(PublicPage { name, is_served: false, .. }) => {
+            Page(PublicPageStatus { name, is_served: false, .. }) => {
                 write!(f, "{}", GatewayProblem::PageMissing(name.clone()))
             }
-            Page(PublicPage { name, sites, services, .. }) => {
+            Page(PublicPageStatus { name, sites, services, .. }) => {
                 let sites = counted(sites.len(), "site");
                 let services = counted(services.len(), "service");
                 write!(f, "{} has {sites} and {services}", quote_page_name(name))
@@ -148,7 +148,7 @@ impl Display for Finding {
 
 /// The configuration of Caddy. It compresses only what the gateway marks, because `encode` holds back streams and their headers.
 /// `dial_timeout` keeps Caddy from giving up on a burst of requests on a busy machine.
-pub(crate) fn caddyfile(settings: &PublicSettings) -> String {
+pub(crate) fn format_caddyfile(settings: &PublicSettings) -> String {
     let ip = match settings.listen.ip() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
@@ -156,7 +156,7 @@ pub(crate) fn caddyfile(settings: &PublicSettings) -> String {
     };
     let address = SocketAddr::new(ip, settings.listen.port());
     format!(
-        "{{\n\ton_demand_tls {{\n\t\task http://{address}{CERTIFICATE_PATH}\n\t}}\n}}\n\n\
+        "{{\n\ton_demand_tls {{\n\t\task http://{address}{CERTIFICATE_APPROVAL_PATH}\n\t}}\n}}\n\n\
          https:// {{\n\ttls {{\n\t\ton_demand\n\t}}\n\treverse_proxy {address} {{\n\
          \t\ttransport http {{\n\t\t\tdial_timeout 30s\n\t\t}}\n\
          \t\t@compress header {COMPRESS_HEADER} *\n\t\thandle_response @compress {{\n\
@@ -166,7 +166,7 @@ pub(crate) fn caddyfile(settings: &PublicSettings) -> String {
 }
 
 /// The records for the domain's DNS, as in a zone file. Without an address they have a placeholder.
-pub(crate) fn records(settings: &PublicSettings, address: Option<IpAddr>) -> [String; 2] {
+pub(crate) fn format_dns_records(settings: &PublicSettings, address: Option<IpAddr>) -> [String; 2] {
     let kind = if address.is_some_and(|address| address.is_ipv6()) { "AAAA" } else { "A" };
     let address = address.map_or_else(|| "PUBLIC-ADDRESS".to_owned(), |address| address.to_string());
     ["", "*."].map(|wildcard| format!("{wildcard}{} {kind} {address}", settings.domain))

@@ -8,9 +8,9 @@ use crate::{id::Id, page::name::Name};
 #[non_exhaustive]
 pub enum CopiesRequest {
     /// Removes contents, and takes no copies of them until the user fetches them again.
-    Forget { contents: Vec<Id>, last: LastCopies },
+    Forget { contents: Vec<Id>, last: LastCopyPolicy },
     /// Chooses what this node keeps of a page, and deletes the copies beyond that. An omitted value stays as it was chosen.
-    Keep { page: String, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopies },
+    Keep { page: String, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopyPolicy },
     /// The pages with tracks that no known machine keeps.
     Missing,
 }
@@ -18,7 +18,7 @@ pub enum CopiesRequest {
 /// What a request does if it meets a file that no peer is known to keep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum LastCopies {
+pub enum LastCopyPolicy {
     /// It changes nothing, so that the user can be asked.
     Stop,
     /// It leaves these files, and does the rest.
@@ -29,7 +29,7 @@ pub enum LastCopies {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum CopiesAnswer {
-    Forgotten(Forgotten),
+    Forgotten(ForgetResult),
     Kept(KeepResult),
     /// Each page, with the number of its tracks.
     Missing(Vec<(Name, usize)>),
@@ -37,7 +37,7 @@ pub enum CopiesAnswer {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Forgotten {
+pub struct ForgetResult {
     /// The contents that no peer is known to keep.
     pub(crate) last: Vec<Id>,
     /// A page of these contents whose other music this node still keeps.

@@ -49,8 +49,8 @@ pub(crate) fn run(context: &mut CommandContext, name: &str, output: Option<PathB
         destinations.push(match &output {
             None => Destination::Store,
             Some(_) if is_stdout => Destination::Stdout,
-            Some(folder) if is_album || folder.is_dir() => in_folder(folder, track)?,
-            Some(file) => named(context, file, track, yes)?,
+            Some(folder) if is_album || folder.is_dir() => destination_in_folder(folder, track)?,
+            Some(file) => destination_for_named_file(context, file, track, yes)?,
         });
     }
     if is_album && let Some(folder) = &output {
@@ -59,12 +59,12 @@ pub(crate) fn run(context: &mut CommandContext, name: &str, output: Option<PathB
 
     let mut all = Vec::new();
     for (track, destination) in tracks.iter().zip(&destinations) {
-        all.push(get(context, track, destination)?);
+        all.push(fetch_track(context, track, destination)?);
     }
     if context.json && !is_stdout { output::print_json(&all) } else { Ok(()) }
 }
 
-fn get(context: &mut CommandContext, track: &Track, destination: &Destination) -> Result<Fetched> {
+fn fetch_track(context: &mut CommandContext, track: &Track, destination: &Destination) -> Result<Fetched> {
     let fetched = context.fetch_track(track)?;
     for (peer, count) in &fetched.faulty_peers {
         context.show_note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
@@ -98,12 +98,12 @@ fn get(context: &mut CommandContext, track: &Track, destination: &Destination) -
 }
 
 /// The place of a track in a folder. The track's title gives the name, so a file with that name is never replaced.
-fn in_folder(folder: &Path, track: &Track) -> Result<Destination> {
+fn destination_in_folder(folder: &Path, track: &Track) -> Result<Destination> {
     let path = folder.join(&track.file_name);
     if path.symlink_metadata().is_err() {
         return Ok(Destination::New(path));
     }
-    if has_track(&path, track) {
+    if file_matches_track(&path, track) {
         return Ok(Destination::Equal(path));
     }
 
@@ -115,9 +115,9 @@ fn in_folder(folder: &Path, track: &Track) -> Result<Destination> {
 }
 
 /// The file that the user has named. On a terminal, this asks before it loses other contents.
-fn named(context: &mut CommandContext, path: &Path, track: &Track, yes: bool) -> Result<Destination> {
+fn destination_for_named_file(context: &mut CommandContext, path: &Path, track: &Track, yes: bool) -> Result<Destination> {
     let has_bytes = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
-    if has_bytes && !yes && !has_track(path, track) {
+    if has_bytes && !yes && !file_matches_track(path, track) {
         let fact = format!("{} exists, and has other contents", path.display());
         if !context.may_ask(QuestionKind::Consent) {
             context.warn(format!("{fact}, which will be replaced"));
@@ -129,12 +129,12 @@ fn named(context: &mut CommandContext, path: &Path, track: &Track, yes: bool) ->
 }
 
 /// Whether a path leads to a regular file with the bytes of a track.
-fn has_track(path: &Path, track: &Track) -> bool {
+fn file_matches_track(path: &Path, track: &Track) -> bool {
     path.metadata().is_ok_and(|file| file.is_file() && file.len() == track.size)
-        && hash_of(path).is_ok_and(|hash| hash == track.hash)
+        && hash_file(path).is_ok_and(|hash| hash == track.hash)
 }
 
-fn hash_of(path: &Path) -> io::Result<Id> {
+fn hash_file(path: &Path) -> io::Result<Id> {
     let mut file = BufReader::new(File::open(path)?);
     let mut hasher = Hasher::default();
     loop {

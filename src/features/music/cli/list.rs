@@ -11,8 +11,8 @@ use crate::{
     client::Result,
     features::music::{
         api::{AlbumDetails, AlbumRow, SongDetails, TrackRow, Unlisted},
-        client::catalog::{self, minutes},
-        text::heading,
+        client::catalog::{self, format_duration},
+        text::format_album_heading,
     },
     text::plain_text::sanitize,
 };
@@ -77,7 +77,7 @@ fn album_json<'a>((album, details): (&'a AlbumRow, &'a AlbumDetails)) -> AlbumJs
 }
 
 pub(super) fn run(context: &mut CommandContext, page: Option<&str>) -> Result<()> {
-    let (report, details) = catalog::albums(context, page)?;
+    let (report, details) = catalog::fetch_albums(context, page)?;
     if page.is_none() {
         context.report_omitted_pages()?;
     }
@@ -96,19 +96,19 @@ pub(super) fn run(context: &mut CommandContext, page: Option<&str>) -> Result<()
     }
     let mut shown = String::new();
     for (album, details) in albums {
-        shown += &format!("{} ({})", heading(album), &album.id[..8]);
+        shown += &format!("{} ({})", format_album_heading(album), &album.id[..8]);
         if !details.genres.is_empty() {
             shown += &format!("  {}", sanitize(&details.genres.join(", ")));
         }
         shown.push('\n');
         let mut table = TextTable::new(["", "", "", "", "", ""]);
-        for (track, place) in album.tracks.iter().zip(details.places()) {
+        for (track, place) in album.tracks.iter().zip(details.position_labels()) {
             let artist = if track.artist == album.artist { "" } else { &track.artist };
             table.add_row([
                 number_cell(place),
                 text_cell(&track.title),
                 text_cell(artist),
-                number_cell(minutes(track.duration)),
+                number_cell(format_duration(track.duration)),
                 text_cell(&track.content[..12]),
                 text_cell(if track.state == "away" { "not downloaded" } else { &track.state }),
             ]);

@@ -3,11 +3,11 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use super::{
-    catalog::minutes,
+    catalog::format_duration,
     files,
-    folders::{self, Found},
-    listing::{Changes, Listing},
-    storing::{self, heading},
+    folders::{self, GroupedFiles},
+    listing::{AlbumChangeSet, ProjectedPage},
+    storing::{self, format_album_heading},
 };
 use crate::{
     client::{
@@ -19,12 +19,12 @@ use crate::{
     },
     clock, demo,
     features::music::{
-        album::{Item, ListedAlbum},
+        album::{AlbumTrack, ListedAlbum},
         api::MusicNote,
-        entries::{self, Entries},
-        grouping::{File, title_key},
+        entries::{self, RecordsByName},
+        grouping::{AlbumFile, normalize_title},
         layout,
-        merge::{Merged, merge},
+        merge::{MergedAlbum, merge_into_albums},
     },
     id::Id,
     page::{
@@ -78,24 +78,24 @@ impl Client {
         };
         let user = plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
         let user = user.ok_or(ClientError::UnexpectedResponse)?;
-        let files = files::find(self, paths)?;
+        let files = files::find_music_files(self, paths)?;
         let now = clock::now();
 
-        let listing = Listing::read(self, page, &user)?;
-        let listed = entries::albums(&listing.entries);
-        let titles = listed.iter().flat_map(ListedAlbum::titles).map(title_key).collect_tree();
-        let mut found = folders::group(self, paths, files, &titles, now);
-        storing::recognize(self, &mut found, &listed);
-        forecast(self, &plan, &listing, &listed, &found)?;
+        let listing = ProjectedPage::read(self, page, &user)?;
+        let listed = entries::read_rewritable_albums(&listing.entries);
+        let titles = listed.iter().flat_map(ListedAlbum::titles).map(normalize_title).collect_tree();
+        let mut found = folders::group_into_albums(self, paths, files, &titles, now);
+        storing::guess_hashes_from_listed(self, &mut found, &listed);
+        report_albums_that_fit(self, &plan, &listing, &listed, &found)?;
         storing::store_files(self, &mut found, dry_run)?;
 
         // Storing can take hours, and the page may have changed.
-        let listing = Listing::read(self, page, &user)?;
-        let mut albums = listing.merge(&found.groups);
+        let listing = ProjectedPage::read(self, page, &user)?;
+        let mut albums = listing.merge_files(&found.groups);
         let mut own = storing::store_covers(self, &found, &mut albums, dry_run, now)?;
-        own.extend(added(&found.groups).map(|file| file.track.content));
-        let changes = listing.changes(&albums, &found.groups, &own);
-        note_relations(self, page, &albums, &changes);
+        own.extend(added_files(&found.groups).map(|file| file.track.content));
+        let changes = listing.compute_changes(&albums, &found.groups, &own);
+        report_related_albums(self, page, &albums, &changes);
         if changes.albums.is_empty() && changes.equal.is_empty() {
             if changes.including.is_empty() {
                 self.show_note(format!("{} already lists all of this music", listing.name));
@@ -103,7 +103,7 @@ impl Client {
             return Ok(None);
         }
         confirm_replacements(self, &albums, options)?;
-        plan.change_names(self, &listing.edits(changes)).map(Some)
+        plan.change_names(self, &listing.build_name_edits(changes)).map(Some)
     }
 
     /// Stores and serves music files without proposing them. Returns their records as lines of a zone file.
@@ -111,17 +111,17 @@ impl Client {
     /// # Errors
     /// If a file cannot be read or is not music.
     pub fn store_music(&mut self, paths: &[PathBuf]) -> Result<Vec<String>> {
-        let files = files::find(self, paths)?;
+        let files = files::find_music_files(self, paths)?;
         let now = clock::now();
-        let mut found = folders::group(self, paths, files, &BTreeSet::new(), now);
+        let mut found = folders::group_into_albums(self, paths, files, &BTreeSet::new(), now);
         storing::store_files(self, &mut found, false)?;
-        let mut albums = merge(Vec::new(), &found.groups);
+        let mut albums = merge_into_albums(Vec::new(), &found.groups);
         storing::store_covers(self, &found, &mut albums, false, now)?;
-        let names = entries::names(&Entries::new(), &albums, &found.groups);
+        let names = entries::assign_album_names(&RecordsByName::new(), &albums, &found.groups);
         let mut lines = Vec::new();
         for (merged, owners) in albums.iter().zip(names) {
             let Some(first) = owners.first() else { continue };
-            for (owner, records) in owners.iter().zip(layout::records(&merged.album, first)) {
+            for (owner, records) in owners.iter().zip(layout::encode_album_records(&merged.album, first)) {
                 for (rtype, data) in records {
                     let mut line = format!("{owner} {TTL_DEFAULT} {rtype}");
                     rdata::write_text(rtype, &data, Style::Mnemonic, &mut line);
@@ -133,27 +133,27 @@ impl Client {
     }
 }
 
-fn added(groups: &[Vec<File>]) -> impl Iterator<Item = &File> {
+fn added_files(groups: &[Vec<AlbumFile>]) -> impl Iterator<Item = &AlbumFile> {
     groups.iter().flatten().filter(|file| file.is_added)
 }
 
 /// Says how many albums fit in the free slots and on the disk, before any file is stored.
-fn forecast(
+fn report_albums_that_fit(
     client: &mut Client,
     plan: &EditPlan,
-    listing: &Listing,
+    listing: &ProjectedPage,
     listed: &[ListedAlbum],
-    found: &Found,
+    found: &GroupedFiles,
 ) -> Result<()> {
     let known: BTreeSet<Id> =
         listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect_tree();
-    let albums = listing.merge(&found.groups);
-    let changed = listing.changes(&albums, &found.groups, &BTreeSet::new()).albums;
+    let albums = listing.merge_files(&found.groups);
+    let changed = listing.compute_changes(&albums, &found.groups, &BTreeSet::new()).albums;
     let slots = count_free_slots(client, plan, changed.iter().map(Vec::len).sum())?;
-    let fitting = fitting_count(changed.iter().map(|album| album.len() as u64), slots.fits as u64);
+    let fitting = count_that_fit(changed.iter().map(|album| album.len() as u64), slots.fits as u64);
     if albums.len() > 1 {
-        let bytes: u64 = added(&found.groups).map(|file| file.track.size).sum();
-        let tracks = counted(added(&found.groups).count(), "track");
+        let bytes: u64 = added_files(&found.groups).map(|file| file.track.size).sum();
+        let tracks = counted(added_files(&found.groups).count(), "track");
         let state = match changed.len() {
             0 => String::new(),
             count if count == albums.len() => String::new(),
@@ -174,7 +174,7 @@ fn forecast(
             agree(fitting, "fits", "fit"),
         ));
     }
-    let new_bytes = |merged: &Merged| -> u64 {
+    let new_bytes = |merged: &MergedAlbum| -> u64 {
         let tracks = merged.album.items.iter().map(|item| &item.track);
         tracks.filter(|track| !known.contains(&track.content)).map(|track| track.size).sum()
     };
@@ -183,7 +183,7 @@ fn forecast(
     if free < needed {
         client.warn_with_remedy(advice!(
             "the new files need {}, and the storage limit leaves {}: enough for {}",
-            size(needed), size(free), counted(fitting_count(albums.iter().map(new_bytes), free), "album");
+            size(needed), size(free), counted(count_that_fit(albums.iter().map(new_bytes), free), "album");
             "Unless the files are already stored, raise `max-size` in [content] of the configuration first"
         ));
     }
@@ -191,18 +191,18 @@ fn forecast(
 }
 
 /// How many of the first sizes fit in a capacity together.
-fn fitting_count(sizes: impl Iterator<Item = u64>, capacity: u64) -> usize {
+fn count_that_fit(sizes: impl Iterator<Item = u64>, capacity: u64) -> usize {
     let left =
         sizes.scan(capacity, |left, size| left.checked_sub(size).inspect(|now| *left = *now));
     left.count()
 }
 
 fn album_heading(album: &ListedAlbum) -> String {
-    heading(&album.title, &album.artist, &album.date)
+    format_album_heading(&album.title, &album.artist, &album.date)
 }
 
 /// Names the albums that stay apart from a namesake or are joined, and the open proposals that matter.
-fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Changes) {
+fn report_related_albums(client: &Client, page: &str, albums: &[MergedAlbum], changes: &AlbumChangeSet) {
     let apart = albums.iter().filter(|merged| merged.has_namesake);
     let apart: Vec<String> = apart.map(|merged| format!("`{}`", merged.album.title)).collect();
     if !apart.is_empty() {
@@ -217,16 +217,16 @@ fn note_relations(client: &Client, page: &str, albums: &[Merged], changes: &Chan
             format_first_names(joined.iter().map(String::as_str))
         ));
     }
-    if let Some(proposals) = first_ids(&changes.including) {
+    if let Some(proposals) = format_first_ids(&changes.including) {
         client.show_note(MusicNote::PartlyProposed { page: page.to_owned(), proposals });
     }
-    if let Some(proposals) = first_ids(&changes.awaited) {
+    if let Some(proposals) = format_first_ids(&changes.awaited) {
         let note = MusicNote::BuildsOnProposals { page: page.to_owned(), proposals };
         client.show_note_of_kind(NoteKind::Result, note);
     }
 }
 
-fn first_ids<'i>(ids: impl IntoIterator<Item = &'i Id>) -> Option<String> {
+fn format_first_ids<'i>(ids: impl IntoIterator<Item = &'i Id>) -> Option<String> {
     let ids: Vec<String> = ids.into_iter().map(Id::short).collect();
     (!ids.is_empty()).then(|| format_first_names(ids.iter().map(String::as_str)))
 }
@@ -234,25 +234,25 @@ fn first_ids<'i>(ids: impl IntoIterator<Item = &'i Id>) -> Option<String> {
 /// Names the tracks that are replaced, and asks for consent if the user can reply.
 fn confirm_replacements(
     client: &mut Client,
-    albums: &[Merged],
+    albums: &[MergedAlbum],
     options: &AddOptions,
 ) -> Result<()> {
     let count: usize = albums.iter().map(|merged| merged.replaced.len()).sum();
     if count == 0 {
         return Ok(());
     }
-    let track = |item: &Item| {
+    let track = |item: &AlbumTrack| {
         let track = &item.track;
         let hash = item.track.content.to_string();
-        format!("{} ({}, {})", track.title, minutes(track.duration), &hash[..12])
+        format!("{} ({}, {})", track.title, format_duration(track.duration), &hash[..12])
     };
     let mut lines = Vec::new();
-    for Merged { album, replaced, .. } in albums {
+    for MergedAlbum { album, replaced, .. } in albums {
         let has_discs = album.items.iter().flat_map(|item| &item.details).any(|d| d.place.disc > 1);
         for (old, new) in replaced {
             let place = new.details.as_ref().filter(|details| details.place.number > 0);
             let place =
-                place.map(|details| format!(", track {}", details.place.label(has_discs, 0)));
+                place.map(|details| format!(", track {}", details.place.format_label(has_discs, 0)));
             let album = album_heading(album);
             let place = place.unwrap_or_default();
             lines.push(format!("  {album}{place}: {} -> {}", track(old), track(new)));
@@ -277,8 +277,8 @@ mod tests {
 
     #[test]
     fn only_whole_albums_fit() {
-        assert_eq!(fitting_count([1, 1, 3, 1].into_iter(), 4), 2);
-        assert_eq!(fitting_count([1, 1].into_iter(), 2), 2);
-        assert_eq!(fitting_count([5].into_iter(), 4), 0);
+        assert_eq!(count_that_fit([1, 1, 3, 1].into_iter(), 4), 2);
+        assert_eq!(count_that_fit([1, 1].into_iter(), 2), 2);
+        assert_eq!(count_that_fit([5].into_iter(), 4), 0);
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     file_name::file_name,
-    lookup::{self, Match},
+    lookup::{self, NameMatch},
 };
 use crate::{
     client::{Client, Result, report_fields as field},
@@ -109,16 +109,16 @@ pub struct Selection {
 
 impl Track {
     /// The tracks of an album.
-    fn all_of(album: &AlbumRow, songs: &[SongDetails]) -> Result<Vec<Track>> {
+    fn all_from_album(album: &AlbumRow, songs: &[SongDetails]) -> Result<Vec<Track>> {
         album
             .tracks
             .iter()
             .enumerate()
-            .map(|(n, row)| Track::of(album, n, row, songs.get(n)))
+            .map(|(n, row)| Track::from_row(album, n, row, songs.get(n)))
             .collect()
     }
 
-    fn of(album: &AlbumRow, n: usize, row: &TrackRow, song: Option<&SongDetails>) -> Result<Track> {
+    fn from_row(album: &AlbumRow, n: usize, row: &TrackRow, song: Option<&SongDetails>) -> Result<Track> {
         let SongDetails { artists, genres, disc, number, .. } = song.cloned().unwrap_or_default();
         Ok(Track {
             hash: field::parse_id(&row.content)?,
@@ -145,7 +145,7 @@ impl Track {
 }
 
 impl Album {
-    fn of((row, details): (&AlbumRow, &AlbumDetails)) -> Result<Album> {
+    fn from_row((row, details): (&AlbumRow, &AlbumDetails)) -> Result<Album> {
         Ok(Album {
             page: row.page.clone(),
             title: row.title.clone(),
@@ -154,7 +154,7 @@ impl Album {
             genres: details.genres.clone(),
             date: row.date.clone(),
             cover: row.cover.as_deref().and_then(Id::from_hex),
-            tracks: Track::all_of(row, &details.songs)?,
+            tracks: Track::all_from_album(row, &details.songs)?,
         })
     }
 }
@@ -165,13 +165,13 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn music(&mut self, page: Option<&str>) -> Result<Catalog> {
-        let (report, details) = albums(self, page)?;
+        let (report, details) = fetch_albums(self, page)?;
         let unlisted = report
             .unlisted
             .iter()
-            .map(|file| Track::of(&AlbumRow::default(), 0, &file.clone().into(), None));
+            .map(|file| Track::from_row(&AlbumRow::default(), 0, &file.clone().into(), None));
         Ok(Catalog {
-            albums: report.albums.iter().zip(&details).map(Album::of).collect::<Result<_>>()?,
+            albums: report.albums.iter().zip(&details).map(Album::from_row).collect::<Result<_>>()?,
             unlisted: unlisted.collect::<Result<_>>()?,
             stored_bytes: report.held_bytes,
             capacity_bytes: report.max_bytes,
@@ -186,8 +186,8 @@ impl Client {
     /// # Errors
     /// If nothing matches, or more than one album or track.
     pub fn find_music(&mut self, name: &str) -> Result<Selection> {
-        let (all, details) = albums(self, None)?;
-        let Match { album, is_album } = lookup::find(&all, name)?;
+        let (all, details) = fetch_albums(self, None)?;
+        let NameMatch { album, is_album } = lookup::find_album_or_track(&all, name)?;
         let whole = all.albums.iter().zip(&details).find(|(row, _)| row.id == album.id);
         let songs = whole.map_or(&[][..], |(row, details)| {
             let is_first = |track: &TrackRow| {
@@ -198,16 +198,16 @@ impl Client {
             let start = row.tracks.iter().position(is_first).unwrap_or(0);
             details.songs.get(start..).unwrap_or_default()
         });
-        Ok(Selection { tracks: Track::all_of(&album, songs)?, is_album, album })
+        Ok(Selection { tracks: Track::all_from_album(&album, songs)?, is_album, album })
     }
 }
 
 /// Formats a playing time as `3:07`.
-pub(crate) fn minutes(seconds: u32) -> String {
+pub(crate) fn format_duration(seconds: u32) -> String {
     format!("{}:{:02}", seconds / 60, seconds % 60)
 }
 
-pub(crate) fn albums(
+pub(crate) fn fetch_albums(
     client: &mut Client,
     page: Option<&str>,
 ) -> Result<(Albums, Vec<AlbumDetails>)> {

@@ -1,13 +1,13 @@
 //! Removes and limits the music on this machine, and asks before a last copy is deleted.
 
-use super::{Track, TrackState, absent};
+use super::{Track, TrackState, not_stored_error};
 use crate::{
     api::problem::Problem,
     client::{Client, ClientError, QuestionKind, Result, propose::batch::format_first_names},
     features::music::{
         api::{
             MusicNote, MusicProblem,
-            copies::{KeepResult, LastCopies},
+            copies::{KeepResult, LastCopyPolicy},
         },
         calls,
         limits::MUSIC_COPIES_DEFAULT,
@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The first version whose daemon knows which copies are the last.
-const LAST_COPIES_SINCE: &str = "0.7.0";
+const LAST_COPIES_VERSION_MIN: &str = "0.7.0";
 
 impl Client {
     /// Deletes an album or track from this machine, also if it is the last copy. Returns the deleted tracks.
@@ -29,24 +29,24 @@ impl Client {
     /// # Errors
     /// As [`Client::find_music`], or if it is not on this machine.
     pub fn forget_music(&mut self, name: &str) -> Result<Vec<Track>> {
-        self.forget_music_asking(name, true)
+        self.forget_music_with_prompt(name, true)
     }
 
     /// [`Client::forget_music`], which asks before a last copy unless `yes` is set or the user cannot reply.
-    pub(crate) fn forget_music_asking(&mut self, name: &str, yes: bool) -> Result<Vec<Track>> {
+    pub(crate) fn forget_music_with_prompt(&mut self, name: &str, yes: bool) -> Result<Vec<Track>> {
         // The absent tracks of an album must not take the space of its deleted tracks.
         let mut tracks = self.find_music(name)?.tracks;
         let contents: Vec<Id> = tracks.iter().map(|track| track.hash).collect();
         tracks.retain(|track| track.state != TrackState::Absent);
         if tracks.is_empty() {
-            return Err(absent(name));
+            return Err(not_stored_error(name));
         }
-        if self.is_daemon_older_than(LAST_COPIES_SINCE)? {
-            return self.for_stored_tracks(name, calls::forget);
+        if self.is_daemon_older_than(LAST_COPIES_VERSION_MIN)? {
+            return self.call_for_each_stored_track(name, calls::forget);
         }
 
         let asks = !yes && self.may_ask(QuestionKind::Consent);
-        let policy = if asks { LastCopies::Stop } else { LastCopies::Delete };
+        let policy = if asks { LastCopyPolicy::Stop } else { LastCopyPolicy::Delete };
         let mut forgotten = self.call(calls::forget_all(contents.clone(), policy))?;
 
         let last = tracks.iter().filter(|track| forgotten.last.contains(&track.hash));
@@ -54,7 +54,7 @@ impl Client {
         let titles = format_first_names(titles.iter().map(String::as_str));
         if !forgotten.last.is_empty() && asks {
             self.confirm_last_copies(&titles)?;
-            forgotten = self.call(calls::forget_all(contents, LastCopies::Delete))?;
+            forgotten = self.call(calls::forget_all(contents, LastCopyPolicy::Delete))?;
         } else if !forgotten.last.is_empty() {
             self.warn(format!("no connected member keeps a copy of {titles}"));
         }
@@ -73,19 +73,19 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn keep_music(&mut self, page: &str, copies: usize, max_size: Option<u64>) -> Result<u64> {
-        Ok(self.choose_copies(page, Some(copies), max_size, LastCopies::Leave)?.bytes_max)
+        Ok(self.keep_music_with_prompt(page, Some(copies), max_size, LastCopyPolicy::Leave)?.bytes_max)
     }
 
-    /// [`Client::keep_music`], which asks about last copies with [`LastCopies::Stop`].
-    pub(crate) fn choose_copies(
+    /// [`Client::keep_music`], which asks about last copies with [`LastCopyPolicy::Stop`].
+    pub(crate) fn keep_music_with_prompt(
         &mut self,
         page: &str,
         copies: Option<usize>,
         max_size: Option<u64>,
-        policy: LastCopies,
+        policy: LastCopyPolicy,
     ) -> Result<KeepResult> {
         let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
-        if self.is_daemon_older_than(LAST_COPIES_SINCE)? {
+        if self.is_daemon_older_than(LAST_COPIES_VERSION_MIN)? {
             let copies = copies.unwrap_or(MUSIC_COPIES_DEFAULT);
             let bytes_max = bytes_max.unwrap_or(CONTENT_STORE_BYTES);
             self.call(calls::keep(page, copies, bytes_max))?;
@@ -93,14 +93,14 @@ impl Client {
         }
 
         let result = self.call(calls::choose_copies(page, copies, bytes_max, policy))?;
-        if result.last > 0 && policy == LastCopies::Stop {
+        if result.last > 0 && policy == LastCopyPolicy::Stop {
             self.confirm_last_copies(&format!(
                 "{} beyond the limit",
                 counted(result.last, "file")
             ))?;
-            return self.call(calls::choose_copies(page, copies, bytes_max, LastCopies::Delete));
+            return self.call(calls::choose_copies(page, copies, bytes_max, LastCopyPolicy::Delete));
         }
-        if result.last > 0 && policy == LastCopies::Leave {
+        if result.last > 0 && policy == LastCopyPolicy::Leave {
             self.warn(MusicNote::LastCopiesStay { count: result.last });
         }
         Ok(result)

@@ -3,16 +3,16 @@
 use crate::{
     features::music::{
         api::{AlbumRow, TrackRow},
-        formats::suffix,
+        formats::file_extension,
     },
     os::file_names,
     text::plain_text::sanitize,
 };
 
 /// Characters of a title (choice: a line of a file manager).
-const CHARACTERS_MAX: usize = 80;
+const TITLE_CHARS_MAX: usize = 80;
 /// Bytes of a title. File systems allow 255, which also hold the number, the suffix, and the ending of an unfinished file.
-const BYTES_MAX: usize = 200;
+const TITLE_BYTES_MAX: usize = 200;
 
 /// `03 Title.flac`, for the track at index `n` of an album. The names of an album sort in its order, and are valid on FAT
 /// and NTFS too. Titles come from strangers: no part of them is a path.
@@ -21,8 +21,8 @@ pub(crate) fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String 
     let title: String =
         sanitize(&track.title).chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
     let title = title.trim_start_matches(|c: char| c == '.' || c.is_whitespace());
-    let title: String = title.chars().take(CHARACTERS_MAX).collect();
-    let title = match title[..title.floor_char_boundary(BYTES_MAX)].trim() {
+    let title: String = title.chars().take(TITLE_CHARS_MAX).collect();
+    let title = match title[..title.floor_char_boundary(TITLE_BYTES_MAX)].trim() {
         "" => track.content.get(..12).unwrap_or("track"),
         title => title,
     };
@@ -31,7 +31,7 @@ pub(crate) fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String 
         0 | 1 => String::new(),
         count => format!("{:0width$} ", n + 1, width = count.to_string().len().max(2)),
     };
-    format!("{number}{title}.{}", suffix(&track.media_type))
+    format!("{number}{title}.{}", file_extension(&track.media_type))
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    tags::{self, Refusal, Tags},
-    walk::{self, Candidate, Walk},
+    tags::{self, AudioFileError, FileTags},
+    walk::{self, CandidateFile, MusicFileScan},
 };
 use crate::{
     client::{Client, ClientError, Result},
@@ -14,23 +14,23 @@ use crate::{
 /// A file with its tags.
 pub(crate) struct TaggedFile {
     pub path: PathBuf,
-    pub tags: Tags,
+    pub tags: FileTags,
 }
 
 /// Finds the music at these paths, and reads its tags. Every file comes once. Notes name the music that is left out.
-pub(crate) fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
-    let Walk { files, mut left_out, .. } = Walk::of(paths)?;
+pub(crate) fn find_music_files(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
+    let MusicFileScan { files, mut left_out, .. } = MusicFileScan::from_paths(paths)?;
     let mut progress = client.start_progress();
     let count = files.len() as u64;
     let mut found = Vec::new();
     let mut errors = Vec::new();
-    for (n, Candidate { path, is_named }) in files.into_iter().enumerate() {
+    for (n, CandidateFile { path, is_named }) in files.into_iter().enumerate() {
         progress.update("reading tags", n as u64, count);
-        match tags::read(&path) {
+        match tags::read_tags(&path) {
             Ok(tags) => found.push(TaggedFile { path, tags }),
-            Err(Refusal::Unsupported(why)) if !is_named => left_out.push((path, why)),
+            Err(AudioFileError::Unsupported(why)) if !is_named => left_out.push((path, why)),
             Err(why) => {
-                let known = walk::unsupported(&path).filter(|_| matches!(why, Refusal::NotMusic));
+                let known = walk::unsupported_extension_error(&path).filter(|_| matches!(why, AudioFileError::NotMusic));
                 errors.push(format!("{}: {}", path.display(), known.unwrap_or(why)));
             }
         }
@@ -49,7 +49,7 @@ pub(crate) fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>
     if found.is_empty() {
         return Err(ClientError::not_found(format!(
             "no supported music files were found\ndjdns reads {}",
-            tags::FORMATS
+            tags::SUPPORTED_FORMATS_TEXT
         )));
     }
     for TaggedFile { path, .. } in found.iter().filter(|file| file.tags.is_damaged) {
@@ -61,8 +61,8 @@ pub(crate) fn find(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>
     Ok(found)
 }
 
-/// Reads a file as [`find`] would in its folder, without notes. `None` if it would not be taken.
+/// Reads a file as [`find_music_files`] would in its folder, without notes. `None` if it would not be taken.
 pub(crate) fn read_quietly(path: &Path) -> Option<TaggedFile> {
-    let tags = walk::is_called_music(path).then(|| tags::read(path))?.ok()?;
+    let tags = walk::has_music_file_name(path).then(|| tags::read_tags(path))?.ok()?;
     Some(TaggedFile { path: path.to_owned(), tags })
 }

@@ -7,14 +7,14 @@ use std::{
 
 use super::{
     files::{self, TaggedFile},
-    tags::{self, Tags},
+    tags::{self, FileTags},
 };
 use crate::{
     client::Client,
     features::music::{
-        details::{self, Details, Place},
+        details::{self, TrackDetails, TrackPosition},
         discs,
-        grouping::{self, File, title_key},
+        grouping::{self, AlbumFile, normalize_title},
         limits::MUSIC_FOLDER_FILES_MAX,
     },
     id::Id,
@@ -24,23 +24,23 @@ use crate::{
 
 /// The files that are being added, and the other files of their albums.
 #[derive(Default)]
-pub(crate) struct Found {
-    /// Indexed by [`File::source`].
-    pub sources: Vec<Source>,
+pub(crate) struct GroupedFiles {
+    /// Indexed by [`AlbumFile::source`].
+    pub sources: Vec<LocalMusicFile>,
     /// The files of each album. Their content hashes are provisional until the files have been read.
-    pub groups: Vec<Vec<File>>,
+    pub groups: Vec<Vec<AlbumFile>>,
 }
 
 /// A file on disk.
-pub(crate) struct Source {
+pub(crate) struct LocalMusicFile {
     pub path: PathBuf,
-    pub location: Location,
+    pub location: FolderLocation,
     pub has_picture: bool,
 }
 
 /// The facts about a file that follow from the folders around it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Location {
+pub(crate) struct FolderLocation {
     /// The folder of the album. For `Box CD1` and `Box CD2` it is `Box`, which does not exist.
     pub album: PathBuf,
     disc: u32,
@@ -48,13 +48,13 @@ pub(crate) struct Location {
     disc_title: String,
 }
 
-impl Location {
-    fn of(folder: &Path) -> Location {
-        let mut location = Location { album: folder.to_owned(), ..Location::default() };
+impl FolderLocation {
+    fn from_path(folder: &Path) -> FolderLocation {
+        let mut location = FolderLocation { album: folder.to_owned(), ..FolderLocation::default() };
         // Twice, for `LP 2/Side A`.
         for _ in 0..2 {
-            let name = name_of(&location.album);
-            let Some(disc) = discs::of_folder(&name).filter(|_| location.disc == 0) else { break };
+            let name = base_name(&location.album);
+            let Some(disc) = discs::parse_folder_name(&name).filter(|_| location.disc == 0) else { break };
             location.album.pop();
             if !disc.album.is_empty() {
                 location.album.push(disc.album);
@@ -62,7 +62,7 @@ impl Location {
             location.disc = disc.disc;
             location.side = location.side.max(disc.side);
             if disc.side == 0 {
-                location.disc_title = tags::plain(disc.title);
+                location.disc_title = tags::sanitize_text(disc.title);
             }
         }
         location
@@ -73,12 +73,12 @@ impl Location {
     }
 }
 
-fn name_of(path: &Path) -> String {
+fn base_name(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
 /// The folder of a file, without links. The file itself may be a link into a store of files.
-fn folder_of(file: &Path) -> PathBuf {
+fn canonical_parent(file: &Path) -> PathBuf {
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
     let folder = folder.unwrap_or(Path::new("."));
     folder.canonicalize().unwrap_or_else(|_| folder.to_owned())
@@ -86,42 +86,42 @@ fn folder_of(file: &Path) -> PathBuf {
 
 /// The files of one album folder.
 #[derive(Default)]
-struct Folder {
+struct AlbumFolder {
     /// Each file with its location, and whether it is added.
-    files: Vec<(TaggedFile, Location, bool)>,
+    files: Vec<(TaggedFile, FolderLocation, bool)>,
     /// The paths of the added files.
     added: BTreeSet<PathBuf>,
     /// Whether a file was found by searching, and not named by itself.
     is_searched: bool,
 }
 
-/// Sorts the files that were found at `paths` into albums. `listed` has the [`title_key`] of each album of the page.
-pub(crate) fn group(
+/// Sorts the files that were found at `paths` into albums. `listed` has the [`normalize_title`] of each album of the page.
+pub(crate) fn group_into_albums(
     client: &Client,
     paths: &[PathBuf],
     files: Vec<TaggedFile>,
     listed: &BTreeSet<String>,
     now: u64,
-) -> Found {
+) -> GroupedFiles {
     let named: BTreeSet<&PathBuf> = paths.iter().collect_tree();
-    let mut folders: BTreeMap<PathBuf, Folder> = BTreeMap::new();
+    let mut folders: BTreeMap<PathBuf, AlbumFolder> = BTreeMap::new();
     for file in files {
-        let parent = folder_of(&file.path);
-        let location = Location::of(&parent);
+        let parent = canonical_parent(&file.path);
+        let location = FolderLocation::from_path(&parent);
         let folder = folders.entry(location.album.clone()).or_default();
         folder.is_searched |= !named.contains(&file.path);
         folder.added.insert(parent.join(file.path.file_name().unwrap_or_default()));
         folder.files.push((file, location, true));
     }
-    let mut found = Found::default();
+    let mut found = GroupedFiles::default();
     let mut progress = client.start_progress();
     let count = folders.len();
     for (n, (path, mut folder)) in folders.into_iter().enumerate() {
         progress.update("finding albums", n as u64, count as u64);
-        folder.read_others(&path);
-        let name = tags::plain(&name_of(&path));
+        folder.read_other_files(&path);
+        let name = tags::sanitize_text(&base_name(&path));
         let is_album =
-            folder.is_searched || folder.is_numbered() || listed.contains(&title_key(&name));
+            folder.is_searched || folder.has_numbered_files() || listed.contains(&normalize_title(&name));
         let mut files = Vec::new();
         for (TaggedFile { path, mut tags }, location, is_added) in folder.files {
             if tags.album.is_empty() && is_album {
@@ -130,12 +130,12 @@ pub(crate) fn group(
             if is_added || !tags.album.is_empty() {
                 let source = found.sources.len();
                 let has_picture = tags.has_picture;
-                let (track, details) = describe(&path, tags, &location, now);
-                files.push(File { source, track, details, is_added });
-                found.sources.push(Source { path, location, has_picture });
+                let (track, details) = build_track_records(&path, tags, &location, now);
+                files.push(AlbumFile { source, track, details, is_added });
+                found.sources.push(LocalMusicFile { path, location, has_picture });
             }
         }
-        found.groups.extend(grouping::albums(files));
+        found.groups.extend(grouping::group_into_albums(files));
     }
     found.groups.order_by_key(|files| {
         files.first().map(|file| (file.details.album_artist.clone(), file.track.album.clone()))
@@ -143,20 +143,20 @@ pub(crate) fn group(
     found
 }
 
-impl Folder {
+impl AlbumFolder {
     /// Reads the files of the album folder that are not added. What cannot be read says nothing about the album.
-    fn read_others(&mut self, album: &Path) {
+    fn read_other_files(&mut self, album: &Path) {
         // The discs `Box CD1` and `Box CD2` lie next to each other.
         let is_next_to = |path: &PathBuf| !path.starts_with(album);
         let top = album.parent().filter(|_| self.added.iter().any(is_next_to)).unwrap_or(album);
         let mut waiting = vec![top.to_owned()];
         let mut others = Vec::new();
         while let Some(folder) = waiting.pop() {
-            let location = Location::of(&folder);
+            let location = FolderLocation::from_path(&folder);
             for entry in folder.read_dir().into_iter().flatten().flatten() {
                 let path = entry.path();
                 if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                    waiting.extend((Location::of(&path).album == album).then_some(path));
+                    waiting.extend((FolderLocation::from_path(&path).album == album).then_some(path));
                 } else if location.album == album && !self.added.contains(&path) {
                     others.push((path, location.clone()));
                 }
@@ -164,7 +164,7 @@ impl Folder {
         }
         if others.len() <= MUSIC_FOLDER_FILES_MAX {
             others.order_by(|a, b| a.0.cmp(&b.0));
-            let read = |(path, location): (PathBuf, Location)| {
+            let read = |(path, location): (PathBuf, FolderLocation)| {
                 Some((files::read_quietly(&path)?, location, false))
             };
             self.files.extend(others.into_iter().filter_map(read));
@@ -172,7 +172,7 @@ impl Folder {
     }
 
     /// Whether the files without an album in their tags look like an album: they have discs or numbers.
-    fn is_numbered(&self) -> bool {
+    fn has_numbered_files(&self) -> bool {
         let untitled = || self.files.iter().filter(|(file, _, _)| file.tags.album.is_empty());
         let numbered = untitled().filter(|(file, _, _)| file.tags.number > 0).count();
         untitled().any(|(_, location, _)| location.is_disc())
@@ -181,8 +181,8 @@ impl Folder {
 }
 
 /// The records of a file. Its content hash is made of its path until the file has been read.
-fn describe(path: &Path, tags: Tags, location: &Location, now: u64) -> (Track, Details) {
-    let in_title = discs::of_title(&tags.album);
+fn build_track_records(path: &Path, tags: FileTags, location: &FolderLocation, now: u64) -> (Track, TrackDetails) {
+    let in_title = discs::parse_album_title(&tags.album);
     let (named_disc, named_title) = match &in_title {
         Some(name) => (name.disc, name.title),
         None => (location.disc, location.disc_title.as_str()),
@@ -192,21 +192,21 @@ fn describe(path: &Path, tags: Tags, location: &Location, now: u64) -> (Track, D
     let side = if tags.side > 0 { tags.side } else { location.side };
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let several = |names: Vec<String>, text: &str| if names == [text] { Vec::new() } else { names };
-    let details = Details {
-        place: Place { disc, side, number: tags.number },
-        file: if tags.number == 0 { tags::plain(&stem) } else { String::new() },
+    let details = TrackDetails {
+        place: TrackPosition { disc, side, number: tags.number },
+        file: if tags.number == 0 { tags::sanitize_text(&stem) } else { String::new() },
         disc_title: if tags.disc_title.is_empty() { named_title.into() } else { tags.disc_title },
         artists: several(tags.artists, &tags.artist),
         album_artists: several(tags.album_artists, &tags.album_artist),
-        album_artist: details::album_artist(&tags.album_artist).to_owned(),
+        album_artist: details::normalize_album_artist(&tags.album_artist).to_owned(),
         genres: tags.genres,
         date: tags.date,
         is_compilation: tags.is_compilation,
         release: tags.release_id,
-        ..Details::default()
+        ..TrackDetails::default()
     };
     let track = Track {
-        album: discs::album_title(&tags.album).to_owned(),
+        album: discs::strip_disc_name(&tags.album).to_owned(),
         title: tags.title,
         artist: tags.artist,
         duration: tags.duration,
@@ -216,7 +216,7 @@ fn describe(path: &Path, tags: Tags, location: &Location, now: u64) -> (Track, D
         created: now,
         root: Id::ZERO,
     };
-    (track, details.as_stored())
+    (track, details.truncate_as_stored())
 }
 
 #[cfg(test)]
@@ -234,17 +234,17 @@ mod tests {
             ("/m/A/LP 2/Side C", "/m/A", 2, 3, ""),
             ("/m/CD 1/CD 2", "/m/CD 1", 2, 0, ""),
         ] {
-            let expect = Location { album: album.into(), disc, side, disc_title: title.into() };
-            assert_eq!(Location::of(Path::new(folder)), expect, "{folder}");
+            let expect = FolderLocation { album: album.into(), disc, side, disc_title: title.into() };
+            assert_eq!(FolderLocation::from_path(Path::new(folder)), expect, "{folder}");
         }
     }
 
     #[test]
     fn the_disc_comes_from_tag_title_or_folder() {
         let check = |folder: &str, album: &str, disc: u32, expect: u32| {
-            let tags = Tags { album: album.to_owned(), disc, number: 1, ..Tags::default() };
-            let location = Location::of(Path::new(folder));
-            let (track, details) = describe(Path::new("x.mp3"), tags, &location, 0);
+            let tags = FileTags { album: album.to_owned(), disc, number: 1, ..FileTags::default() };
+            let location = FolderLocation::from_path(Path::new(folder));
+            let (track, details) = build_track_records(Path::new("x.mp3"), tags, &location, 0);
             assert_eq!((track.album.as_str(), details.place.disc), ("Wall", expect), "{folder}");
         };
         check("/A", "Wall", 0, 0);

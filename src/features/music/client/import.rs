@@ -15,21 +15,21 @@ use crate::{
 /// Bytes that are sent to the node in one request.
 const PART_BYTES: u64 = 4 * CONTENT_PIECE_BYTES as u64;
 
-/// Stores many files, over one connection. They are on disk when [`Import::finish`] returns.
-pub(crate) struct Import {
+/// Stores many files, over one connection. They are on disk when [`FileImporter::finish`] returns.
+pub(crate) struct FileImporter {
     dry_run: bool,
     /// The files that have been sent.
     files: u64,
 }
 
-impl Import {
+impl FileImporter {
     /// With `dry_run`, files are only hashed.
-    pub(crate) fn new(dry_run: bool) -> Import {
-        Import { dry_run, files: 0 }
+    pub(crate) fn new(dry_run: bool) -> FileImporter {
+        FileImporter { dry_run, files: 0 }
     }
 
     /// Stores a file, and reports the progress of a large file.
-    pub(crate) fn file(&mut self, client: &mut Client, path: &Path) -> Result<Stored> {
+    pub(crate) fn import_file(&mut self, client: &mut Client, path: &Path) -> Result<Stored> {
         let failed = |error: std::io::Error| ClientError::from_file_error("read", path, &error);
         let mut file = file_system::open_without_blocking(path).map_err(failed)?;
         let size = file.metadata().map_err(failed)?.len();
@@ -40,13 +40,13 @@ impl Import {
                 "{path} is too large\nThe limit for a track is {most}"
             )));
         }
-        self.send(client, &mut file, size, path)
+        self.send_stream(client, &mut file, size, path)
     }
 
     /// Stores bytes, such as a picture.
-    pub(crate) fn bytes(&mut self, client: &mut Client, mut bytes: &[u8]) -> Result<Stored> {
+    pub(crate) fn import_bytes(&mut self, client: &mut Client, mut bytes: &[u8]) -> Result<Stored> {
         let size = bytes.len() as u64;
-        self.send(client, &mut bytes, size, Path::new("a picture"))
+        self.send_stream(client, &mut bytes, size, Path::new("a picture"))
     }
 
     /// Waits until all files are on disk.
@@ -57,7 +57,7 @@ impl Import {
         }
     }
 
-    fn send(
+    fn send_stream(
         &mut self,
         client: &mut Client,
         from: &mut dyn Read,

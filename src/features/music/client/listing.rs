@@ -10,10 +10,10 @@ use crate::{
     },
     features::music::{
         api::ProposedEntry,
-        entries::{self, Entries},
-        grouping::File,
+        entries::{self, RecordsByName},
+        grouping::AlbumFile,
         identity, layout,
-        merge::{Merged, merge},
+        merge::{MergedAlbum, merge_into_albums},
     },
     id::Id,
     key::PublicKey,
@@ -27,9 +27,9 @@ use crate::{
 };
 
 /// A page as it will be when its open proposals of music are accepted.
-pub(crate) struct Listing {
+pub(crate) struct ProjectedPage {
     pub name: Name,
-    pub entries: Entries,
+    pub entries: RecordsByName,
     /// The entries that depend on open proposals, with their ratified records.
     open: BTreeMap<Owner, (ProposedEntry, Vec<RecordSet>)>,
     /// The bytes that this node can still store.
@@ -38,7 +38,7 @@ pub(crate) struct Listing {
 
 /// The changes to propose.
 #[derive(Default)]
-pub(crate) struct Changes {
+pub(crate) struct AlbumChangeSet {
     /// The changed entries of each album. Albums with fewer entries come first, so that a box does not hold up the rest.
     pub albums: Vec<Vec<EntryDiff>>,
     /// Entries that open proposals change in exactly this way. The user's vote goes to these proposals.
@@ -49,13 +49,13 @@ pub(crate) struct Changes {
     pub awaited: Vec<Id>,
 }
 
-impl Listing {
+impl ProjectedPage {
     /// Reads a page. Proposals that `user` has rejected are left out.
-    pub(crate) fn read(client: &mut Client, page: &str, user: &PublicKey) -> Result<Listing> {
+    pub(crate) fn read(client: &mut Client, page: &str, user: &PublicKey) -> Result<ProjectedPage> {
         let contents = export::fetch_all_records(client, page)?;
         let entries = contents.entries.into_iter().collect();
         let mut listing =
-            Listing { name: contents.name, entries, open: BTreeMap::new(), free_bytes: 0 };
+            ProjectedPage { name: contents.name, entries, open: BTreeMap::new(), free_bytes: 0 };
         loop {
             let after = listing.open.keys().next_back().cloned();
             let part =
@@ -73,7 +73,7 @@ impl Listing {
     }
 
     /// The entries without the open proposals.
-    pub(crate) fn served(&self) -> Entries {
+    pub(crate) fn served_entries(&self) -> RecordsByName {
         let mut entries = self.entries.clone();
         for (owner, (_, ratified)) in &self.open {
             entries.insert(owner.clone(), ratified.clone());
@@ -82,26 +82,26 @@ impl Listing {
     }
 
     /// Merges groups of files into the listed albums, whose songs keep their ids.
-    pub(crate) fn merge(&self, groups: &[Vec<File>]) -> Vec<Merged> {
-        let listed = entries::albums(&self.entries);
-        let mut albums = merge(listed.clone(), groups);
+    pub(crate) fn merge_files(&self, groups: &[Vec<AlbumFile>]) -> Vec<MergedAlbum> {
+        let listed = entries::read_rewritable_albums(&self.entries);
+        let mut albums = merge_into_albums(listed.clone(), groups);
 
         let by_entry: BTreeMap<_, _> = listed
             .iter()
             .map(|album| (album.owners.first().cloned(), &album.items[..]))
             .collect_tree();
-        for Merged { album, .. } in &mut albums {
+        for MergedAlbum { album, .. } in &mut albums {
             let old = by_entry.get(&album.owners.first().cloned()).copied().unwrap_or_default();
-            identity::carry(old, album);
+            identity::inherit_song_identities(old, album);
         }
         albums
     }
 
     /// Compares the page with the albums that `groups` of files were merged into. `own` has the contents of the user's
     /// files and pictures.
-    pub(crate) fn changes(&self, albums: &[Merged], groups: &[Vec<File>], own: &BTreeSet<Id>) -> Changes {
-        let mut changes = Changes::default();
-        for entries in entries::write(&self.entries, albums, groups) {
+    pub(crate) fn compute_changes(&self, albums: &[MergedAlbum], groups: &[Vec<AlbumFile>], own: &BTreeSet<Id>) -> AlbumChangeSet {
+        let mut changes = AlbumChangeSet::default();
+        for entries in entries::build_album_records(&self.entries, albums, groups) {
             let mut changed = Vec::new();
             for (owner, after) in entries {
                 let before = self.entries.get(&owner).cloned().unwrap_or_default();
@@ -111,7 +111,7 @@ impl Listing {
                     changed.push(EntryDiff { owner, before, after });
                 } else if let Some((open, ratified)) = open {
                     let is_single = open.by_user.len() + open.by_others.len() == 1;
-                    if is_single && (open.by_others.is_empty() || adds_only(own, ratified, &after))
+                    if is_single && (open.by_others.is_empty() || adds_only_own_contents(own, ratified, &after))
                     {
                         changes.equal.push(EntryDiff { owner, before: ratified.clone(), after });
                     } else {
@@ -126,7 +126,7 @@ impl Listing {
     }
 
     /// The edits for the plan. The entries of an album are proposed together.
-    pub(crate) fn edits(&self, changes: Changes) -> Vec<NameEdit<'_>> {
+    pub(crate) fn build_name_edits(&self, changes: AlbumChangeSet) -> Vec<NameEdit<'_>> {
         let equal = changes.equal.into_iter().map(|entry| vec![entry]);
 
         let mut edits = Vec::new();
@@ -170,13 +170,13 @@ impl Listing {
 }
 
 /// Whether a change adds nothing but the contents `own` to an entry.
-fn adds_only(own: &BTreeSet<Id>, before: &[RecordSet], after: &[RecordSet]) -> bool {
+fn adds_only_own_contents(own: &BTreeSet<Id>, before: &[RecordSet], after: &[RecordSet]) -> bool {
     let tracks = |sets: &[RecordSet]| -> Vec<Track> {
         rdata_for_type(sets, RecordType::TRACK).filter_map(Track::from_rdata).collect()
     };
     let old = tracks(before);
     let new = tracks(after);
-    layout::entry(before, Vec::new()) == layout::entry(after, Vec::new())
+    layout::replace_music_records(before, Vec::new()) == layout::replace_music_records(after, Vec::new())
         && new.iter().all(|track| own.contains(&track.content) || old.contains(track))
         && old.iter().all(|track| new.iter().any(|kept| kept.content == track.content))
 }

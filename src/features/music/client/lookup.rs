@@ -11,8 +11,8 @@ use crate::{
     },
     features::music::{
         api::{AlbumRow, Albums, MusicError, TrackRow},
-        search::Query,
-        text::{heading, unknown_title},
+        search::SearchQuery,
+        text::{format_album_heading, unknown_title_message},
     },
     text::plain_text::sanitize,
     util::folding::fold,
@@ -22,7 +22,7 @@ use crate::{
 const LISTED_MAX: usize = 10;
 
 /// An album that matches a name, or an album reduced to the matching track.
-pub(crate) struct Match {
+pub(crate) struct NameMatch {
     pub album: AlbumRow,
     /// Whether the album itself was named.
     pub is_album: bool,
@@ -30,12 +30,12 @@ pub(crate) struct Match {
 
 /// An album, or one of its tracks.
 #[derive(Clone, Copy)]
-struct Item<'a> {
+struct AlbumOrTrack<'a> {
     album: &'a AlbumRow,
     track: Option<&'a TrackRow>,
 }
 
-impl<'a> Item<'a> {
+impl<'a> AlbumOrTrack<'a> {
     fn title(self) -> &'a str {
         self.track.map_or(&self.album.title, |track| &track.title)
     }
@@ -44,22 +44,22 @@ impl<'a> Item<'a> {
         self.track.map_or(&self.album.id, |track| &track.content)
     }
 
-    fn texts(self) -> [&'a str; 4] {
+    fn searchable_texts(self) -> [&'a str; 4] {
         let artist = self.track.map_or("", |track| &track.artist);
         [self.title(), artist, &self.album.title, &self.album.artist]
     }
 
-    fn line(self) -> String {
+    fn to_line(self) -> String {
         let text = match self.track {
             Some(track) => sanitize(&format!("{}, {}", track.title, track.artist)),
-            None => heading(self.album),
+            None => format_album_heading(self.album),
         };
         format!("\n- {} {text}", self.id().get(..12).unwrap_or_default())
     }
 }
 
 /// Finds an album by its title or id, a track by its title or hash, or a file that no page lists by its hash.
-pub(crate) fn find(all: &Albums, name: &str) -> Result<Match> {
+pub(crate) fn find_album_or_track(all: &Albums, name: &str) -> Result<NameMatch> {
     let digits = parse::parse_id_prefix(name).unwrap_or_else(|_| name.to_ascii_lowercase());
     let is_hash =
         digits.len() >= PREFIX_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
@@ -70,65 +70,65 @@ pub(crate) fn find(all: &Albums, name: &str) -> Result<Match> {
     let lower = |text: &str| text.to_lowercase().nfc().collect::<String>();
     let exact = lower(name);
     let folded = fold(name);
-    let query = Query::new(name);
-    let is_similar = |item: Item| !query.is_empty() && query.matches(&item.texts());
-    let has_title = |item: Item| {
+    let query = SearchQuery::new(name);
+    let is_similar = |item: AlbumOrTrack| !query.is_empty() && query.matches(&item.searchable_texts());
+    let has_title = |item: AlbumOrTrack| {
         let title = fold(item.title());
         !title.is_empty()
             && title.split(' ').all(|word| folded.split(' ').any(|typed| typed == word))
     };
     // From the closest match to the loosest.
-    let rules: [&dyn Fn(Item) -> bool; 3] = [
+    let rules: [&dyn Fn(AlbumOrTrack) -> bool; 3] = [
         &|item| is_hash && item.id().starts_with(&digits) || lower(item.title()) == exact,
         &|item| fold(item.title()) == folded,
         &|item| has_title(item) && is_similar(item),
     ];
     let albums =
         || all.albums.iter().chain(Some(&unlisted).filter(|album| !album.tracks.is_empty()));
-    let found = rules.iter().map(|rule| matching(albums(), *rule)).find(|found| !found.is_empty());
+    let found = rules.iter().map(|rule| find_matches(albums(), *rule)).find(|found| !found.is_empty());
     let Some(found) = found else {
-        let similar = matching(albums(), &is_similar);
+        let similar = find_matches(albums(), &is_similar);
         if similar.is_empty() {
             return Err(ClientError::not_found(MusicError::UnknownTitle { name: name.to_owned() }));
         }
         return Err(ClientError::not_found(format!(
             "{}\nGive a whole title, or the first digits of an id:{}",
-            unknown_title(name),
-            lines(&similar)
+            unknown_title_message(name),
+            format_matches(&similar)
         )));
     };
     // One file may be in several albums.
-    let Item { album, track } = found[0];
+    let AlbumOrTrack { album, track } = found[0];
     if found.iter().any(|other| other.id() != found[0].id()) {
         return Err(ClientError::refused(format!(
             "`{name}` matches several albums or tracks. Give the first digits of an id:{}",
-            lines(&found)
+            format_matches(&found)
         )));
     }
     let tracks = track.map_or_else(|| album.tracks.clone(), |track| vec![track.clone()]);
-    Ok(Match { album: AlbumRow { tracks, ..album.clone() }, is_album: track.is_none() })
+    Ok(NameMatch { album: AlbumRow { tracks, ..album.clone() }, is_album: track.is_none() })
 }
 
 /// The albums that match, and the tracks that match in the other albums.
-fn matching<'a>(
+fn find_matches<'a>(
     albums: impl Iterator<Item = &'a AlbumRow>,
-    rule: &dyn Fn(Item) -> bool,
-) -> Vec<Item<'a>> {
+    rule: &dyn Fn(AlbumOrTrack) -> bool,
+) -> Vec<AlbumOrTrack<'a>> {
     let mut found = Vec::new();
     for album in albums {
-        let whole = Item { album, track: None };
+        let whole = AlbumOrTrack { album, track: None };
         if rule(whole) {
             found.push(whole);
         } else {
-            let tracks = album.tracks.iter().map(|track| Item { album, track: Some(track) });
+            let tracks = album.tracks.iter().map(|track| AlbumOrTrack { album, track: Some(track) });
             found.extend(tracks.filter(|track| rule(*track)));
         }
     }
     found
 }
 
-fn lines(items: &[Item]) -> String {
-    let listed: String = items.iter().take(LISTED_MAX).map(|item| item.line()).collect();
+fn format_matches(items: &[AlbumOrTrack]) -> String {
+    let listed: String = items.iter().take(LISTED_MAX).map(|item| item.to_line()).collect();
     match items.len().saturating_sub(LISTED_MAX) {
         0 => listed,
         more => format!("{listed}\n- and {more} more"),
@@ -164,9 +164,9 @@ mod tests {
             album("Queen", "Greatest Hits", &["Don’t Stop Me Now", "Résumé", "Resume"]),
         ];
         let all = Albums { albums, unlisted: Vec::new(), held_bytes: 0, max_bytes: 0 };
-        match find(&all, name) {
-            Ok(Match { album, is_album: true }) => format!("{}: {}", album.artist, album.title),
-            Ok(Match { album, .. }) => album.tracks[0].title.clone(),
+        match find_album_or_track(&all, name) {
+            Ok(NameMatch { album, is_album: true }) => format!("{}: {}", album.artist, album.title),
+            Ok(NameMatch { album, .. }) => album.tracks[0].title.clone(),
             Err(error) => error.to_string(),
         }
     }

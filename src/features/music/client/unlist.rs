@@ -8,8 +8,8 @@ use crate::{
         propose::plan::{NameEdit, EditPlan},
     },
     features::music::{
-        album::ListedAlbum, client::listing::Listing, correction::Correction, entries, layout,
-        merge::Merged,
+        album::ListedAlbum, client::listing::ProjectedPage, correction::AlbumCorrection, entries, layout,
+        merge::MergedAlbum,
     },
     page::name::{Name, Owner},
 };
@@ -29,7 +29,7 @@ impl Client {
         let remove = selection.album.tracks.iter().map(|track| track.content.clone()).collect();
         self.correct_album(
             &selection.album.id,
-            &Correction { remove, ..Correction::default() },
+            &AlbumCorrection { remove, ..AlbumCorrection::default() },
             options,
         )
     }
@@ -38,7 +38,7 @@ impl Client {
     pub(crate) fn correct_album(
         &mut self,
         name: &str,
-        correction: &Correction,
+        correction: &AlbumCorrection,
         options: &ProposeOptions,
     ) -> Result<ProposedBatch> {
         let selection = self.find_music(name)?;
@@ -49,18 +49,18 @@ impl Client {
         let row = selection.album;
         let plan = EditPlan::for_page(self, &row.page, options)?;
         let user = plan.author().ok_or(ClientError::UnexpectedResponse)?;
-        let listing = Listing::read(self, &row.page, &user)?;
+        let listing = ProjectedPage::read(self, &row.page, &user)?;
         let is_meant = |album: &ListedAlbum| {
             album.owners.first().is_some_and(|owner| row.names.contains(&owner.to_string()))
         };
-        let Some(old) = entries::albums(&listing.entries).into_iter().find(is_meant) else {
+        let Some(old) = entries::read_rewritable_albums(&listing.entries).into_iter().find(is_meant) else {
             return Err(ClientError::refused(format!(
                 "`{}` cannot be corrected, because its records were written by hand, or its removal is proposed",
                 row.title
             )));
         };
 
-        let served = entries::albums(&listing.served()).into_iter().find(is_meant);
+        let served = entries::read_rewritable_albums(&listing.served_entries()).into_iter().find(is_meant);
         let served = served.map(|album| album.items).unwrap_or_default();
 
         let album = correction.apply(&old, &served).map_err(ClientError::refused)?;
@@ -74,8 +74,8 @@ impl Client {
         }
 
         let changes =
-            listing.changes(&[Merged { album, ..Merged::default() }], &[], &BTreeSet::new());
-        plan.change_names(self, &listing.edits(changes))
+            listing.compute_changes(&[MergedAlbum { album, ..MergedAlbum::default() }], &[], &BTreeSet::new());
+        plan.change_names(self, &listing.build_name_edits(changes))
     }
 
     /// Proposes to delete the TRACK, ALBUM and TAGS records of an album. Other records at its names stay, and so do the
@@ -98,7 +98,7 @@ impl Client {
         let mut edits = Vec::new();
         for owner in owners {
             edits.push(NameEdit::new(owner, |sets| {
-                *sets = layout::entry(sets, Vec::new());
+                *sets = layout::replace_music_records(sets, Vec::new());
                 Ok(())
             }));
         }

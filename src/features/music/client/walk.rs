@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::tags::{self, Refusal};
+use super::tags::{self, AudioFileError};
 use crate::{
     client::{ClientError, Result},
     features::music::limits::MUSIC_FOLDER_DEPTH_MAX,
@@ -14,15 +14,15 @@ use crate::{
 };
 
 /// How the names of files end that djdns reads.
-const SUPPORTED: &str = "aac afc aif aifc aiff ape bwf flac m4a m4b m4r mp+ mp1 mp2 mp3 mp4 mpc mpga mpp oga ogg opus rf64 spx wav wave wv";
+const SUPPORTED_EXTENSIONS: &str = "aac afc aif aifc aiff ape bwf flac m4a m4b m4r mp+ mp1 mp2 mp3 mp4 mpc mpga mpp oga ogg opus rf64 spx wav wave wv";
 /// How the names of other files end that players play.
-const UNSUPPORTED: &str = "3g2 3gp aa aax ac3 amr asf au caf dff dsf dts eac3 it m4p mid midi mka mlp mod ofr ofs ra \
+const UNSUPPORTED_EXTENSIONS: &str = "3g2 3gp aa aax ac3 amr asf au caf dff dsf dts eac3 it m4p mid midi mka mlp mod ofr ofs ra \
                            s3m shn tak thd tta w64 weba webm wma xm";
 /// How the names of files end that come with albums. They are not opened.
-const OTHER: &str = "accurip bmp cue db gif ini jpeg jpg log lrc m3u m3u8 md5 nfo pdf pls png sfv tif tiff txt webp xml";
+const NON_MUSIC_EXTENSIONS: &str = "accurip bmp cue db gif ini jpeg jpg log lrc m3u m3u8 md5 nfo pdf pls png sfv tif tiff txt webp xml";
 
 /// A file that may be music.
-pub(crate) struct Candidate {
+pub(crate) struct CandidateFile {
     pub path: PathBuf,
     /// Whether the user named the file itself.
     pub is_named: bool,
@@ -30,43 +30,43 @@ pub(crate) struct Candidate {
 
 /// The files at some paths. Every file comes once, also if links lead to it.
 #[derive(Default)]
-pub(crate) struct Walk {
-    pub files: Vec<Candidate>,
+pub(crate) struct MusicFileScan {
+    pub files: Vec<CandidateFile>,
     /// Files and folders that are left out, each with the reason.
     pub left_out: Vec<(PathBuf, String)>,
     seen: BTreeSet<PathBuf>,
 }
 
-impl Walk {
-    pub(crate) fn of(paths: &[PathBuf]) -> Result<Walk> {
-        let mut walk = Walk::default();
+impl MusicFileScan {
+    pub(crate) fn from_paths(paths: &[PathBuf]) -> Result<MusicFileScan> {
+        let mut walk = MusicFileScan::default();
         let mut folders = Vec::new();
         for path in paths {
             let meta = path.metadata().map_err(|error| ClientError::from_file_error("read", path, &error))?;
-            if !walk.is_new(path) {
+            if !walk.mark_seen_if_new(path) {
                 continue;
             }
             match meta.is_dir() {
                 true => folders.push(path),
-                false => walk.files.push(Candidate { path: path.clone(), is_named: true }),
+                false => walk.files.push(CandidateFile { path: path.clone(), is_named: true }),
             }
         }
         for folder in folders {
-            walk.folder(folder, 0).map_err(|error| ClientError::from_file_error("read", folder, &error))?;
+            walk.scan_folder(folder, 0).map_err(|error| ClientError::from_file_error("read", folder, &error))?;
         }
         Ok(walk)
     }
 
-    fn is_new(&mut self, path: &Path) -> bool {
+    fn mark_seen_if_new(&mut self, path: &Path) -> bool {
         self.seen.insert(path.canonicalize().unwrap_or_else(|_| path.to_owned()))
     }
 
-    fn folder(&mut self, folder: &Path, depth: usize) -> io::Result<()> {
+    fn scan_folder(&mut self, folder: &Path, depth: usize) -> io::Result<()> {
         let entries = folder.read_dir()?.map(|entry| Ok(entry?.path()));
         let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
         paths.order();
         for path in paths {
-            if let Some(why) = self.entry(&path, depth) {
+            if let Some(why) = self.scan_entry(&path, depth) {
                 self.left_out.push((path, why));
             }
         }
@@ -74,11 +74,11 @@ impl Walk {
     }
 
     /// Takes a file or searches a folder. Returns why not, if it is or has music.
-    fn entry(&mut self, path: &Path, depth: usize) -> Option<String> {
+    fn scan_entry(&mut self, path: &Path, depth: usize) -> Option<String> {
         let name = path.file_name()?.to_string_lossy();
         // macOS keeps the attributes of `Song.mp3` in `._Song.mp3`.
-        if name.starts_with("._") && ends_in(path, SUPPORTED) && tags::is_music(path).is_ok() {
-            self.take(path);
+        if name.starts_with("._") && has_extension_in(path, SUPPORTED_EXTENSIONS) && tags::check_is_music(path).is_ok() {
+            self.add_candidate(path);
             return None;
         } else if name.starts_with("._") && !path.is_dir() || name == ".AppleDouble" {
             return None;
@@ -94,43 +94,43 @@ impl Walk {
                     "it is more than {depth} folders deep. To add it, give its path"
                 ));
             }
-            let searched = self.is_new(path).then(|| self.folder(path, depth + 1))?;
+            let searched = self.mark_seen_if_new(path).then(|| self.scan_folder(path, depth + 1))?;
             return searched.err().map(|error| format!("the folder cannot be read: {error}"));
         }
         // A link to nowhere is named when it is read.
-        if ends_in(path, SUPPORTED) {
-            self.take(path);
+        if has_extension_in(path, SUPPORTED_EXTENSIONS) {
+            self.add_candidate(path);
             return None;
         }
-        if ends_in(path, OTHER) || !self.is_new(path) {
+        if has_extension_in(path, NON_MUSIC_EXTENSIONS) || !self.mark_seen_if_new(path) {
             return None;
         }
-        match tags::is_music(path) {
+        match tags::check_is_music(path) {
             // Such as `Song.mp3.part` and `Song.flac.bak`.
             Ok(()) => Some(
                 "its name does not end like a music file's. To add it, give its path".to_owned(),
             ),
-            Err(Refusal::Unsupported(why)) => Some(why),
-            Err(_) => unsupported(path).map(|why| why.to_string()),
+            Err(AudioFileError::Unsupported(why)) => Some(why),
+            Err(_) => unsupported_extension_error(path).map(|why| why.to_string()),
         }
     }
 
-    fn take(&mut self, path: &Path) {
-        if self.is_new(path) {
-            self.files.push(Candidate { path: path.to_owned(), is_named: false });
+    fn add_candidate(&mut self, path: &Path) {
+        if self.mark_seen_if_new(path) {
+            self.files.push(CandidateFile { path: path.to_owned(), is_named: false });
         }
     }
 }
 
 /// The refusal of a file whose name ends like a format that djdns does not read. Not every format has telling first bytes.
-pub(crate) fn unsupported(path: &Path) -> Option<Refusal> {
-    let ending = path.extension().filter(|_| ends_in(path, UNSUPPORTED))?;
-    Some(Refusal::format(&ending.to_string_lossy().to_uppercase()))
+pub(crate) fn unsupported_extension_error(path: &Path) -> Option<AudioFileError> {
+    let ending = path.extension().filter(|_| has_extension_in(path, UNSUPPORTED_EXTENSIONS))?;
+    Some(AudioFileError::unsupported_format(&ending.to_string_lossy().to_uppercase()))
 }
 
 /// Whether a file is read when its folder is searched.
-pub(crate) fn is_called_music(path: &Path) -> bool {
-    ends_in(path, SUPPORTED) && !is_hidden(&path.file_name().unwrap_or_default().to_string_lossy())
+pub(crate) fn has_music_file_name(path: &Path) -> bool {
+    has_extension_in(path, SUPPORTED_EXTENSIONS) && !is_hidden(&path.file_name().unwrap_or_default().to_string_lossy())
 }
 
 /// Whether a program made this file or folder: `.git`, `.Trash-1000`, `.stversions`. People named `...And Justice for All`
@@ -147,13 +147,13 @@ fn is_hidden(name: &str) -> bool {
 /// Whether a file is called like music, or a folder has such a file. Links to folders are not followed.
 fn has_music(path: &Path, depth: usize) -> bool {
     if !fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir()) {
-        return ends_in(path, SUPPORTED) || ends_in(path, UNSUPPORTED) || path.is_dir();
+        return has_extension_in(path, SUPPORTED_EXTENSIONS) || has_extension_in(path, UNSUPPORTED_EXTENSIONS) || path.is_dir();
     }
     let mut entries = path.read_dir().into_iter().flatten().flatten();
     depth >= MUSIC_FOLDER_DEPTH_MAX || entries.any(|entry| has_music(&entry.path(), depth + 1))
 }
 
-fn ends_in(path: &Path, endings: &str) -> bool {
+fn has_extension_in(path: &Path, endings: &str) -> bool {
     let ending = path.extension().unwrap_or_default();
     endings.split(' ').any(|known| ending.eq_ignore_ascii_case(known))
 }
@@ -161,13 +161,13 @@ fn ends_in(path: &Path, endings: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::music::client::tags::samples::mp3;
+    use crate::features::music::client::tags::samples::build_mp3;
 
     #[test]
     fn music_is_taken_or_named() {
         let dir = tempfile::tempdir().unwrap();
         let deep = "d/".repeat(MUSIC_FOLDER_DEPTH_MAX + 1);
-        let song = mp3(&[9; 5]);
+        let song = build_mp3(&[9; 5]);
         let write = |name: &str, bytes: &[u8]| {
             let path = dir.path().join(name);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -187,7 +187,7 @@ mod tests {
         }
         crate::os::file_system::create_link(dir.path(), &dir.path().join("A/circle")).unwrap();
 
-        let walk = Walk::of(&[dir.path().to_owned(), dir.path().join(".given")]).unwrap();
+        let walk = MusicFileScan::from_paths(&[dir.path().to_owned(), dir.path().join(".given")]).unwrap();
         let short =
             |path: &Path| path.strip_prefix(dir.path()).unwrap().to_str().unwrap().to_owned();
         let files: Vec<String> = walk.files.iter().map(|file| short(&file.path)).collect();

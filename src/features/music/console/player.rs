@@ -12,7 +12,7 @@ use crate::console::{
 
 /// A song for the player. `content` and `cover` are hashes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Song<'a> {
+pub(crate) struct PlayerSong<'a> {
     pub content: &'a str,
     pub title: &'a str,
     pub artist: &'a str,
@@ -22,13 +22,13 @@ pub(crate) struct Song<'a> {
 
 impl Console<'_> {
     /// The content server, as the browser reaches it. `None` if it is off, or listens only on another address.
-    pub(crate) fn media(&mut self) -> Option<String> {
-        reached(self.host, self.client.music_player().ok()?.address?)
+    pub(crate) fn content_server_url(&mut self) -> Option<String> {
+        server_url_for_browser(self.host, self.client.music_player().ok()?.address?)
     }
 }
 
 /// The address of a server on this machine, by the name that the browser uses for this machine.
-fn reached(host: &str, server: SocketAddr) -> Option<String> {
+fn server_url_for_browser(host: &str, server: SocketAddr) -> Option<String> {
     let named = host.trim_matches(['[', ']']).parse::<IpAddr>().ok();
     let is_local =
         named.map_or(host.eq_ignore_ascii_case("localhost"), |named| named.is_loopback());
@@ -38,12 +38,12 @@ fn reached(host: &str, server: SocketAddr) -> Option<String> {
 }
 
 /// The address of a content on the content server at `base`.
-pub(crate) fn address(base: &str, content: &str) -> String {
+pub(crate) fn content_url(base: &str, content: &str) -> String {
     format!("{base}/content/{content}")
 }
 
 /// A length such as `3:07` or `1:02:03`.
-pub(crate) fn clock(seconds: u32) -> String {
+pub(crate) fn format_duration(seconds: u32) -> String {
     match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
         (0, minutes, seconds) => format!("{minutes}:{seconds:02}"),
         (hours, minutes, seconds) => format!("{hours}:{minutes:02}:{seconds:02}"),
@@ -51,23 +51,23 @@ pub(crate) fn clock(seconds: u32) -> String {
 }
 
 /// A square cover, as wide as its container. Until the picture arrives, or without it, the title selects a colour.
-pub(crate) fn cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Markup {
+pub(crate) fn render_cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Markup {
     html! {
         span class={ "cover " (hue_class(title)) } {
             (icon(Icon::Music))
-            @if let (Some(base), Some(cover)) = (base, cover) { img src=(address(base, cover)) alt="" loading="lazy"; }
+            @if let (Some(base), Some(cover)) = (base, cover) { img src=(content_url(base, cover)) alt="" loading="lazy"; }
         }
     }
 }
 
 /// The value of a button's `data-play`.
-pub(crate) fn playlist(base: &str, songs: &[Song<'_>]) -> String {
+pub(crate) fn encode_playlist(base: &str, songs: &[PlayerSong<'_>]) -> String {
     let songs = songs.iter().map(|song| {
         serde_json::json!({
-            "src": address(base, song.content),
+            "src": content_url(base, song.content),
             "title": sanitize(song.title),
             "artist": sanitize(song.artist),
-            "cover": song.cover.map(|cover| address(base, cover)),
+            "cover": song.cover.map(|cover| content_url(base, cover)),
             "seconds": song.seconds,
         })
     });
@@ -75,7 +75,7 @@ pub(crate) fn playlist(base: &str, songs: &[Song<'_>]) -> String {
 }
 
 /// The icon and text of a button that plays. Both change to "Pause" while the button's music plays. The text may be empty.
-pub(crate) fn play_label(text: &str) -> Markup {
+pub(crate) fn render_play_label(text: &str) -> Markup {
     html! {
         span .when-paused { (icon(Icon::Play)) (sanitize(text)) }
         span .when-playing { (icon(Icon::Pause)) @if !text.is_empty() { "Pause" } }
@@ -83,16 +83,16 @@ pub(crate) fn play_label(text: &str) -> Markup {
 }
 
 /// A button that plays songs in the player. Empty without a content server or without songs.
-pub(crate) fn play_button(base: Option<&str>, songs: &[Song<'_>], label: &str) -> Markup {
+pub(crate) fn render_play_button(base: Option<&str>, songs: &[PlayerSong<'_>], label: &str) -> Markup {
     html! {
         @if let Some(base) = base.filter(|_| !songs.is_empty()) {
-            button .secondary .needs-script type="button" data-play=(playlist(base, songs)) { (play_label(label)) }
+            button .secondary .needs-script type="button" data-play=(encode_playlist(base, songs)) { (render_play_label(label)) }
         }
     }
 }
 
 /// The player. It is hidden until a song starts.
-pub(crate) fn bar() -> Markup {
+pub(crate) fn render_player_bar() -> Markup {
     let button = |part: &str, label: &str, symbol: Icon| {
         html! { button .quiet .icon-only type="button" data-part=(part) aria-label=(label) { (icon(symbol)) } }
     };
@@ -107,7 +107,7 @@ pub(crate) fn bar() -> Markup {
             }
             div .transport {
                 (button("previous", "Previous song", Icon::Previous))
-                button .icon-only type="button" data-part="toggle" aria-label="Play" { (play_label("")) }
+                button .icon-only type="button" data-part="toggle" aria-label="Play" { (render_play_label("")) }
                 (button("next", "Next song", Icon::Next))
             }
             div .timeline {
@@ -128,14 +128,14 @@ mod tests {
 
     #[test]
     fn long_songs_show_hours() {
-        assert_eq!([0, 187, 3599, 3723].map(clock), ["0:00", "3:07", "59:59", "1:02:03"]);
+        assert_eq!([0, 187, 3599, 3723].map(format_duration), ["0:00", "3:07", "59:59", "1:02:03"]);
     }
 
     #[test]
     fn the_server_is_reached_by_the_name_of_the_machine() {
         let check = |host: &str, server: &str, expect: Option<&str>| {
             assert_eq!(
-                reached(host, server.parse().unwrap()).as_deref(),
+                server_url_for_browser(host, server.parse().unwrap()).as_deref(),
                 expect,
                 "{host} {server}"
             );

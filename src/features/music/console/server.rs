@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Parses the form that adds an uploaded folder.
-pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
+pub(crate) fn parse_add_music_form(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "add-music" {
         return Ok(None);
     }

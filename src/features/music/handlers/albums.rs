@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::{
     features::music::{
         api::{AlbumDetails, ProposedEntry, ProposedMusic, SongDetails},
-        library::{Release, Song},
+        library::{AlbumRelease, Song},
     },
     governance::{
         Governance, Proposal, State,
@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// The details that TAGS records add to an album's row.
-pub(crate) fn details(album: &Release) -> AlbumDetails {
+pub(crate) fn album_details(album: &AlbumRelease) -> AlbumDetails {
     let song = |song: &Song| SongDetails {
         disc: song.disc,
         number: song.number,
@@ -39,7 +39,7 @@ pub(crate) fn details(album: &Release) -> AlbumDetails {
 }
 
 /// The entries after `after` whose music open proposals would change.
-pub(crate) fn proposed(
+pub(crate) fn list_proposed_entries(
     page: &Governance,
     store: &ContentStore,
     user: &RawKey,
@@ -49,14 +49,14 @@ pub(crate) fn proposed(
     for proposal in page.proposals() {
         if let Change::SetEntry(set) = &proposal.operation().change
             && after.is_none_or(|after| set.owner > *after)
-            && is_foundation(page, proposal, &set.owner, user)
+            && is_base_for_next_change(page, proposal, &set.owner, user)
         {
             open.entry(&set.owner).or_default().push(proposal);
         }
     }
     let mut entries = Vec::new();
     let mut bytes = 0;
-    let mut chains = open.into_iter().filter_map(|(owner, open)| chain(page, owner, open, user));
+    let mut chains = open.into_iter().filter_map(|(owner, open)| follow_proposal_chain(page, owner, open, user));
     while bytes < CONTROL_PART_BYTES
         && let Some(entry) = chains.next()
     {
@@ -70,7 +70,7 @@ pub(crate) fn proposed(
 
 /// Whether the user's next change of music builds on this proposal: it is open, the user has not rejected it, and it lists
 /// an album or is the user's own removal of an album.
-fn is_foundation(page: &Governance, proposal: &Proposal, owner: &Owner, user: &RawKey) -> bool {
+fn is_base_for_next_change(page: &Governance, proposal: &Proposal, owner: &Owner, user: &RawKey) -> bool {
     let has_album = proposal.sets().is_some_and(|sets| sets.get(RecordType::ALBUM).is_some());
     let is_own = proposal.statement().author().raw() == *user;
     let mut own_ballots = proposal.cast().filter(|(voter, _)| voter.raw() == *user);
@@ -81,7 +81,7 @@ fn is_foundation(page: &Governance, proposal: &Proposal, owner: &Owner, user: &R
 }
 
 /// Follows open proposals from the ratified version of an entry. Among rivals, the user's own comes first.
-fn chain(
+fn follow_proposal_chain(
     page: &Governance,
     owner: &Owner,
     mut open: Vec<&Proposal>,

@@ -6,7 +6,7 @@ use crate::{
     features::music::store::PLAYER_PASSWORD,
 };
 
-pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
+pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
     if api.node.data_dir().join(PLAYER_PASSWORD.name).exists() {
         search.add_local(None, GrantedRight::PlayerPassword, GrantHolder::Anyone, None);
     }

@@ -9,7 +9,7 @@ use crate::{
 
 /// The files that one connection is adding.
 #[derive(Default)]
-pub(crate) struct Importing {
+pub(crate) struct ImportSession {
     /// The file that is not complete yet.
     pub incoming: Option<Incoming>,
     batch: StagedFileBatch,
@@ -19,7 +19,7 @@ pub(crate) struct Importing {
     committed: u64,
 }
 
-impl Importing {
+impl ImportSession {
     /// Whether a further request of the client depends on what it has sent.
     pub(crate) fn is_unfinished(&self) -> bool {
         self.incoming.is_some() || self.count > self.committed
@@ -34,21 +34,21 @@ impl Importing {
         node: &Node,
         request: ImportRequest,
     ) -> Result<ContentAnswer, Failure> {
-        self.advance(node, request).inspect_err(|_| *self = Importing::default())
+        self.apply_request(node, request).inspect_err(|_| *self = ImportSession::default())
     }
 
-    fn advance(&mut self, node: &Node, request: ImportRequest) -> Result<ContentAnswer, Failure> {
+    fn apply_request(&mut self, node: &Node, request: ImportRequest) -> Result<ContentAnswer, Failure> {
         let store = node.content()?;
         match request {
             ImportRequest::Part { file, is_first, is_last, bytes } => {
                 if is_first && file == 0 {
-                    *self = Importing::default();
+                    *self = ImportSession::default();
                 }
                 if is_first {
                     self.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
                 }
                 let incoming = self.incoming.take().filter(|_| file == self.count);
-                let mut incoming = incoming.ok_or_else(interrupted)?;
+                let mut incoming = incoming.ok_or_else(interrupted_error)?;
                 incoming.write(&bytes.0).map_err(Failure::refused)?;
                 if !is_last {
                     self.incoming = Some(incoming);
@@ -66,13 +66,13 @@ impl Importing {
                 self.committed = files;
                 Ok(ContentAnswer::Done)
             }
-            ImportRequest::Commit { .. } => Err(interrupted()),
+            ImportRequest::Commit { .. } => Err(interrupted_error()),
         }
     }
 }
 
 /// Earlier files went to another connection, which took its batch with it.
-fn interrupted() -> Failure {
+fn interrupted_error() -> Failure {
     Failure::refused(
         "the connection to the daemon was interrupted while files were being stored\nRun the command again",
     )

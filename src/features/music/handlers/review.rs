@@ -6,7 +6,7 @@ use crate::{
     api::{change::EntryChange, totals::ChangeCounts},
     features::music::{
         api::review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum, ProposedSong},
-        library::{Release, Shelf, Song},
+        library::{AlbumRelease, Shelf, Song},
         limits::{REVIEW_COVER_BYTES_MAX, REVIEW_SONGS_MAX},
     },
     governance::Governance,
@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// The albums that these changes add, change and remove.
-pub(crate) fn of(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
+pub(crate) fn summarize_album_changes(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
     let entries: Vec<&EntryChange> = entries
         .iter()
         .copied()
@@ -31,16 +31,16 @@ pub(crate) fn of(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
     let before = Shelf::new(before);
     let after = Shelf::new(entries.iter().map(|entry| (name, &entry.owner, &entry.after)));
 
-    let gone = before.releases().iter().filter(|old| after.release(&old.id).is_none());
-    let differs = |new: &&Release| before.release(&new.id) != Some(*new);
-    let (changed, added): (Vec<&Release>, Vec<&Release>) =
-        after.releases().iter().filter(differs).partition(|new| before.release(&new.id).is_some());
-    let gone: Vec<&Release> = gone.collect();
+    let gone = before.releases().iter().filter(|old| after.find_release(&old.id).is_none());
+    let differs = |new: &&AlbumRelease| before.find_release(&new.id) != Some(*new);
+    let (changed, added): (Vec<&AlbumRelease>, Vec<&AlbumRelease>) =
+        after.releases().iter().filter(differs).partition(|new| before.find_release(&new.id).is_some());
+    let gone: Vec<&AlbumRelease> = gone.collect();
     let albums = || gone.iter().chain(&changed).chain(&added);
-    let album_change = |album: &&Release| {
+    let album_change = |album: &&AlbumRelease| {
         let songs = album.songs.len();
-        let action = match (before.release(&album.id), after.release(&album.id)) {
-            (Some(old), Some(new)) => edit(old, new),
+        let action = match (before.find_release(&album.id), after.find_release(&album.id)) {
+            (Some(old), Some(new)) => describe_album_edit(old, new),
             (Some(_), None) => AlbumAction::Remove { songs },
             (None, _) => AlbumAction::Add { songs },
         };
@@ -48,7 +48,7 @@ pub(crate) fn of(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
     };
     let in_albums: HashSet<_> = albums().flat_map(|album| &album.owners).collect();
     let mut others = entries.iter().filter(|entry| !in_albums.contains(&entry.owner));
-    let (stray_files, missing_songs) = strays(&entries, &after);
+    let (stray_files, missing_songs) = count_records_outside_albums(&entries, &after);
     let playable = changed.iter().chain(&added).take(REVIEW_PARTS_MAX);
     MusicChange {
         names: entries.len(),
@@ -58,12 +58,12 @@ pub(crate) fn of(page: &Governance, entries: &[&EntryChange]) -> MusicChange {
         other_names: others.next().map(|first| (first.owner.clone(), others.count())),
         stray_files,
         missing_songs,
-        playable: playable.map(|album| proposed(album, &after)).collect(),
+        playable: playable.map(|album| to_proposed_album(album, &after)).collect(),
     }
 }
 
-fn edit(old: &Release, new: &Release) -> AlbumAction {
-    let only_in = |release: &Release, other: &Release| {
+fn describe_album_edit(old: &AlbumRelease, new: &AlbumRelease) -> AlbumAction {
+    let only_in = |release: &AlbumRelease, other: &AlbumRelease| {
         let other: HashSet<Id> = other.songs.iter().map(|song| song.track.content).collect();
         release.songs.iter().filter(|song| !other.contains(&song.track.content)).count()
     };
@@ -86,9 +86,9 @@ fn edit(old: &Release, new: &Release) -> AlbumAction {
 }
 
 /// Counts the new records that the albums do not show: other files, and songs of albums that other entries list.
-fn strays(entries: &[&EntryChange], after: &Shelf) -> (usize, usize) {
+fn count_records_outside_albums(entries: &[&EntryChange], after: &Shelf) -> (usize, usize) {
     let shown = after.releases().iter().flat_map(|album| {
-        album.songs.iter().map(|song| song.track.content).chain(cover(album, after))
+        album.songs.iter().map(|song| song.track.content).chain(previewable_cover(album, after))
     });
     let shown: HashSet<Id> = shown.collect();
     let new = |rtype: RecordType| {
@@ -110,7 +110,7 @@ fn strays(entries: &[&EntryChange], after: &Shelf) -> (usize, usize) {
 }
 
 /// The cover of an album, if it is a picture of a size that may be fetched without a click.
-fn cover(album: &Release, shelf: &Shelf) -> Option<Id> {
+fn previewable_cover(album: &AlbumRelease, shelf: &Shelf) -> Option<Id> {
     album.cover.filter(|cover| {
         shelf.track(cover).is_some_and(|listed| {
             listed.track.media_type.starts_with("image/")
@@ -119,7 +119,7 @@ fn cover(album: &Release, shelf: &Shelf) -> Option<Id> {
     })
 }
 
-fn proposed(album: &Release, shelf: &Shelf) -> ProposedAlbum {
+fn to_proposed_album(album: &AlbumRelease, shelf: &Shelf) -> ProposedAlbum {
     let song = |Song { track, .. }: &Song| ProposedSong {
         content: track.content,
         title: track.title.clone(),
@@ -129,7 +129,7 @@ fn proposed(album: &Release, shelf: &Shelf) -> ProposedAlbum {
     ProposedAlbum {
         title: album.title.clone(),
         artist: album.artist.clone(),
-        cover: cover(album, shelf),
+        cover: previewable_cover(album, shelf),
         songs: album.songs.iter().take(REVIEW_SONGS_MAX).map(song).collect(),
         more: album.songs.len().saturating_sub(REVIEW_SONGS_MAX),
     }

@@ -149,11 +149,11 @@ pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head
     let (status, from, end) = match selection {
         RangeOutcome::Whole => (StatusCode::OK, 0, track.size),
         RangeOutcome::Part(from, end) => (StatusCode::PARTIAL_CONTENT, from, end),
-        RangeOutcome::NotModified => return cacheable(not_modified(), &tag, IMMUTABLE),
-        RangeOutcome::Changed => return changed(),
+        RangeOutcome::NotModified => return add_cache_headers(not_modified_response(), &tag, CACHE_CONTROL_IMMUTABLE),
+        RangeOutcome::Changed => return precondition_failed_response(),
         RangeOutcome::Outside => {
             let words = "The requested range is beyond the end of the content.\n";
-            let mut refused = plain(StatusCode::RANGE_NOT_SATISFIABLE, words);
+            let mut refused = plain_text_response(StatusCode::RANGE_NOT_SATISFIABLE, words);
             refused.headers_mut().extend(selection.content_range(track.size));
             return refused;
         }
@@ -164,22 +164,22 @@ pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head
         Content::Stream(Stream { source: Arc::from(source), at: from, end, next: None, slot: None })
     } else {
         let words = "The content is not stored here, and peer connections are off.\n";
-        return plain(StatusCode::SERVICE_UNAVAILABLE, words);
+        return plain_text_response(StatusCode::SERVICE_UNAVAILABLE, words);
     };
     // Types come from strangers, and an unknown type could run scripts in a browser.
-    let media_type = formats::known(&track.media_type);
+    let media_type = formats::known_media_type(&track.media_type);
     let mut answer =
-        respond(status, media_type.unwrap_or("application/octet-stream"), Bytes::new());
+        build_response(status, media_type.unwrap_or("application/octet-stream"), Bytes::new());
     *answer.body_mut() = body;
     answer.headers_mut().extend(selection.content_range(track.size));
     if media_type.is_none() {
-        answer = with(answer, header::CONTENT_DISPOSITION, "attachment");
+        answer = with_header(answer, header::CONTENT_DISPOSITION, "attachment");
     }
-    cacheable(with(answer, header::ACCEPT_RANGES, "bytes"), &tag, IMMUTABLE)
+    add_cache_headers(with_header(answer, header::ACCEPT_RANGES, "bytes"), &tag, CACHE_CONTROL_IMMUTABLE)
 }
 
 /// Waits for the first bytes of a content, so that an absent file gets an error instead of a response that never ends.
-pub(super) async fn with_first_bytes(mut answer: Answer) -> Answer {
+pub(super) async fn wait_for_first_bytes(mut answer: Answer) -> Answer {
     let Content::Stream(stream) = answer.body_mut() else { return answer };
     let most = (stream.end - stream.at).min(PART_BYTES as u64) as usize;
     let read = stream.source.read(stream.at, most).await;
@@ -190,7 +190,7 @@ pub(super) async fn with_first_bytes(mut answer: Answer) -> Answer {
         }
         Err(why) => {
             let text = format!("The file is not available now: {why}\n");
-            let mut refusal = respond(StatusCode::SERVICE_UNAVAILABLE, TEXT, text.into());
+            let mut refusal = build_response(StatusCode::SERVICE_UNAVAILABLE, PLAIN_TEXT_TYPE, text.into());
             if let Some(origin) = answer.headers_mut().remove(header::ACCESS_CONTROL_ALLOW_ORIGIN) {
                 refusal.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
             }
@@ -200,35 +200,35 @@ pub(super) async fn with_first_bytes(mut answer: Answer) -> Answer {
 }
 
 /// `Cache-Control` of a content: the bytes of a hash never change.
-const IMMUTABLE: &str = "private, max-age=31536000, immutable";
-pub(super) fn cacheable(mut answer: Answer, tag: &EntityTag, control: &str) -> Answer {
+const CACHE_CONTROL_IMMUTABLE: &str = "private, max-age=31536000, immutable";
+pub(super) fn add_cache_headers(mut answer: Answer, tag: &EntityTag, control: &str) -> Answer {
     answer.headers_mut().extend(tag.to_header());
-    with(answer, header::CACHE_CONTROL, control)
+    with_header(answer, header::CACHE_CONTROL, control)
 }
 
 /// A cache copies the headers of a 304 to its stored response (RFC 9111 section 4.3.4), so there is no `Content-Type`.
-pub(super) fn not_modified() -> Answer {
+pub(super) fn not_modified_response() -> Answer {
     let mut answer = Response::new(Content::Whole(Bytes::new()));
     *answer.status_mut() = StatusCode::NOT_MODIFIED;
     answer
 }
 
-pub(super) fn changed() -> Answer {
-    plain(StatusCode::PRECONDITION_FAILED, "`If-Match` does not list the current entity tag.\n")
+pub(super) fn precondition_failed_response() -> Answer {
+    plain_text_response(StatusCode::PRECONDITION_FAILED, "`If-Match` does not list the current entity tag.\n")
 }
 
-const TEXT: &str = "text/plain; charset=utf-8";
+const PLAIN_TEXT_TYPE: &str = "text/plain; charset=utf-8";
 
-pub(super) fn plain(status: StatusCode, text: &'static str) -> Answer {
-    respond(status, TEXT, Bytes::from_static(text.as_bytes()))
+pub(super) fn plain_text_response(status: StatusCode, text: &'static str) -> Answer {
+    build_response(status, PLAIN_TEXT_TYPE, Bytes::from_static(text.as_bytes()))
 }
 
 /// A response that a browser neither interprets nor lets other sites use.
-pub(super) fn respond(status: StatusCode, media_type: &'static str, body: Bytes) -> Answer {
+pub(super) fn build_response(status: StatusCode, media_type: &'static str, body: Bytes) -> Answer {
     build_uncached_response(status, media_type, "default-src 'none'; sandbox", Content::Whole(body))
 }
 
-pub(super) fn with(mut answer: Answer, name: header::HeaderName, value: &str) -> Answer {
+pub(super) fn with_header(mut answer: Answer, name: header::HeaderName, value: &str) -> Answer {
     if let Ok(value) = HeaderValue::from_str(value) {
         answer.headers_mut().insert(name, value);
     }

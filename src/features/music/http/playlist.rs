@@ -5,7 +5,7 @@ use std::fmt::Write;
 use crate::features::music::library::{Collection, Listed, Shelf};
 
 /// Writes the playlist of a page, by its name, or of an album, by the first digits of its id. `None` if there is neither.
-pub(crate) fn write(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
+pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
     let is_meant = |album: &&Collection| {
         album
             .page
@@ -20,12 +20,12 @@ pub(crate) fn write(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
         // Writing into a String cannot fail.
         for (tag, value) in [("EXTALB", &album.title), ("EXTART", &album.artist)] {
             if !value.is_empty() {
-                let _ = writeln!(text, "#{tag}:{}", line(value));
+                let _ = writeln!(text, "#{tag}:{}", to_single_line(value));
             }
         }
         for Listed { track, .. } in shelf.tracks(album) {
             let names = [&track.artist, &track.title].into_iter().filter(|name| !name.is_empty());
-            let names = names.map(|name| line(name)).collect::<Vec<_>>().join(" - ");
+            let names = names.map(|name| to_single_line(name)).collect::<Vec<_>>().join(" - ");
             let seconds = track.duration;
             let content = track.content;
             let _ = writeln!(text, "#EXTINF:{seconds},{names}\n{base}/content/{content}");
@@ -38,6 +38,6 @@ pub(crate) fn write(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
 const ID_DIGITS_MIN: usize = 8;
 
 /// Text as a part of one line.
-fn line(text: &str) -> String {
+fn to_single_line(text: &str) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
 }

@@ -27,8 +27,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     gateway::{
-        Answer, Content, Library, PeerRow, cacheable, changed, not_modified, plain, respond, send,
-        with,
+        Answer, Content, Library, PeerRow, add_cache_headers, precondition_failed_response, not_modified_response, plain_text_response, build_response, send,
+        with_header,
     },
     playlist, subsonic,
 };
@@ -51,11 +51,11 @@ use crate::{
 const BODY_BYTES_MAX: usize = 16 * 1024;
 
 /// `Cache-Control` of a list, which a vote may change at any time.
-const CHANGING: &str = "private, no-cache";
+const CACHE_CONTROL_REVALIDATE: &str = "private, no-cache";
 
 /// A track, by the names of the music network.
 #[derive(Serialize)]
-struct TrackRow<'t> {
+struct TrackListJson<'t> {
     title: &'t str,
     artist: &'t str,
     album: &'t str,
@@ -65,9 +65,9 @@ struct TrackRow<'t> {
     created_at: u64,
 }
 
-impl<'t> TrackRow<'t> {
-    fn of(track: &'t Track) -> TrackRow<'t> {
-        TrackRow {
+impl<'t> TrackListJson<'t> {
+    fn from_track(track: &'t Track) -> TrackListJson<'t> {
+        TrackListJson {
             title: &track.title,
             artist: &track.artist,
             album: &track.album,
@@ -80,14 +80,14 @@ impl<'t> TrackRow<'t> {
 }
 
 #[derive(Deserialize)]
-struct Discover {
+struct DiscoverRequest {
     peer: PeerRow,
 }
 
 #[derive(Serialize)]
-struct Discovered<'t> {
+struct DiscoverResponse<'t> {
     peer: PeerRow,
-    tracks: Vec<TrackRow<'t>>,
+    tracks: Vec<TrackListJson<'t>>,
 }
 
 impl Http {
@@ -108,17 +108,17 @@ impl Http {
         self,
         runtime: &Spawner,
         library: Arc<dyn Library>,
-        host: Option<Arc<dyn subsonic::Host>>,
+        host: Option<Arc<dyn subsonic::SubsonicEnvironment>>,
         admits: Admits,
     ) -> std::io::Result<Serving> {
-        let music = Arc::new(subsonic::Server::new(library, host));
+        let music = Arc::new(subsonic::SubsonicServer::new(library, host));
         let names = self.routes.names;
         let server = HttpAcceptor {
             name: "the music server",
             admits,
             connections: ConnectionTracker::new(CONTENT_CONNECTIONS_MAX),
             converse: Box::new(move |client| {
-                Box::pin(converse(client, music.clone(), names.clone()))
+                Box::pin(serve_connection(client, music.clone(), names.clone()))
             }),
         };
         server.start(runtime, self.listener)
@@ -127,7 +127,7 @@ impl Http {
 
 /// Answers the requests of one connection. It counts as idle even during a response, so that a paused player does not keep
 /// new clients waiting: the player opens another connection.
-async fn converse(client: AcceptedConnection, server: Arc<subsonic::Server>, names: ProxyNames) {
+async fn serve_connection(client: AcceptedConnection, server: Arc<subsonic::SubsonicServer>, names: ProxyNames) {
     let AcceptedConnection { stream, peer: from, local: here, slot } = client;
     let slot = Arc::new(slot);
     let service = service_fn(|mut request: Request<Incoming>| {
@@ -138,7 +138,7 @@ async fn converse(client: AcceptedConnection, server: Arc<subsonic::Server>, nam
         async move {
             let mut answer = match request.uri().path().starts_with("/rest/") {
                 true => server.serve(request).await,
-                false => answer(request, here, &server).await,
+                false => serve_request(request, here, &server).await,
             };
             if let Content::Stream(stream) = answer.body_mut() {
                 stream.slot = Some(slot);
@@ -157,9 +157,9 @@ async fn converse(client: AcceptedConnection, server: Arc<subsonic::Server>, nam
     }
 }
 
-async fn answer(request: Request<Incoming>, here: SocketAddr, server: &subsonic::Server) -> Answer {
+async fn serve_request(request: Request<Incoming>, here: SocketAddr, server: &subsonic::SubsonicServer) -> Answer {
     let path = request.uri().path().to_owned();
-    if let Some(refused) = refusal(&request, here.ip().to_canonical()) {
+    if let Some(refused) = reject_cross_site_request(&request, here.ip().to_canonical()) {
         return refused;
     }
     let (parts, body) = request.into_parts();
@@ -168,29 +168,29 @@ async fn answer(request: Request<Incoming>, here: SocketAddr, server: &subsonic:
     match &*path {
         "/discover" if parts.method == Method::POST => {
             let body = read_body(body).await;
-            server.work(move || discover(body.as_deref(), &*library)).await
+            server.respond_on_worker_thread(move || serve_discover(body.as_deref(), &*library)).await
         }
-        "/discover" => not_allowed("POST"),
-        _ if !is_read => not_allowed("GET, HEAD"),
-        "/ping" => plain(StatusCode::OK, "pong\n"),
+        "/discover" => method_not_allowed_response("POST"),
+        _ if !is_read => method_not_allowed_response("GET, HEAD"),
+        "/ping" => plain_text_response(StatusCode::OK, "pong\n"),
         "/peers" => {
             // `peers` reads the library. No worker is held while the peers reply.
             let rebuild = move || {
                 drop(library.shelf());
-                plain(StatusCode::OK, "")
+                plain_text_response(StatusCode::OK, "")
             };
-            server.work(rebuild).await;
-            revalidated(json(&server.library.peers().await), &parts.headers)
+            server.respond_on_worker_thread(rebuild).await;
+            apply_etag_conditions(json_response(&server.library.peers().await), &parts.headers)
         }
-        _ => server.work(move || from_shelf(&parts, here, &*library)).await,
+        _ => server.respond_on_worker_thread(move || serve_library_request(&parts, here, &*library)).await,
     }
 }
 
 /// Responds to a GET or HEAD that reads the library, which is rebuilt first if a page has changed.
-fn from_shelf(parts: &Parts, here: SocketAddr, library: &dyn Library) -> Answer {
+fn serve_library_request(parts: &Parts, here: SocketAddr, library: &dyn Library) -> Answer {
     let path = parts.uri.path();
     match path {
-        "/tracks" => revalidated(json(&track_rows(&library.shelf())), &parts.headers),
+        "/tracks" => apply_etag_conditions(json_response(&track_rows(&library.shelf())), &parts.headers),
         _ => match path.strip_prefix("/content/") {
             Some(content) => {
                 let find =
@@ -199,15 +199,15 @@ fn from_shelf(parts: &Parts, here: SocketAddr, library: &dyn Library) -> Answer 
                     Some(Some(listed)) => {
                         send(&listed, &parts.headers, library, parts.method == Method::HEAD)
                     }
-                    _ => plain(StatusCode::NOT_FOUND, "No page here lists this content.\n"),
+                    _ => plain_text_response(StatusCode::NOT_FOUND, "No page here lists this content.\n"),
                 }
             }
             None => {
                 match path.strip_prefix("/playlist/").and_then(|name| name.strip_suffix(".m3u8")) {
                     Some(name) => {
-                        revalidated(playlist(name, parts, here, &library.shelf()), &parts.headers)
+                        apply_etag_conditions(serve_playlist(name, parts, here, &library.shelf()), &parts.headers)
                     }
-                    None => plain(
+                    None => plain_text_response(
                         StatusCode::NOT_FOUND,
                         "Not found. Use /tracks, /peers, /content/HASH or /playlist/PAGE.m3u8.\n",
                     ),
@@ -218,13 +218,13 @@ fn from_shelf(parts: &Parts, here: SocketAddr, library: &dyn Library) -> Answer 
 }
 
 /// Refuses requests that a web site makes through a browser on this machine.
-fn refusal<B>(request: &Request<B>, here: IpAddr) -> Option<Answer> {
+fn reject_cross_site_request<B>(request: &Request<B>, here: IpAddr) -> Option<Answer> {
     if request.headers().get_all(header::HOST).iter().nth(1).is_some() {
         let words = "The request has more than one Host header.\n";
-        return Some(plain(StatusCode::BAD_REQUEST, words));
+        return Some(plain_text_response(StatusCode::BAD_REQUEST, words));
     }
     if !is_host_allowed(request, here) {
-        return Some(plain(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST_MESSAGE));
+        return Some(plain_text_response(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST_MESSAGE));
     }
     let site = request.headers().get("sec-fetch-site").map_or(&b"none"[..], HeaderValue::as_bytes);
     let is_own = [&b"none"[..], b"same-origin"].contains(&site) && !is_prefetch(request.headers());
@@ -232,7 +232,7 @@ fn refusal<B>(request: &Request<B>, here: IpAddr) -> Option<Answer> {
     let dest = request.headers().get("sec-fetch-dest").map_or(&b""[..], HeaderValue::as_bytes);
     let is_shown = site == b"same-site" && [&b"audio"[..], b"image"].contains(&dest);
     (!is_own && !is_shown).then(|| {
-        plain(StatusCode::FORBIDDEN, "Other web sites may not read from this music server.\n")
+        plain_text_response(StatusCode::FORBIDDEN, "Other web sites may not read from this music server.\n")
     })
 }
 
@@ -241,10 +241,10 @@ async fn read_body(body: Incoming) -> Option<Bytes> {
     body.ok().map(http_body_util::Collected::to_bytes)
 }
 
-fn discover(body: Option<&[u8]>, library: &dyn Library) -> Answer {
-    let asked: Option<Discover> = body.and_then(|body| serde_json::from_slice(body).ok());
-    let Some(Discover { peer }) = asked else {
-        return plain(
+fn serve_discover(body: Option<&[u8]>, library: &dyn Library) -> Answer {
+    let asked: Option<DiscoverRequest> = body.and_then(|body| serde_json::from_slice(body).ok());
+    let Some(DiscoverRequest { peer }) = asked else {
+        return plain_text_response(
             StatusCode::BAD_REQUEST,
             "Expected {\"peer\": {\"peer_id\": …, \"host\": …, \"port\": …}}.\n",
         );
@@ -252,27 +252,27 @@ fn discover(body: Option<&[u8]>, library: &dyn Library) -> Answer {
     // Its claims about itself are not believed: peers connect by their keys.
     tracing::debug!(peer = peer.peer_id, "a music network node requested the track list");
     let shelf = library.shelf();
-    json(&Discovered { peer: library.me(), tracks: track_rows(&shelf) })
+    json_response(&DiscoverResponse { peer: library.me(), tracks: track_rows(&shelf) })
 }
 
-fn track_rows(shelf: &Shelf) -> Vec<TrackRow<'_>> {
+fn track_rows(shelf: &Shelf) -> Vec<TrackListJson<'_>> {
     let tracks = shelf.all().iter().map(|listed| &listed.track);
-    tracks.filter(|track| is_audio(&track.media_type)).map(TrackRow::of).collect()
+    tracks.filter(|track| is_audio(&track.media_type)).map(TrackListJson::from_track).collect()
 }
 
-fn playlist(name: &str, request: &Parts, here: SocketAddr, shelf: &Shelf) -> Answer {
+fn serve_playlist(name: &str, request: &Parts, here: SocketAddr, shelf: &Shelf) -> Answer {
     let host = request.headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let is_https = request.extensions.get::<ReverseProxyMarker>().is_some_and(|proxy| proxy.is_https);
     let scheme = if is_https { "https" } else { "http" };
     let base = format!("{scheme}://{}", host.map_or_else(|| here.to_string(), str::to_owned));
-    match playlist::write(name, &base, shelf) {
-        Some(text) => respond(StatusCode::OK, "audio/x-mpegurl; charset=utf-8", text.into()),
-        None => plain(StatusCode::NOT_FOUND, "No page or album here has this name.\n"),
+    match playlist::format_playlist(name, &base, shelf) {
+        Some(text) => build_response(StatusCode::OK, "audio/x-mpegurl; charset=utf-8", text.into()),
+        None => plain_text_response(StatusCode::NOT_FOUND, "No page or album here has this name.\n"),
     }
 }
 
 /// Gives a list an entity tag, and evaluates the conditions of its request. Lists are never sent in parts.
-fn revalidated(answer: Answer, headers: &HeaderMap) -> Answer {
+fn apply_etag_conditions(answer: Answer, headers: &HeaderMap) -> Answer {
     let tag = match answer.body() {
         Content::Whole(bytes) if answer.status() == StatusCode::OK => {
             EntityTag::from_hash(&Id::hash(&[&bytes[..]]))
@@ -280,21 +280,21 @@ fn revalidated(answer: Answer, headers: &HeaderMap) -> Answer {
         _ => return answer,
     };
     match range::evaluate_conditions_and_range(headers, false, &tag, 0) {
-        RangeOutcome::Changed => changed(),
-        RangeOutcome::NotModified => cacheable(not_modified(), &tag, CHANGING),
-        _ => cacheable(answer, &tag, CHANGING),
+        RangeOutcome::Changed => precondition_failed_response(),
+        RangeOutcome::NotModified => add_cache_headers(not_modified_response(), &tag, CACHE_CONTROL_REVALIDATE),
+        _ => add_cache_headers(answer, &tag, CACHE_CONTROL_REVALIDATE),
     }
 }
 
-fn not_allowed(methods: &'static str) -> Answer {
+fn method_not_allowed_response(methods: &'static str) -> Answer {
     let answer =
-        plain(StatusCode::METHOD_NOT_ALLOWED, "This method is not allowed for this path.\n");
-    with(answer, header::ALLOW, methods)
+        plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "This method is not allowed for this path.\n");
+    with_header(answer, header::ALLOW, methods)
 }
 
-fn json(value: &impl Serialize) -> Answer {
+fn json_response(value: &impl Serialize) -> Answer {
     match serde_json::to_vec(value) {
-        Ok(text) => respond(StatusCode::OK, "application/json", text.into()),
-        Err(_) => plain(StatusCode::INTERNAL_SERVER_ERROR, "The response could not be encoded.\n"),
+        Ok(text) => build_response(StatusCode::OK, "application/json", text.into()),
+        Err(_) => plain_text_response(StatusCode::INTERNAL_SERVER_ERROR, "The response could not be encoded.\n"),
     }
 }

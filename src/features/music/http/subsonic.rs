@@ -37,16 +37,16 @@ use hyper::{
 };
 use tokio::sync::Semaphore;
 
-pub(crate) use self::state::Host;
+pub(crate) use self::state::SubsonicEnvironment;
 pub use self::{auth::USER, query::Query};
 use self::{
-    call::Call,
-    items::View::{Folders, Tags},
-    query::{Handled, Refusal},
-    state::State,
-    writer::Writer,
+    call::SubsonicCall,
+    items::BrowseMode::{Folders, Tags},
+    query::{SubsonicResult, SubsonicError},
+    state::SubsonicState,
+    writer::SubsonicWriter,
 };
-use super::gateway::{Answer, Library, respond, send, with};
+use super::gateway::{Answer, Library, build_response, send, with_header};
 use crate::{
     features::music::{
         formats,
@@ -56,25 +56,25 @@ use crate::{
 };
 
 /// The API for one library.
-pub(super) struct Server {
+pub(super) struct SubsonicServer {
     pub library: Arc<dyn Library>,
-    state: State,
+    state: SubsonicState,
     workers: Arc<Semaphore>,
 }
 
-impl Server {
+impl SubsonicServer {
     /// Without a host, players can save nothing.
-    pub(super) fn new(library: Arc<dyn Library>, host: Option<Arc<dyn Host>>) -> Server {
-        Server::with_state(library, State::new(host))
+    pub(super) fn new(library: Arc<dyn Library>, host: Option<Arc<dyn SubsonicEnvironment>>) -> SubsonicServer {
+        SubsonicServer::with_state(library, SubsonicState::new(host))
     }
 
-    fn with_state(library: Arc<dyn Library>, state: State) -> Server {
-        Server { library, state, workers: Arc::new(Semaphore::new(PLAYER_WORKERS)) }
+    fn with_state(library: Arc<dyn Library>, state: SubsonicState) -> SubsonicServer {
+        SubsonicServer { library, state, workers: Arc::new(Semaphore::new(PLAYER_WORKERS)) }
     }
 
     /// Makes a response on another thread. Rebuilding the library, long lists and disk writes would hold up the songs that are
     /// being sent.
-    pub(super) async fn work(&self, job: impl FnOnce() -> Answer + Send + 'static) -> Answer {
+    pub(super) async fn respond_on_worker_thread(&self, job: impl FnOnce() -> Answer + Send + 'static) -> Answer {
         let permit = self.workers.clone().acquire_owned().await;
         let work = spawn_blocking(move || {
             let _permit = permit;
@@ -82,16 +82,16 @@ impl Server {
         });
         let answer = work.await.unwrap_or_else(|_| {
             let words = Bytes::from_static(b"The request failed. See the log of djdns.\n");
-            respond(StatusCode::INTERNAL_SERVER_ERROR, "text/plain; charset=utf-8", words)
+            build_response(StatusCode::INTERNAL_SERVER_ERROR, "text/plain; charset=utf-8", words)
         });
-        super::gateway::with_first_bytes(answer).await
+        super::gateway::wait_for_first_bytes(answer).await
     }
 
     /// Responds to a request below `/rest/`.
     pub(super) async fn serve(self: Arc<Self>, request: Request<Incoming>) -> Answer {
         let (parts, body) = request.into_parts();
         let form = match parts.method {
-            Method::OPTIONS => return preflight(),
+            Method::OPTIONS => return preflight_response(),
             Method::POST => Limited::new(body, PLAYER_FORM_BYTES_MAX).collect().await.ok(),
             _ => Some(Default::default()),
         };
@@ -104,162 +104,162 @@ impl Server {
                 let words = format!(
                     "The request is incomplete, or larger than {PLAYER_FORM_BYTES_MAX} bytes"
                 );
-                return document(Writer::failed(&query, &Refusal::other(words)));
+                return document_response(SubsonicWriter::for_error(&query, &SubsonicError::other(words)));
             }
-            let method = method_at(parts.uri.path());
+            let method = method_from_path(parts.uri.path());
             let is_head = parts.method == Method::HEAD;
-            respond_to(method, &query, &parts.headers, is_head, &*server.library, &server.state)
+            handle_request(method, &query, &parts.headers, is_head, &*server.library, &server.state)
         };
-        self.work(job).await
+        self.respond_on_worker_thread(job).await
     }
 }
 
 /// Answers one request. Nothing is kept between calls, so the calls that save are refused.
 pub fn answer(method: &str, query: &Query, headers: &HeaderMap, library: &dyn Library) -> Answer {
-    respond_to(method, query, headers, false, library, &State::new(None))
+    handle_request(method, query, headers, false, library, &SubsonicState::new(None))
 }
 
-fn respond_to(
+fn handle_request(
     method: &str,
     query: &Query,
     headers: &HeaderMap,
     is_head: bool,
     library: &dyn Library,
-    state: &State,
+    state: &SubsonicState,
 ) -> Answer {
-    if let Some(answer) = without_password(method, query) {
+    if let Some(answer) = handle_unauthenticated_call(method, query) {
         return answer;
     }
     match auth::sign_in(query, library.password().as_deref()) {
-        Ok(()) => perform(method, query, headers, is_head, library, state),
-        Err(refusal) => document(Writer::failed(query, &refusal)),
+        Ok(()) => handle_authenticated_call(method, query, headers, is_head, library, state),
+        Err(refusal) => document_response(SubsonicWriter::for_error(query, &refusal)),
     }
 }
 
-fn method_at(path: &str) -> &str {
+fn method_from_path(path: &str) -> &str {
     let method = path.trim_start_matches("/rest/");
     method.strip_suffix(".view").unwrap_or(method)
 }
 
 /// Answers the call that players make before they sign in.
-fn without_password(method: &str, query: &Query) -> Option<Answer> {
+fn handle_unauthenticated_call(method: &str, query: &Query) -> Option<Answer> {
     (method == "getOpenSubsonicExtensions").then(|| {
-        let mut out = Writer::ok(query);
-        system::extensions(&mut out);
-        document(out)
+        let mut out = SubsonicWriter::for_success(query);
+        system::write_extensions(&mut out);
+        document_response(out)
     })
 }
 
 /// Answers a player that has signed in.
-fn perform(
+fn handle_authenticated_call(
     method: &str,
     query: &Query,
     headers: &HeaderMap,
     is_head: bool,
     library: &dyn Library,
-    state: &State,
+    state: &SubsonicState,
 ) -> Answer {
-    let attempt = || -> Result<Answer, Refusal> {
-        let mut out = Writer::ok(query);
-        let index = state.index(|| library.shelf());
+    let attempt = || -> Result<Answer, SubsonicError> {
+        let mut out = SubsonicWriter::for_success(query);
+        let index = state.current_index(|| library.shelf());
         let listed = match method {
-            "stream" | "download" => media::file(query, &index)?,
-            "getCoverArt" => media::cover(query, &index, state)?,
+            "stream" | "download" => media::find_song_file(query, &index)?,
+            "getCoverArt" => media::find_cover_file(query, &index, state)?,
             _ => {
-                dispatch(method, &Call::new(query, &index, state, is_head), &mut out)?;
-                return Ok(document(out));
+                dispatch_method(method, &SubsonicCall::new(query, &index, state, is_head), &mut out)?;
+                return Ok(document_response(out));
             }
         };
         let mut answer = send(listed, headers, library, is_head);
         // Only a content hash stands for the same bytes forever: the file of a song can be replaced.
-        if query.id("id") != Ok(listed.track.content) {
-            answer = with(answer, header::CACHE_CONTROL, "private, no-cache");
+        if query.required_id("id") != Ok(listed.track.content) {
+            answer = with_header(answer, header::CACHE_CONTROL, "private, no-cache");
         }
-        Ok(open_to_all(answer))
+        Ok(add_cors_headers(answer))
     };
-    attempt().unwrap_or_else(|refusal| document(Writer::failed(query, &refusal)))
+    attempt().unwrap_or_else(|refusal| document_response(SubsonicWriter::for_error(query, &refusal)))
 }
 
-fn dispatch(method: &str, call: &Call<'_>, out: &mut Writer) -> Handled {
+fn dispatch_method(method: &str, call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
     match method {
         "ping" => Ok(()),
-        "getLicense" => system::license(out),
-        "tokenInfo" => system::token_info(out),
-        "getUser" => system::user(call, out),
-        "getUsers" => system::users(call, out),
-        "getScanStatus" | "startScan" => system::scan_status(call, out),
+        "getLicense" => system::get_license(out),
+        "tokenInfo" => system::get_token_info(out),
+        "getUser" => system::get_user(call, out),
+        "getUsers" => system::get_users(call, out),
+        "getScanStatus" | "startScan" => system::get_scan_status(call, out),
 
-        "getMusicFolders" => browse::music_folders(out),
-        "getIndexes" => browse::artists(call, Folders, out),
-        "getArtists" => browse::artists(call, Tags, out),
-        "getMusicDirectory" => browse::directory(call, out),
-        "getGenres" => browse::genres(call, out),
-        "getArtist" => browse::artist(call, out),
-        "getAlbum" => browse::album(call, out),
-        "getSong" => browse::song(call, out),
-        "getArtistInfo" => browse::artist_info(call, Folders, out),
-        "getArtistInfo2" => browse::artist_info(call, Tags, out),
-        "getAlbumInfo" | "getAlbumInfo2" => browse::album_info(call, out),
+        "getMusicFolders" => browse::get_music_folders(out),
+        "getIndexes" => browse::get_artists(call, Folders, out),
+        "getArtists" => browse::get_artists(call, Tags, out),
+        "getMusicDirectory" => browse::get_music_directory(call, out),
+        "getGenres" => browse::get_genres(call, out),
+        "getArtist" => browse::get_artist(call, out),
+        "getAlbum" => browse::get_album(call, out),
+        "getSong" => browse::get_song(call, out),
+        "getArtistInfo" => browse::get_artist_info(call, Folders, out),
+        "getArtistInfo2" => browse::get_artist_info(call, Tags, out),
+        "getAlbumInfo" | "getAlbumInfo2" => browse::get_album_info(call, out),
 
-        "getAlbumList" => lists::albums(call, Folders, out),
-        "getAlbumList2" => lists::albums(call, Tags, out),
-        "getRandomSongs" => lists::random_songs(call, out),
-        "getSongsByGenre" => lists::songs_by_genre(call, out),
-        "getSimilarSongs" => lists::similar_songs(call, Folders, out),
-        "getSimilarSongs2" => lists::similar_songs(call, Tags, out),
-        "getTopSongs" => lists::top_songs(call, out),
+        "getAlbumList" => lists::get_album_list(call, Folders, out),
+        "getAlbumList2" => lists::get_album_list(call, Tags, out),
+        "getRandomSongs" => lists::get_random_songs(call, out),
+        "getSongsByGenre" => lists::get_songs_by_genre(call, out),
+        "getSimilarSongs" => lists::get_similar_songs(call, Folders, out),
+        "getSimilarSongs2" => lists::get_similar_songs(call, Tags, out),
+        "getTopSongs" => lists::get_top_songs(call, out),
 
-        "search" => search::by_fields(call, out),
-        "search2" => search::everything(call, Folders, out),
-        "search3" => search::everything(call, Tags, out),
+        "search" => search::search_by_fields(call, out),
+        "search2" => search::search_library(call, Folders, out),
+        "search3" => search::search_library(call, Tags, out),
 
-        "getStarred" => stars::starred(call, Folders, out),
-        "getStarred2" => stars::starred(call, Tags, out),
-        "star" => stars::star(call, true),
-        "unstar" => stars::star(call, false),
-        "setRating" => stars::rate(call),
+        "getStarred" => stars::get_starred(call, Folders, out),
+        "getStarred2" => stars::get_starred(call, Tags, out),
+        "star" => stars::set_starred(call, true),
+        "unstar" => stars::set_starred(call, false),
+        "setRating" => stars::set_rating(call),
         "scrobble" => stars::scrobble(call),
-        "getNowPlaying" => stars::now_playing(call, out),
+        "getNowPlaying" => stars::get_now_playing(call, out),
 
-        "getPlaylists" => playlists::all(call, out),
-        "getPlaylist" => playlists::one(call, out),
-        "createPlaylist" => playlists::create(call, out),
-        "updatePlaylist" => playlists::update(call),
-        "deletePlaylist" => playlists::delete(call),
+        "getPlaylists" => playlists::get_playlists(call, out),
+        "getPlaylist" => playlists::get_playlist(call, out),
+        "createPlaylist" => playlists::create_playlist(call, out),
+        "updatePlaylist" => playlists::update_playlist(call),
+        "deletePlaylist" => playlists::delete_playlist(call),
 
-        "getPlayQueue" => queue::get(call, false, out),
-        "getPlayQueueByIndex" => queue::get(call, true, out),
-        "savePlayQueue" => queue::save(call, false),
-        "savePlayQueueByIndex" => queue::save(call, true),
-        "getBookmarks" => queue::bookmarks(call, out),
+        "getPlayQueue" => queue::get_play_queue(call, false, out),
+        "getPlayQueueByIndex" => queue::get_play_queue(call, true, out),
+        "savePlayQueue" => queue::save_play_queue(call, false),
+        "savePlayQueueByIndex" => queue::save_play_queue(call, true),
+        "getBookmarks" => queue::get_bookmarks(call, out),
         "createBookmark" => queue::create_bookmark(call),
         "deleteBookmark" => queue::delete_bookmark(call),
 
-        _ => system::absent(method, call, out),
+        _ => system::handle_unsupported_feature(method, call, out),
     }
 }
 
-fn document(out: Writer) -> Answer {
+fn document_response(out: SubsonicWriter) -> Answer {
     let (media_type, body) = out.finish();
-    open_to_all(respond(StatusCode::OK, media_type, body.into()))
+    add_cors_headers(build_response(StatusCode::OK, media_type, body.into()))
 }
 
 /// Players in a browser come from other web sites. That is safe, because every request carries the password.
-fn open_to_all(answer: Answer) -> Answer {
-    let answer = with(answer, header::ACCESS_CONTROL_EXPOSE_HEADERS, "*");
-    with(answer, header::ACCESS_CONTROL_ALLOW_ORIGIN, "*")
+fn add_cors_headers(answer: Answer) -> Answer {
+    let answer = with_header(answer, header::ACCESS_CONTROL_EXPOSE_HEADERS, "*");
+    with_header(answer, header::ACCESS_CONTROL_ALLOW_ORIGIN, "*")
 }
 
 /// Lets a player in a browser send headers of its own (CORS).
-fn preflight() -> Answer {
-    let answer = respond(StatusCode::NO_CONTENT, "text/plain", Bytes::new());
-    let answer = with(answer, header::ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD, POST");
-    open_to_all(with(answer, header::ACCESS_CONTROL_ALLOW_HEADERS, "*"))
+fn preflight_response() -> Answer {
+    let answer = build_response(StatusCode::NO_CONTENT, "text/plain", Bytes::new());
+    let answer = with_header(answer, header::ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD, POST");
+    add_cors_headers(with_header(answer, header::ACCESS_CONTROL_ALLOW_HEADERS, "*"))
 }
 
 /// How names of files with this media type usually end.
 pub fn suffix(media_type: &str) -> &'static str {
-    formats::suffix(media_type)
+    formats::file_extension(media_type)
 }
 
 #[cfg(test)]

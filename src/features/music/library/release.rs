@@ -3,8 +3,8 @@
 use super::is_audio;
 use crate::{
     features::music::{
-        album::{Item, ListedAlbum},
-        details::{self, Place, VARIOUS_ARTISTS},
+        album::{AlbumTrack, ListedAlbum},
+        details::{self, TrackPosition, VARIOUS_ARTISTS},
         identity::{self, SongKey},
     },
     id::Id,
@@ -17,7 +17,7 @@ use crate::{
 
 /// An album with its songs in order. It has at least one song.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Release {
+pub(crate) struct AlbumRelease {
     /// Made of its page, first entry and title, so it stays when tracks or other albums are added.
     pub id: Id,
     pub page: Name,
@@ -51,11 +51,11 @@ pub(crate) struct Release {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Song {
     /// Made of the album's id and its [`SongKey`], so it survives corrections. A song that was listed without TAGS
-    /// records gets another id when it gains them, and [`Shelf::song`](super::Shelf::song) finds it by both.
+    /// records gets another id when it gains them, and [`Shelf::find_song`](super::Shelf::find_song) finds it by both.
     pub id: Id,
     /// The id that players got from a node before 0.6, if it differs.
     pub older_id: Option<Id>,
-    /// The id of its [`Release`].
+    /// The id of its [`AlbumRelease`].
     pub album: Id,
     /// Title, artists as one text, duration, content hash, size, media type, and when it was added.
     pub track: Track,
@@ -70,15 +70,15 @@ pub(crate) struct Song {
     pub side: Option<String>,
 }
 
-impl Release {
+impl AlbumRelease {
     /// `None` if the album has no audio.
-    pub(super) fn new(id: Id, page: &Name, album: ListedAlbum) -> Option<Release> {
+    pub(super) fn new(id: Id, page: &Name, album: ListedAlbum) -> Option<AlbumRelease> {
         let ListedAlbum { owners, title, artist, date, cover, mut items, .. } = album;
         items.retain(|item| is_audio(&item.track.media_type));
         let added = items.iter().map(|item| Timestamp(item.track.created)).max()?;
         let all = || items.iter().filter_map(|item| item.details.as_ref());
         let listed_artist = artist;
-        let artist = details::album_artist(&listed_artist).to_owned();
+        let artist = details::normalize_album_artist(&listed_artist).to_owned();
         let several = items.iter().filter_map(|item| {
             let tags = item.details.as_ref()?;
             match (tags.album_artist == artist, item.track.artist == artist) {
@@ -87,20 +87,20 @@ impl Release {
                 _ => None,
             }
         });
-        let artists = each(several.into_iter().find(|names| !names.is_empty()), &artist);
+        let artists = names_or_single(several.into_iter().find(|names| !names.is_empty()), &artist);
         let titled = all().filter(|tags| !tags.disc_title.is_empty());
         let mut disc_titles: Vec<(u32, String)> =
-            titled.map(|tags| (tags.place.normal().disc, tags.disc_title.clone())).collect();
+            titled.map(|tags| (tags.place.normalize().disc, tags.disc_title.clone())).collect();
         disc_titles.dedup_by_key(|(disc, _)| *disc);
         let release = all().map(|tags| &tags.release).find(|release| !release.is_empty());
-        Some(Release {
+        Some(AlbumRelease {
             id,
             page: page.clone(),
-            genres: details::distinct(all().flat_map(|tags| &tags.genres)),
+            genres: details::deduplicate_spellings(all().flat_map(|tags| &tags.genres)),
             is_compilation: artist == VARIOUS_ARTISTS || all().any(|tags| tags.is_compilation),
             musicbrainz_id: release.cloned().unwrap_or_default(),
             cover: cover.map(|cover| cover.content),
-            songs: songs(id, items),
+            songs: build_songs(id, items),
             owners,
             title,
             artist,
@@ -125,39 +125,39 @@ impl Release {
 
 impl Song {
     /// The id that the song has if it is listed without TAGS records.
-    pub(crate) fn id_without_place(&self) -> Id {
-        SongKey { key: self.track.content.to_string(), occurrence: 1 }.id(self.album)
+    pub(crate) fn id_without_position(&self) -> Id {
+        SongKey { key: self.track.content.to_string(), occurrence: 1 }.to_song_id(self.album)
     }
 }
 
 /// The names in `several`, or else the one name in `text`.
-fn each(several: Option<&Vec<String>>, text: &str) -> Vec<String> {
+fn names_or_single(several: Option<&Vec<String>>, text: &str) -> Vec<String> {
     match several.filter(|names| !names.is_empty()) {
         Some(names) => names.clone(),
         None => Vec::from_iter((!text.is_empty()).then(|| text.to_owned())),
     }
 }
 
-fn songs(album: Id, items: Vec<Item>) -> Vec<Song> {
+fn build_songs(album: Id, items: Vec<AlbumTrack>) -> Vec<Song> {
     let mut songs: Vec<Song> = Vec::with_capacity(items.len());
-    for (key, item) in identity::keys(&items).into_iter().zip(items) {
-        let older_id = identity::older_key(&item).map(|key| key.id(album));
-        let Item { track, details } = item;
+    for (key, item) in identity::assign_song_keys(&items).into_iter().zip(items) {
+        let older_id = identity::legacy_key(&item).map(|key| key.to_song_id(album));
+        let AlbumTrack { track, details } = item;
         let (last_disc, last_number) = songs.last().map_or((1, 0), |last| (last.disc, last.number));
         let place = details
             .as_ref()
-            .map_or(Place { disc: last_disc, ..Place::default() }, |tags| tags.place.normal());
+            .map_or(TrackPosition { disc: last_disc, ..TrackPosition::default() }, |tags| tags.place.normalize());
         let next = if place.disc == last_disc { last_number.saturating_add(1) } else { 1 };
         let details = details.unwrap_or_default();
         songs.push(Song {
-            id: key.id(album),
+            id: key.to_song_id(album),
             older_id,
             album,
-            artists: each(Some(&details.artists), &track.artist),
+            artists: names_or_single(Some(&details.artists), &track.artist),
             genres: details.genres,
             disc: place.disc,
             number: if place.number == 0 || place.side != 0 { next } else { place.number },
-            side: place.side_letter().map(|_| place.label(false, 0)),
+            side: place.side_letter().map(|_| place.format_label(false, 0)),
             track,
         });
     }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use crate::{
     features::music::{
-        album::{Item, ListedAlbum},
-        details::{self, Place, VARIOUS_ARTISTS},
-        grouping::{File, Slot, lead, slot},
+        album::{AlbumTrack, ListedAlbum},
+        details::{self, TrackPosition, VARIOUS_ARTISTS},
+        grouping::{AlbumFile, TrackSlotKey, lead_artist, track_slot_key},
     },
     id::Id,
     page::rdata::Track,
@@ -14,17 +14,17 @@ use crate::{
 };
 
 /// Seconds by which two files of one recording may differ (choice: rips differ in the gap after a track).
-const DURATION_SLACK: u32 = 3;
+const DURATION_TOLERANCE_SECONDS: u32 = 3;
 /// Seconds from which equal durations identify a recording whose title was corrected (choice: shorter tracks often
 /// have equal durations by chance).
-const DURATION_DISTINCTIVE: u32 = 30;
+const DISTINCTIVE_SECONDS_MIN: u32 = 30;
 
 /// How the files of a folder relate to the tracks of an album.
-pub(super) struct Pairing<'a> {
+pub(super) struct TrackMatcher<'a> {
     album: &'a ListedAlbum,
-    files: &'a [File],
+    files: &'a [AlbumFile],
     /// The place of each track. An album without TAGS records is assumed to be numbered through.
-    slots: Vec<Option<Slot<'a>>>,
+    slots: Vec<Option<TrackSlotKey<'a>>>,
     /// For each file, the position of the track that it is or replaces.
     pub track_of: Vec<Option<usize>>,
     is_paired: Vec<bool>,
@@ -34,19 +34,19 @@ pub(super) struct Pairing<'a> {
     conflicts: usize,
 }
 
-impl<'a> Pairing<'a> {
+impl<'a> TrackMatcher<'a> {
     /// A track whose file is among the contents `on_disk` is never replaced by another file.
     pub(super) fn new(
         album: &'a ListedAlbum,
-        files: &'a [File],
+        files: &'a [AlbumFile],
         on_disk: &HashSet<Id>,
-    ) -> Pairing<'a> {
+    ) -> TrackMatcher<'a> {
         let has_no_places = album.items.iter().all(|item| item.details.is_none());
         let slots = (1..).zip(&album.items).map(|(number, item)| match &item.details {
-            Some(details) => Some(slot(details)),
-            None => has_no_places.then_some((Place { disc: 1, side: 0, number }, "")),
+            Some(details) => Some(track_slot_key(details)),
+            None => has_no_places.then_some((TrackPosition { disc: 1, side: 0, number }, "")),
         });
-        let mut pairing = Pairing {
+        let mut pairing = TrackMatcher {
             album,
             files,
             slots: slots.collect(),
@@ -58,10 +58,10 @@ impl<'a> Pairing<'a> {
         pairing.pair_by_bytes();
         pairing.pair_retagged(on_disk);
         // The same recordings first, in case several tracks have one place.
-        pairing.pair_by_place(on_disk, true);
+        pairing.pair_by_position(on_disk, true);
         pairing.pair_renumbered(on_disk);
-        pairing.pair_discs_without_places(on_disk);
-        pairing.pair_by_place(on_disk, false);
+        pairing.pair_discs_without_positions(on_disk);
+        pairing.pair_by_position(on_disk, false);
         pairing
     }
 
@@ -70,7 +70,7 @@ impl<'a> Pairing<'a> {
         self.is_paired[track] = true;
     }
 
-    fn unpaired_files(&self) -> Vec<(usize, &'a File)> {
+    fn unpaired_files(&self) -> Vec<(usize, &'a AlbumFile)> {
         self.files.iter().enumerate().filter(|(at, _)| self.track_of[*at].is_none()).collect()
     }
 
@@ -83,16 +83,16 @@ impl<'a> Pairing<'a> {
         let contents: BTreeSet<Id> =
             self.files.iter().map(|file| file.track.content).collect_tree();
         self.shared = contents.iter().filter(|content| by_content.contains_key(content)).count();
-        let taken: BTreeSet<Slot> =
-            self.files.iter().map(|file| slot(&file.details)).collect_tree();
+        let taken: BTreeSet<TrackSlotKey> =
+            self.files.iter().map(|file| track_slot_key(&file.details)).collect_tree();
         // Equal bytes at another place are a second track, such as silence, unless the folder shows that the file was renamed.
         for may_move in [false, true] {
             for (at, file) in self.unpaired_files() {
                 let is_it = |track: &&usize| match &items[**track].details {
                     _ if self.is_paired[**track] => false,
-                    Some(listed) if !may_move => slot(listed) == slot(&file.details),
+                    Some(listed) if !may_move => track_slot_key(listed) == track_slot_key(&file.details),
                     Some(listed) => {
-                        self.shared > 1 || items.len() == 1 || taken.contains(&slot(listed))
+                        self.shared > 1 || items.len() == 1 || taken.contains(&track_slot_key(listed))
                     }
                     None => true,
                 };
@@ -106,10 +106,10 @@ impl<'a> Pairing<'a> {
 
     /// Pairs by title if that accounts for the whole album: its files were given numbers, or other numbers.
     fn pair_retagged(&mut self, on_disk: &HashSet<Id>) {
-        let taken: BTreeSet<Slot> =
-            self.files.iter().map(|file| slot(&file.details)).collect_tree();
+        let taken: BTreeSet<TrackSlotKey> =
+            self.files.iter().map(|file| track_slot_key(&file.details)).collect_tree();
         let has_first_disc = taken.iter().any(|(place, _)| place.disc == 1);
-        let mut by_title: BTreeMap<String, Vec<(usize, &File)>> = BTreeMap::new();
+        let mut by_title: BTreeMap<String, Vec<(usize, &AlbumFile)>> = BTreeMap::new();
         for (at, file) in self.unpaired_files().into_iter().filter(|(_, file)| file.is_added) {
             by_title.entry(fold(&file.track.title)).or_default().push((at, file));
         }
@@ -118,17 +118,17 @@ impl<'a> Pairing<'a> {
             if self.is_paired[track] {
                 continue;
             }
-            let is_it = |(_, file): &(usize, &File)| {
+            let is_it = |(_, file): &(usize, &AlbumFile)| {
                 let may_be_there = match &item.details {
-                    Some(listed) if taken.contains(&slot(listed)) => true,
+                    Some(listed) if taken.contains(&track_slot_key(listed)) => true,
                     Some(listed) => listed.place.number == 0 && file.details.place.number != 0,
                     None => has_first_disc,
                 };
-                may_be_there && is_as_long(&item.track, &file.track)
+                may_be_there && has_same_duration(&item.track, &file.track)
             };
             let Some(files) = by_title.get_mut(&fold(&item.track.title)) else { return };
             let is_here =
-                |(_, file): &(usize, &File)| self.slots[track] == Some(slot(&file.details));
+                |(_, file): &(usize, &AlbumFile)| self.slots[track] == Some(track_slot_key(&file.details));
             let found = files.iter().position(is_here).or_else(|| files.iter().position(is_it));
             match found.map(|at| files.remove(at)) {
                 Some(file) if is_it(&file) && !on_disk.contains(&item.track.content) => {
@@ -149,17 +149,17 @@ impl<'a> Pairing<'a> {
         let items = &self.album.items;
         for (at, file) in self.unpaired_files() {
             let new = &file.track;
-            let here = slot(&file.details);
+            let here = track_slot_key(&file.details);
             // Another order of the same recordings can be another album, unless the folder has some of the album's bytes.
             let may_move = self.shared > 0 || !self.slots.contains(&Some(here));
-            if !file.is_added || !may_move || new.duration < DURATION_DISTINCTIVE {
+            if !file.is_added || !may_move || new.duration < DISTINCTIVE_SECONDS_MIN {
                 continue;
             }
             let is_it = |track: &usize| {
-                let Item { track: listed, details } = &items[*track];
+                let AlbumTrack { track: listed, details } = &items[*track];
                 !self.is_paired[*track]
                     && listed.duration == new.duration
-                    && details.as_ref().is_some_and(|old| old.place.normal().disc == here.0.disc)
+                    && details.as_ref().is_some_and(|old| old.place.normalize().disc == here.0.disc)
                     && !on_disk.contains(&listed.content)
                     && fold(&listed.title) == fold(&new.title)
             };
@@ -171,12 +171,12 @@ impl<'a> Pairing<'a> {
     }
 
     /// Pairs a disc with consecutive tracks without TAGS records, if all of its titles and durations agree.
-    fn pair_discs_without_places(&mut self, on_disk: &HashSet<Id>) {
+    fn pair_discs_without_positions(&mut self, on_disk: &HashSet<Id>) {
         let items = &self.album.items;
         let files = self.files;
         let mut discs: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
         for (at, file) in files.iter().enumerate() {
-            discs.entry(file.details.place.normal().disc).or_default().push(at);
+            discs.entry(file.details.place.normalize().disc).or_default().push(at);
         }
         // One title, such as "Intro", can be on every disc.
         for (disc, run) in discs.into_iter().filter(|(_, run)| run.len() > 1) {
@@ -186,7 +186,7 @@ impl<'a> Pairing<'a> {
                     item.details.is_none()
                         && !self.is_paired[track]
                         && !on_disk.contains(&item.track.content)
-                        && is_as_long(&item.track, &files[at].track)
+                        && has_same_duration(&item.track, &files[at].track)
                         && fold(&item.track.title) == fold(&files[at].track.title)
                 }),
             };
@@ -201,14 +201,14 @@ impl<'a> Pairing<'a> {
     }
 
     /// With `is_same`, a file is paired only with the same recording.
-    fn pair_by_place(&mut self, on_disk: &HashSet<Id>, is_same: bool) {
+    fn pair_by_position(&mut self, on_disk: &HashSet<Id>, is_same: bool) {
         let items = &self.album.items;
-        let mut by_slot: BTreeMap<Slot, Vec<usize>> = BTreeMap::new();
+        let mut by_slot: BTreeMap<TrackSlotKey, Vec<usize>> = BTreeMap::new();
         for (at, slot) in self.slots.iter().enumerate() {
             slot.inspect(|slot| by_slot.entry(*slot).or_default().push(at));
         }
         for (at, file) in self.unpaired_files() {
-            let Some(tracks) = by_slot.get(&slot(&file.details)) else { continue };
+            let Some(tracks) = by_slot.get(&track_slot_key(&file.details)) else { continue };
             let is_free = |track: &usize| !self.is_paired[*track];
             let is_gone = |track: &usize| !on_disk.contains(&items[*track].track.content);
             let mut free = tracks.iter().copied().filter(is_free).peekable();
@@ -242,34 +242,34 @@ impl<'a> Pairing<'a> {
                 self.conflicts == 0
                     && self.has_same_artist()
                     && self.has_same_date()
-                    && !self.differs_in_length()
+                    && !self.differs_in_track_count()
             }
         }
     }
 
-    fn listed_details(&self) -> impl Iterator<Item = &'a details::Details> {
+    fn listed_details(&self) -> impl Iterator<Item = &'a details::TrackDetails> {
         self.album.items.iter().filter_map(|item| item.details.as_ref())
     }
 
     /// `None` unless both have a MusicBrainz id.
     fn same_release_id(&self) -> Option<bool> {
-        let listed = known(self.listed_details().map(|tags| tags.release.clone()));
-        let new = known(self.files.iter().map(|file| file.details.release.clone()));
+        let listed = non_empty_values(self.listed_details().map(|tags| tags.release.clone()));
+        let new = non_empty_values(self.files.iter().map(|file| file.details.release.clone()));
         (!listed.is_empty() && !new.is_empty()).then(|| !listed.is_disjoint(&new))
     }
 
     pub(super) fn has_same_artist(&self) -> bool {
-        let name = |name: &str| fold(details::album_artist(name));
-        let mut listed = known(self.listed_details().map(|tags| name(&tags.album_artist)));
-        let mut new = known(self.files.iter().map(|file| name(&file.details.album_artist)));
+        let name = |name: &str| fold(details::normalize_album_artist(name));
+        let mut listed = non_empty_values(self.listed_details().map(|tags| name(&tags.album_artist)));
+        let mut new = non_empty_values(self.files.iter().map(|file| name(&file.details.album_artist)));
         if !listed.is_empty() && !new.is_empty() {
             return !listed.is_disjoint(&new);
         }
         listed.insert(name(&self.album.artist));
-        for Item { track, details } in &self.album.items {
-            listed.insert(name(details.as_ref().map_or(&track.artist, |tags| lead(track, tags))));
+        for AlbumTrack { track, details } in &self.album.items {
+            listed.insert(name(details.as_ref().map_or(&track.artist, |tags| lead_artist(track, tags))));
         }
-        let leads = known(self.files.iter().map(|file| name(lead(&file.track, &file.details))));
+        let leads = non_empty_values(self.files.iter().map(|file| name(lead_artist(&file.track, &file.details))));
         let various = fold(VARIOUS_ARTISTS);
         let is_sampler = new.contains(&various)
             || new.is_empty() && leads.len() > 1
@@ -284,8 +284,8 @@ impl<'a> Pairing<'a> {
     /// `1982` agrees with `1982-11-30`, and a missing date with every date.
     fn has_same_date(&self) -> bool {
         let dates = self.listed_details().map(|tags| tags.date.clone());
-        let listed = known(dates.chain([self.album.date.clone()]));
-        let new = known(self.files.iter().map(|file| file.details.date.clone()));
+        let listed = non_empty_values(dates.chain([self.album.date.clone()]));
+        let new = non_empty_values(self.files.iter().map(|file| file.details.date.clone()));
         let agree = |a: &str, b: &str| a.starts_with(b) || b.starts_with(a);
         listed.is_empty()
             || new.is_empty()
@@ -293,20 +293,20 @@ impl<'a> Pairing<'a> {
     }
 
     /// Whether both have a disc that is numbered from 1 without gaps, but to different ends: an album and its single.
-    fn differs_in_length(&self) -> bool {
-        let listed = disc_lengths(self.slots.iter().flatten().map(|(place, _)| *place));
-        let new = disc_lengths(self.files.iter().map(|file| file.details.place.normal()));
+    fn differs_in_track_count(&self) -> bool {
+        let listed = count_tracks_per_disc(self.slots.iter().flatten().map(|(place, _)| *place));
+        let new = count_tracks_per_disc(self.files.iter().map(|file| file.details.place.normalize()));
         self.files.len() != self.album.items.len()
             && new.iter().any(|(disc, length)| listed.get(disc).is_some_and(|old| old != length))
     }
 }
 
-fn known(texts: impl Iterator<Item = String>) -> BTreeSet<String> {
+fn non_empty_values(texts: impl Iterator<Item = String>) -> BTreeSet<String> {
     texts.filter(|text| !text.is_empty()).collect_tree()
 }
 
 /// The number of tracks on each disc and side that is numbered from 1 without gaps.
-fn disc_lengths(places: impl Iterator<Item = Place>) -> BTreeMap<(u32, u32), usize> {
+fn count_tracks_per_disc(places: impl Iterator<Item = TrackPosition>) -> BTreeMap<(u32, u32), usize> {
     let mut discs: BTreeMap<(u32, u32), Vec<u32>> = BTreeMap::new();
     places.for_each(|place| discs.entry((place.disc, place.side)).or_default().push(place.number));
     let length = |(disc, mut numbers): ((u32, u32), Vec<u32>)| {
@@ -316,13 +316,13 @@ fn disc_lengths(places: impl Iterator<Item = Place>) -> BTreeMap<(u32, u32), usi
     discs.into_iter().filter_map(length).collect_tree()
 }
 
-fn is_as_long(listed: &Track, new: &Track) -> bool {
-    listed.duration.abs_diff(new.duration) <= DURATION_SLACK
+fn has_same_duration(listed: &Track, new: &Track) -> bool {
+    listed.duration.abs_diff(new.duration) <= DURATION_TOLERANCE_SECONDS
 }
 
 fn is_same_recording(listed: &Track, new: &Track) -> bool {
     match fold(&listed.title) == fold(&new.title) {
-        true => is_as_long(listed, new),
-        false => listed.duration == new.duration && new.duration >= DURATION_DISTINCTIVE,
+        true => has_same_duration(listed, new),
+        false => listed.duration == new.duration && new.duration >= DISTINCTIVE_SECONDS_MIN,
     }
 }

@@ -5,10 +5,10 @@ use proptest::prelude::*;
 use super::*;
 use crate::{
     features::music::{
-        details::{Details, Place},
-        entries::{self, Entries},
+        details::{TrackDetails, TrackPosition},
+        entries::{self, RecordsByName},
         layout,
-        library::{Release, Shelf},
+        library::{AlbumRelease, Shelf},
     },
     page::{
         entry::RecordSets,
@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// A track of the album `Night` by X, whose bytes no other call gives with another `bytes`.
-fn file(disc: u32, number: u32, title: &str, bytes: &str) -> File {
+fn file(disc: u32, number: u32, title: &str, bytes: &str) -> AlbumFile {
     let track = Track {
         title: title.to_owned(),
         artist: "X".to_owned(),
@@ -31,41 +31,41 @@ fn file(disc: u32, number: u32, title: &str, bytes: &str) -> File {
         created: 0,
         root: Id::ZERO,
     };
-    let details = Details { place: Place { disc, side: 0, number }, ..Details::default() };
-    File { source: 0, track, details, is_added: true }
+    let details = TrackDetails { place: TrackPosition { disc, side: 0, number }, ..TrackDetails::default() };
+    AlbumFile { source: 0, track, details, is_added: true }
 }
 
 /// Tracks with these titles, numbered from 1.
-fn disc(disc: u32, titles: &[&str], rip: &str) -> Vec<File> {
+fn disc(disc: u32, titles: &[&str], rip: &str) -> Vec<AlbumFile> {
     let track = |(title, n): (&&str, u32)| file(disc, n, title, &format!("{rip} {disc} {n}"));
     titles.iter().zip(1..).map(track).collect()
 }
 
-fn with(mut files: Vec<File>, change: impl Fn(&mut File)) -> Vec<File> {
+fn with(mut files: Vec<AlbumFile>, change: impl Fn(&mut AlbumFile)) -> Vec<AlbumFile> {
     files.iter_mut().for_each(change);
     files
 }
 
 #[derive(Clone, Default)]
-struct Records(Entries);
+struct Records(RecordsByName);
 
 impl Records {
     /// Adds folders in one command. Returns the titles of the replaced tracks.
-    fn add_all(&mut self, folders: &[Vec<File>]) -> Vec<String> {
-        let groups: Vec<_> = folders.iter().cloned().flat_map(grouping::albums).collect();
-        let albums = merge(entries::albums(&self.0), &groups);
-        self.0.extend(entries::write(&self.0, &albums, &groups).into_iter().flatten());
+    fn add_all(&mut self, folders: &[Vec<AlbumFile>]) -> Vec<String> {
+        let groups: Vec<_> = folders.iter().cloned().flat_map(grouping::group_into_albums).collect();
+        let albums = merge_into_albums(entries::read_rewritable_albums(&self.0), &groups);
+        self.0.extend(entries::build_album_records(&self.0, &albums, &groups).into_iter().flatten());
         self.0.retain(|_, sets| !sets.is_empty());
         let replaced = albums.iter().flat_map(|merged| &merged.replaced);
         replaced.map(|(old, _)| old.track.title.clone()).collect()
     }
 
-    fn add(&mut self, folder: &[File]) -> Vec<String> {
+    fn add(&mut self, folder: &[AlbumFile]) -> Vec<String> {
         self.add_all(&[folder.to_vec()])
     }
 
     /// Lists tracks as version 0.2 did.
-    fn list_without_tags(&mut self, name: &str, title: &str, files: &[File]) {
+    fn list_without_tags(&mut self, name: &str, title: &str, files: &[AlbumFile]) {
         let tracks = files.iter().map(|file| file.track.content).collect();
         let title = title.to_owned();
         let artist = "X".to_owned();
@@ -73,7 +73,7 @@ impl Records {
         let album = Album { title, artist, date, cover: None, tracks };
         let tracks = files.iter().map(|file| (RecordType::TRACK, file.track.to_rdata()));
         let records = tracks.chain([(RecordType::ALBUM, album.to_rdata())]).collect();
-        self.0.insert(Owner::parse(name, &Name::root()).unwrap(), layout::entry(&[], records));
+        self.0.insert(Owner::parse(name, &Name::root()).unwrap(), layout::replace_music_records(&[], records));
     }
 
     fn shelf(&self) -> Shelf {
@@ -87,7 +87,7 @@ impl Records {
 
     /// The titles of each album's songs; the longest album first.
     fn titles(&self) -> Vec<String> {
-        let titles = |album: &Release| {
+        let titles = |album: &AlbumRelease| {
             album.songs.iter().map(|song| &*song.track.title).collect::<Vec<_>>().join(" ")
         };
         let mut albums: Vec<String> = self.shelf().releases().iter().map(titles).collect();
@@ -97,7 +97,7 @@ impl Records {
 }
 
 /// An album with few different titles, gaps in its numbers, and tags that only some files have.
-fn any_album() -> impl Strategy<Value = Vec<File>> {
+fn any_album() -> impl Strategy<Value = Vec<AlbumFile>> {
     let tags = (0..3usize, 0..3usize, any::<[bool; 3]>());
     let tracks = prop::collection::btree_map((1..=3u32, 1..=5u32), tags, 1..9);
     (tracks, 0..4u8).prop_map(|(tracks, numbering)| {
@@ -108,8 +108,8 @@ fn any_album() -> impl Strategy<Value = Vec<File>> {
                 file.track.artist = ["X", "Y", "Z"][artist].to_owned();
                 let details = &mut file.details;
                 match numbering {
-                    0 => details.place = Place { disc: 0, side: disc, number },
-                    1 => (details.place, details.file) = (Place { disc, side: 0, number: 0 }, name),
+                    0 => details.place = TrackPosition { disc: 0, side: disc, number },
+                    1 => (details.place, details.file) = (TrackPosition { disc, side: 0, number: 0 }, name),
                     _ => {}
                 }
                 details.album_artist = if has[0] { "X" } else { "" }.to_owned();
@@ -127,13 +127,13 @@ fn any_steps() -> impl Strategy<Value = Vec<u8>> {
     (prop::collection::vec(any::<u8>(), 0..4), singly).prop_map(|(some, all)| [some, all].concat())
 }
 
-fn chosen(album: &[File], bits: u8) -> Vec<File> {
-    let choose = |(file, at): (&File, u32)| File { is_added: bits >> at & 1 == 1, ..file.clone() };
+fn chosen(album: &[AlbumFile], bits: u8) -> Vec<AlbumFile> {
+    let choose = |(file, at): (&AlbumFile, u32)| AlbumFile { is_added: bits >> at & 1 == 1, ..file.clone() };
     album.iter().zip(0..).map(choose).collect()
 }
 
 /// Adds an album step by step. With `has_folder`, each command sees the files that it does not add.
-fn check_steps(album: &[File], steps: &[u8], has_folder: bool) {
+fn check_steps(album: &[AlbumFile], steps: &[u8], has_folder: bool) {
     let mut whole = Records::default();
     let mut page = Records::default();
     let mut added = 0u8;
@@ -258,14 +258,14 @@ fn one_file_can_be_several_songs() {
     page.add(&twice);
     assert_eq!(page.titles(), ["First Second", "Elsewhere"]);
     let shelf = page.shelf();
-    assert!(shelf.songs().all(|(_, song)| shelf.song(&song.id).unwrap().1 == song));
+    assert!(shelf.songs().all(|(_, song)| shelf.find_song(&song.id).unwrap().1 == song));
 }
 
 #[test]
 fn numbers_artists_and_genres_are_kept() {
     let mut files = disc(0, &["Zebra", "Mango", "Apple"], "");
     for (file, (side, number)) in files.iter_mut().zip([(1, 1), (1, 2), (2, 1)]) {
-        file.details.place = Place { disc: 0, side, number };
+        file.details.place = TrackPosition { disc: 0, side, number };
         file.details.genres = vec!["Jazz".to_owned()];
     }
     files[2].details.artists = vec!["X".to_owned(), "Bob".to_owned()];
@@ -298,7 +298,7 @@ fn albums_of_version_0_2_gain_their_details() {
         }
         assert_eq!(page.0, whole.0);
         let shelf = page.shelf();
-        let (album, song) = shelf.song(&before.songs[3].id).unwrap();
+        let (album, song) = shelf.find_song(&before.songs[3].id).unwrap();
         assert_eq!((album.id, song.disc, song.number), (before.id, 2, 2));
     }
 }
@@ -370,7 +370,7 @@ fn extra_pictures_stay_in_their_entry() {
     for set in &before {
         records.extend(set.rdata.iter().map(|data| (set.rtype, data.0.to_vec())));
     }
-    page.0.insert(owner, layout::entry(&[], records));
+    page.0.insert(owner, layout::replace_music_records(&[], records));
     page.add(&files);
     assert_eq!(page.titles(), ["a b"]);
     assert!(page.shelf().track(&back.content).is_some());

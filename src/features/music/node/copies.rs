@@ -34,27 +34,27 @@ use crate::{
 };
 
 /// What a host keeps of a page, unless its user has chosen (choice: about twenty albums).
-const HOST_KEEP: Keep = Keep { copies: MUSIC_COPIES_DEFAULT, bytes_max: 2048 * MIB as u64 };
+const HOST_KEEP_DEFAULT: Keep = Keep { copies: MUSIC_COPIES_DEFAULT, bytes_max: 2048 * MIB as u64 };
 /// How long a copy stays that no page lists, so that a revert finds it (choice: a holiday).
-const UNLISTED_KEPT: Duration = Duration::from_secs(30 * 86_400);
-/// The line of the file that stands for [`KeepChoices::keeps_hosted`]. Earlier versions skip it.
+const UNLISTED_RETENTION: Duration = Duration::from_secs(30 * 86_400);
+/// The line of the file that stands for [`ReplicationSettings::keeps_hosted`]. Earlier versions skip it.
 const HOSTED_LINE: &str = "hosted";
-/// How a line of [`KeepChoices::declined`] begins. Earlier versions skip it.
+/// How a line of [`ReplicationSettings::declined`] begins. Earlier versions skip it.
 const DECLINED_PREFIX: &str = "declined ";
 
 #[derive(Default)]
-pub(crate) struct CopyState {
+pub(crate) struct ReplicationState {
     /// Held while the choices are changed.
     choosing: Mutex<()>,
     /// Counts the changes of the choices, so that downloads for an earlier choice stop.
     pub revision: AtomicUsize,
     /// The result of the last comparison with the peers.
-    pub coverage: Mutex<BTreeMap<Id, Coverage>>,
+    pub coverage: Mutex<BTreeMap<Id, ReplicaCoverage>>,
     pub page_changed: Notify,
 }
 
 /// How well the music of a page is kept.
-pub(crate) struct Coverage {
+pub(crate) struct ReplicaCoverage {
     pub name: Name,
     /// The tracks that no known machine keeps.
     pub without_copy: usize,
@@ -66,7 +66,7 @@ pub(crate) struct Coverage {
 }
 
 /// A page with music, and what this node keeps of it.
-pub(crate) struct KeptMusic {
+pub(crate) struct PageMusicReplicas {
     pub page: Id,
     pub name: Name,
     pub keep: Keep,
@@ -75,7 +75,7 @@ pub(crate) struct KeptMusic {
     shared: BTreeSet<Id>,
 }
 
-impl KeptMusic {
+impl PageMusicReplicas {
     /// The files as the rule for copies sees them.
     pub(crate) fn planned_files(&self) -> Vec<ListedFile> {
         let planned = |file: &Track| ListedFile {
@@ -90,7 +90,7 @@ impl KeptMusic {
 
 /// The content of the file `keeps`: lines of page id, copies and bytes. No copies means that the user has declined.
 #[derive(Default)]
-struct KeepChoices {
+struct ReplicationSettings {
     pages: BTreeMap<Id, Keep>,
     /// Whether hosted pages are kept without a choice.
     keeps_hosted: bool,
@@ -98,8 +98,8 @@ struct KeepChoices {
     declined: Vec<Id>,
 }
 
-impl KeepChoices {
-    fn parse(text: &str) -> KeepChoices {
+impl ReplicationSettings {
+    fn parse(text: &str) -> ReplicationSettings {
         let parse_line = |line: &str| {
             let mut words = line.split(' ');
             let page = Id::from_hex(words.next()?)?;
@@ -107,7 +107,7 @@ impl KeepChoices {
             Some((page, Keep { copies, bytes_max: words.next()?.parse().ok()? }))
         };
         let parse_declined = |line: &str| Id::from_hex(line.strip_prefix(DECLINED_PREFIX)?);
-        KeepChoices {
+        ReplicationSettings {
             declined: text.lines().filter_map(parse_declined).collect(),
             pages: text.lines().filter_map(parse_line).collect_tree(),
             keeps_hosted: text.lines().any(|line| line == HOSTED_LINE),
@@ -126,12 +126,12 @@ impl KeepChoices {
 }
 
 impl Node {
-    pub(crate) fn copy_state(&self) -> &CopyState {
+    pub(crate) fn replication_state(&self) -> &ReplicationState {
         self.features.get_or_default()
     }
 
-    fn keep_choices(&self) -> KeepChoices {
-        KeepChoices::parse(&String::from_utf8_lossy(&self.store.load(KEEPS)))
+    fn replication_settings(&self) -> ReplicationSettings {
+        ReplicationSettings::parse(&String::from_utf8_lossy(&self.store.load(KEEPS)))
     }
 
     /// The pages of whose content the user chose to keep copies.
@@ -139,14 +139,14 @@ impl Node {
     /// # Errors
     /// None. A lost file counts as empty.
     pub fn keeps(&self) -> Result<BTreeMap<Id, Keep>, Failure> {
-        let mut pages = self.keep_choices().pages;
+        let mut pages = self.replication_settings().pages;
         pages.retain(|_, keep| keep.copies > 0);
         Ok(pages)
     }
 
     /// The user's choice for a page.
-    pub(crate) fn chosen_keep(&self, page: &Id) -> Option<Keep> {
-        self.keep_choices().pages.remove(page)
+    pub(crate) fn configured_keep_policy(&self, page: &Id) -> Option<Keep> {
+        self.replication_settings().pages.remove(page)
     }
 
     pub(crate) fn hosts_page(&self, page: &Id) -> bool {
@@ -154,24 +154,24 @@ impl Node {
     }
 
     /// The user's choice, or else a host's default. A machine from before 0.6 has no default.
-    fn effective_keep(&self, choices: &KeepChoices, page: &Id) -> Option<Keep> {
+    fn effective_keep_policy(&self, choices: &ReplicationSettings, page: &Id) -> Option<Keep> {
         let has_default =
             choices.keeps_hosted || self.store.is_created_since_0_6() && !self.store.is_file_lost(KEEPS);
         choices
             .pages
             .get(page)
             .copied()
-            .or_else(|| (has_default && self.hosts_page(page)).then_some(HOST_KEEP))
+            .or_else(|| (has_default && self.hosts_page(page)).then_some(HOST_KEEP_DEFAULT))
     }
 
     /// What peers may leave to this node of a page's music.
-    pub(crate) fn copy_offer(&self, page: &Id) -> StorageOffer {
-        let choices = self.keep_choices();
-        let Some(keep) = self.effective_keep(&choices, page).filter(|keep| keep.copies > 0) else {
+    pub(crate) fn replication_offer(&self, page: &Id) -> StorageOffer {
+        let choices = self.replication_settings();
+        let Some(keep) = self.effective_keep_policy(&choices, page).filter(|keep| keep.copies > 0) else {
             return StorageOffer::default();
         };
 
-        let all = lock(&self.copy_state().coverage);
+        let all = lock(&self.replication_state().coverage);
         let coverage = all.get(page);
         StorageOffer {
             copies: keep.copies,
@@ -187,38 +187,38 @@ impl Node {
             return Ok(());
         }
 
-        let _guard = lock(&self.copy_state().choosing);
-        let mut choices = self.keep_choices();
+        let _guard = lock(&self.replication_state().choosing);
+        let mut choices = self.replication_settings();
         choices.declined.retain(|root| !roots.contains(root));
         choices.declined.extend(roots);
         let excess = choices.declined.len().saturating_sub(MUSIC_DECLINED_MAX);
         choices.declined.drain(..excess);
-        self.save_choices(&choices)
+        self.save_replication_settings(&choices)
     }
 
     /// Lets this node take a copy of a file again, because the user has fetched it. Returns whether it was declined.
-    pub(crate) fn accept_copy(&self, root: &Id) -> bool {
-        let _guard = lock(&self.copy_state().choosing);
-        let mut choices = self.keep_choices();
+    pub(crate) fn undo_decline_copy(&self, root: &Id) -> bool {
+        let _guard = lock(&self.replication_state().choosing);
+        let mut choices = self.replication_settings();
         let was_declined = choices.declined.contains(root);
         if was_declined {
             choices.declined.retain(|declined| declined != root);
             // It is written when the disk allows.
-            let _ = self.save_choices(&choices);
+            let _ = self.save_replication_settings(&choices);
         }
         was_declined
     }
 
-    fn save_choices(&self, choices: &KeepChoices) -> Result<(), Failure> {
+    fn save_replication_settings(&self, choices: &ReplicationSettings) -> Result<(), Failure> {
         let saved = self.save_restrictive_change(KEEPS, &choices.encode());
-        self.copy_state().revision.fetch_add(1, Ordering::Relaxed);
+        self.replication_state().revision.fetch_add(1, Ordering::Relaxed);
         saved
     }
 
     /// Stores or removes the user's choice for a page. On a full disk, the copies that are no longer kept make space for it.
-    pub(crate) fn set_keep(&self, page: &Id, keep: Option<Keep>) -> Result<(), Failure> {
-        let guard = lock(&self.copy_state().choosing);
-        let mut choices = self.keep_choices();
+    pub(crate) fn set_keep_policy(&self, page: &Id, keep: Option<Keep>) -> Result<(), Failure> {
+        let guard = lock(&self.replication_state().choosing);
+        let mut choices = self.replication_settings();
         match keep {
             Some(keep) => choices.pages.insert(*page, keep),
             None => choices.pages.remove(page),
@@ -229,7 +229,7 @@ impl Node {
         if choices.pages.len() > WISHES_MAX {
             return Err(MusicError::TooManyKeptPages.into());
         }
-        let saved = self.save_choices(&choices);
+        let saved = self.save_replication_settings(&choices);
         drop(guard);
 
         // A page that is carried to its successor must free nothing in between.
@@ -241,9 +241,9 @@ impl Node {
     }
 
     /// All pages with music.
-    pub(crate) fn listed_music(&self) -> Vec<KeptMusic> {
+    pub(crate) fn all_pages_with_music(&self) -> Vec<PageMusicReplicas> {
         self.wait_until_loaded();
-        let choices = self.keep_choices();
+        let choices = self.replication_settings();
 
         let mut all = Vec::new();
         let mut keeping_pages: BTreeMap<Id, usize> = BTreeMap::new();
@@ -251,11 +251,11 @@ impl Node {
             let Some(stored) = self.page(&page) else { continue };
             let name = stored.page().name().clone();
             let keep =
-                self.effective_keep(&choices, &page).unwrap_or(Keep { copies: 0, bytes_max: 0 });
+                self.effective_keep_policy(&choices, &page).unwrap_or(Keep { copies: 0, bytes_max: 0 });
             for file in files.iter().filter(|_| keep.copies > 0) {
                 *keeping_pages.entry(file.content).or_default() += 1;
             }
-            all.push(KeptMusic { page, name, keep, files, shared: BTreeSet::new() });
+            all.push(PageMusicReplicas { page, name, keep, files, shared: BTreeSet::new() });
         }
 
         for music in &mut all {
@@ -268,28 +268,28 @@ impl Node {
     }
 
     /// The pages with music that this node keeps or hosts. All other copies may give way from now on.
-    pub(crate) fn plan_copies(&self) -> Vec<KeptMusic> {
-        let mut plan = self.listed_music();
+    pub(crate) fn plan_copies(&self) -> Vec<PageMusicReplicas> {
+        let mut plan = self.all_pages_with_music();
         plan.retain(|music| music.keep.copies > 0 || self.hosts_page(&music.page));
 
         if !plan.is_empty() {
             self.save_host_default();
         }
-        self.release_copies(&plan);
+        self.release_unneeded_copies(&plan);
         plan
     }
 
     /// Writes a host's default to the choices, so that a backup has it.
     fn save_host_default(&self) {
-        let _guard = lock(&self.copy_state().choosing);
-        let choices = self.keep_choices();
+        let _guard = lock(&self.replication_state().choosing);
+        let choices = self.replication_settings();
         if !choices.keeps_hosted && self.store.is_created_since_0_6() && !self.store.is_file_lost(KEEPS) {
             // The next plan tries again.
-            let _ = self.store.save(KEEPS, &KeepChoices { keeps_hosted: true, ..choices }.encode());
+            let _ = self.store.save(KEEPS, &ReplicationSettings { keeps_hosted: true, ..choices }.encode());
         }
     }
 
-    fn release_copies(&self, plan: &[KeptMusic]) {
+    fn release_unneeded_copies(&self, plan: &[PageMusicReplicas]) {
         let Ok(store) = self.content() else { return };
         let is_known = self.are_page_choices_known()
             && !self.store.is_file_lost(KEEPS)
@@ -315,7 +315,7 @@ impl Node {
         let saved = self.store.load(UNLISTED_COPIES);
         let earlier: Vec<(Id, u64)> = codec::decode(&saved, saved.len()).unwrap_or_default();
         let unlisted = released.iter().filter(|content| shelf.track(content).is_none());
-        let mut dates = unlisting_dates(unlisted.copied(), &earlier, now);
+        let mut dates = update_unlisted_since(unlisted.copied(), &earlier, now);
         dates
             .retain(|(content, since)| !has_expired(*since, now) || store.forget(content).is_err());
         store.set_released_copies(released);
@@ -328,20 +328,20 @@ impl Node {
 
     /// The pages with tracks that no known machine keeps, each with the number of these tracks.
     pub(crate) fn music_without_copy(&self) -> Vec<(Name, usize)> {
-        let all = lock(&self.copy_state().coverage);
+        let all = lock(&self.replication_state().coverage);
         let lacking = all.values().filter(|coverage| coverage.without_copy > 0);
         lacking.map(|coverage| (coverage.name.clone(), coverage.without_copy)).collect()
     }
 
     pub(crate) fn music_copy_notes(&self) -> Vec<ReplicationWarning> {
-        let choices = self.keep_choices();
+        let choices = self.replication_settings();
         let mut notes = Vec::new();
-        for (id, coverage) in &*lock(&self.copy_state().coverage) {
+        for (id, coverage) in &*lock(&self.replication_state().coverage) {
             let page = || coverage.name.clone();
             if coverage.single_copies > 0 {
                 notes.push(ReplicationWarning::SingleCopies { page: page(), tracks: coverage.single_copies });
             }
-            if self.effective_keep(&choices, id).is_none() && self.hosts_page(id) {
+            if self.effective_keep_policy(&choices, id).is_none() && self.hosts_page(id) {
                 notes.push(ReplicationWarning::NotAgreed { page: page() });
             } else if coverage.is_full {
                 notes.push(ReplicationWarning::Full { page: page() });
@@ -352,7 +352,7 @@ impl Node {
 }
 
 /// Since when each of these copies is unlisted, in seconds since 1970. A copy that was listed again in between starts afresh.
-fn unlisting_dates(
+fn update_unlisted_since(
     unlisted: impl Iterator<Item = Id>,
     earlier: &[(Id, u64)],
     now: Timestamp,
@@ -364,7 +364,7 @@ fn unlisting_dates(
 }
 
 fn has_expired(unlisted_since: u64, now: Timestamp) -> bool {
-    now.since(Timestamp(unlisted_since)) > UNLISTED_KEPT
+    now.since(Timestamp(unlisted_since)) > UNLISTED_RETENTION
 }
 
 #[cfg(test)]
@@ -376,9 +376,9 @@ mod tests {
         let day = |number: u64| Timestamp(number * 86_400);
         let [old, new, relisted] = [1u8, 2, 3].map(|number| Id::hash(&[&[number]]));
 
-        let dates = unlisting_dates([old, relisted].into_iter(), &[], day(100));
-        let dates = unlisting_dates([old, new].into_iter(), &dates, day(120));
-        let dates = unlisting_dates([old, new, relisted].into_iter(), &dates, day(125));
+        let dates = update_unlisted_since([old, relisted].into_iter(), &[], day(100));
+        let dates = update_unlisted_since([old, new].into_iter(), &dates, day(120));
+        let dates = update_unlisted_since([old, new, relisted].into_iter(), &dates, day(125));
         assert_eq!(dates, [(old, day(100).0), (new, day(120).0), (relisted, day(125).0)]);
 
         assert!(!has_expired(day(100).0, day(130)));
@@ -390,10 +390,10 @@ mod tests {
         let pages = BTreeMap::from([(Id::hash(&[b"a"]), Keep { copies: 3, bytes_max: 50 << 30 })]);
         let declined = vec![Id::hash(&[b"b"])];
         let choices =
-            KeepChoices { pages: pages.clone(), keeps_hosted: true, declined: declined.clone() };
+            ReplicationSettings { pages: pages.clone(), keeps_hosted: true, declined: declined.clone() };
         let text = choices.encode();
-        let read = KeepChoices::parse(str::from_utf8(&text).unwrap());
+        let read = ReplicationSettings::parse(str::from_utf8(&text).unwrap());
         assert_eq!((read.pages, read.keeps_hosted, read.declined), (pages, true, declined));
-        assert_eq!(KeepChoices::parse("x\n\n1 2 3\n").pages, BTreeMap::new());
+        assert_eq!(ReplicationSettings::parse("x\n\n1 2 3\n").pages, BTreeMap::new());
     }
 }

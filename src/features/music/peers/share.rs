@@ -10,7 +10,7 @@ use crate::{
     },
     features::music::{
         library::is_audio,
-        node::copies::{Coverage, KeptMusic},
+        node::copies::{ReplicaCoverage, PageMusicReplicas},
     },
     id::Id,
     node::Node,
@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// The work that needs the peers.
-pub(super) struct Downloads {
+pub(super) struct PlannedDownloads {
     /// The files to fetch: damaged files first, and then the rarest.
     pub files: Vec<Track>,
     /// The number of copies of all files on all nodes.
@@ -28,7 +28,7 @@ pub(super) struct Downloads {
 }
 
 /// Drops the copies that give way, keeps the played songs that belong to the share, and notes the page's coverage. Waits for the disk.
-pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<ReplicaHolder>) -> Option<Downloads> {
+pub(super) fn apply_replication_rule(node: &Node, music: &PageMusicReplicas, mut peers: Vec<ReplicaHolder>) -> Option<PlannedDownloads> {
     let store = node.content().ok()?;
     let page = node.page(&music.page)?;
     for peer in &mut peers {
@@ -36,7 +36,7 @@ pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<ReplicaHolder
     }
 
     // A damaged file is mended whatever this node's rank is, so it is left out of the share.
-    let mut me = own_claims(node, store, music);
+    let mut me = own_copy_claims(node, store, music);
     let mut downloads = Vec::new();
     let mut mended_bytes: u64 = 0;
     for file in &music.files {
@@ -82,7 +82,7 @@ pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<ReplicaHolder
         }
     }
 
-    let mut coverage = Coverage {
+    let mut coverage = ReplicaCoverage {
         name: music.name.clone(),
         without_copy: 0,
         single_copies: 0,
@@ -90,7 +90,7 @@ pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<ReplicaHolder
         is_full: decided.is_full,
     };
     let mut copies = 0;
-    peers.push(own_claims(node, store, music));
+    peers.push(own_copy_claims(node, store, music));
     for file in &music.files {
         let count = share::count_known_copies(&file.root, &peers);
         copies += count;
@@ -99,13 +99,13 @@ pub(super) fn apply(node: &Node, music: &KeptMusic, mut peers: Vec<ReplicaHolder
             coverage.single_copies += usize::from(count == 1);
         }
     }
-    lock(&node.copy_state().coverage).insert(music.page, coverage);
-    Some(Downloads { files: downloads, copies })
+    lock(&node.replication_state().coverage).insert(music.page, coverage);
+    Some(PlannedDownloads { files: downloads, copies })
 }
 
 /// This node, as its peers see it.
-fn own_claims(node: &Node, store: &ContentStore, music: &KeptMusic) -> ReplicaHolder {
-    let offer = node.copy_offer(&music.page);
+fn own_copy_claims(node: &Node, store: &ContentStore, music: &PageMusicReplicas) -> ReplicaHolder {
+    let offer = node.replication_offer(&music.page);
     let stored = offer.add_declined_claims(store.claims_for_peers());
 
     let mut me = ReplicaHolder::new(node.key(), offer.copies);

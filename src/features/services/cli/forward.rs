@@ -16,7 +16,7 @@ use crate::{
 /// command needs a running daemon.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns forward db.ourclub 5432")]
-pub(crate) struct Forward {
+pub(crate) struct ForwardCommand {
     /// The name of the service
     #[arg(value_parser = args::parse_name)]
     name: Name,
@@ -24,7 +24,7 @@ pub(crate) struct Forward {
     port: u16,
 }
 
-impl Forward {
+impl ForwardCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let forwarding = context.forward(&self.name, self.port)?;
         let address = forwarding.address();

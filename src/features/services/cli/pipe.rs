@@ -22,21 +22,21 @@ use crate::{
 /// can still respond. The command ends when both directions have ended. It needs a running daemon.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns pipe shell.ourclub")]
-pub(crate) struct Pipe {
+pub(crate) struct PipeCommand {
     /// The name of the service
     #[arg(value_parser = args::parse_name)]
     name: Name,
 }
 
 /// The result of a copying thread.
-enum Ended {
+enum ClosedDirection {
     Input,
     Output,
     /// The service accepts no more input, or the output's reader is gone.
     Both,
 }
 
-impl Pipe {
+impl PipeCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if context.json {
             return Err(ClientError::invalid(
@@ -48,21 +48,21 @@ impl Pipe {
         let output_ended = input_ended.clone();
         thread::spawn(move || {
             // If the pipe fails, the other thread learns the reason.
-            match stdio::input_file().and_then(|mut input| copy(&mut input, &mut writer)) {
-                Ok(true) if writer.finish().is_ok() => drop(input_ended.send(Ok(Ended::Input))),
+            match stdio::input_file().and_then(|mut input| copy_unbuffered(&mut input, &mut writer)) {
+                Ok(true) if writer.finish().is_ok() => drop(input_ended.send(Ok(ClosedDirection::Input))),
                 Ok(_) => {}
                 Err(error) => drop(input_ended.send(Err(error))),
             }
         });
-        thread::spawn(move || output_ended.send(receive(reader, &output_ended)));
+        thread::spawn(move || output_ended.send(copy_to_stdout(reader, &output_ended)));
         // A person at a terminal does not end the input after the service has closed.
         let mut is_input_done = io::stdin().is_terminal();
         let mut is_output_done = false;
         while !(is_input_done && is_output_done) {
-            match events.recv().unwrap_or(Ok(Ended::Both)) {
-                Ok(Ended::Input) => is_input_done = true,
-                Ok(Ended::Output) => is_output_done = true,
-                Ok(Ended::Both) => break,
+            match events.recv().unwrap_or(Ok(ClosedDirection::Both)) {
+                Ok(ClosedDirection::Input) => is_input_done = true,
+                Ok(ClosedDirection::Output) => is_output_done = true,
+                Ok(ClosedDirection::Both) => break,
                 Err(error) => {
                     return Err(Failure::unreachable(format!("the pipe broke: {error}")).into());
                 }
@@ -73,17 +73,17 @@ impl Pipe {
 }
 
 /// Copies the service's bytes to standard output, closes it, and waits until the service stops reading as well.
-fn receive(mut reader: PipeReader, ended: &mpsc::Sender<io::Result<Ended>>) -> io::Result<Ended> {
-    if copy(&mut reader, &mut stdio::output_file()?)? {
+fn copy_to_stdout(mut reader: PipeReader, ended: &mpsc::Sender<io::Result<ClosedDirection>>) -> io::Result<ClosedDirection> {
+    if copy_unbuffered(&mut reader, &mut stdio::output_file()?)? {
         stdio::close_output()?;
-        let _ = ended.send(Ok(Ended::Output));
+        let _ = ended.send(Ok(ClosedDirection::Output));
         reader.wait_until_stopped()?;
     }
-    Ok(Ended::Both)
+    Ok(ClosedDirection::Both)
 }
 
 /// Copies without buffering, until the input ends. False: the output was closed before that.
-fn copy(input: &mut dyn Read, output: &mut dyn Write) -> io::Result<bool> {
+fn copy_unbuffered(input: &mut dyn Read, output: &mut dyn Write) -> io::Result<bool> {
     use io::ErrorKind::{ConnectionReset, Interrupted};
     let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
     loop {

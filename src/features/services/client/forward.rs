@@ -20,9 +20,9 @@ use crate::{
     client::{Client, ClientError, Options, Result},
     features::services::{
         control::PipeEnd,
-        forward::{ForwardError, Sender, sender},
+        forward::{ForwardError, ClientKind, detect_client_kind},
         limits::{
-            FORWARD_FAILURES_MAX, FORWARD_PATIENCE, SERVICE_BUFFER_BYTES, SERVICE_LINGER,
+            FORWARD_FAILURES_MAX, FORWARD_FIRST_BYTES_TIMEOUT, SERVICE_BUFFER_BYTES, SERVICE_LINGER,
             SERVICE_PIPES_MAX,
         },
     },
@@ -78,11 +78,11 @@ impl Client {
             // This fetches a missing page, or says what is wrong with the name.
             self.pipe(name)?;
         }
-        let (address, listeners) = bind(name, port).map_err(ClientError::refused)?;
+        let (address, listeners) = bind_loopback(name, port).map_err(ClientError::refused)?;
         let failed = |error| ClientError::refused(ForwardError::Bind(address, error));
         let runtime = SharedRuntime::start().map_err(failed)?;
         let (report, failures) = mpsc::sync_channel(FORWARD_FAILURES_MAX);
-        let port = Arc::new(Port { options: self.options().clone(), name: name.clone(), report });
+        let port = Arc::new(ForwardedPort { options: self.options().clone(), name: name.clone(), report });
         // Connections beyond the daemon's limit get its refusal, instead of waiting.
         let connections = ConnectionTracker::new(2 * SERVICE_PIPES_MAX);
         let start = |listener| {
@@ -91,7 +91,7 @@ impl Client {
                 name: "a forwarded port",
                 admits: Arc::new(|_| true),
                 connections: connections.clone(),
-                converse: Box::new(move |client| Box::pin(port.clone().serve(client))),
+                converse: Box::new(move |client| Box::pin(port.clone().serve_connection(client))),
             };
             server.start(runtime.spawner(), listener).map_err(failed)
         };
@@ -101,7 +101,7 @@ impl Client {
 }
 
 /// Binds both loopback addresses, so that no other user can take the port at the other address of `localhost`.
-fn bind(name: &Name, port: u16) -> Result<(SocketAddr, Vec<TcpListener>), ForwardError> {
+fn bind_loopback(name: &Name, port: u16) -> Result<(SocketAddr, Vec<TcpListener>), ForwardError> {
     let [wanted, _] = tcp_owner::loopback(port);
     let failed = |error| ForwardError::Bind(wanted, error);
     let first = Http::bind(wanted).map_err(failed)?.listener;
@@ -125,84 +125,84 @@ fn is_this_user(peer: SocketAddr, local: SocketAddr) -> bool {
     tcp_owner::connected_user(peer, local) == Some(users::effective_id())
 }
 
-struct Port {
+struct ForwardedPort {
     options: Options,
     name: Name,
     report: mpsc::SyncSender<ClientError>,
 }
 
 /// How a connection has ended early.
-enum Ended {
+enum EarlyClose {
     /// The program has left, which needs no report.
     Left,
     Failed(ClientError),
 }
 
-impl From<ForwardError> for Ended {
-    fn from(error: ForwardError) -> Ended {
-        Ended::Failed(ClientError::refused(error))
+impl From<ForwardError> for EarlyClose {
+    fn from(error: ForwardError) -> EarlyClose {
+        EarlyClose::Failed(ClientError::refused(error))
     }
 }
 
 /// Closes a pipe when it is dropped, which wakes the threads that wait for the pipe.
-struct Closing(PipeEnd);
+struct PipeCloseGuard(PipeEnd);
 
-impl Drop for Closing {
+impl Drop for PipeCloseGuard {
     fn drop(&mut self) {
         self.0.close();
     }
 }
 
-impl Port {
-    async fn serve(self: Arc<Self>, client: accept::AcceptedConnection) {
+impl ForwardedPort {
+    async fn serve_connection(self: Arc<Self>, client: accept::AcceptedConnection) {
         let accept::AcceptedConnection { mut stream, peer, local, slot } = client;
         let carrying = async {
             if !spawn_blocking(move || is_this_user(peer, local)).await.unwrap_or(false) {
-                return Err(Ended::from(ForwardError::OtherUser));
+                return Err(EarlyClose::from(ForwardError::OtherUser));
             }
             slot.activity.begin_request();
             let _ = stream.set_nodelay(true);
             let (from_program, to_program) = stream.split();
-            self.carry(from_program, to_program).await
+            self.copy_both_directions(from_program, to_program).await
         };
         let carried = tokio::select! {
             carried = Box::pin(carrying) => carried,
-            () = departure::wait_for_client_close(peer, local, SERVICE_LINGER / 2) => Err(Ended::Left),
+            () = departure::wait_for_client_close(peer, local, SERVICE_LINGER / 2) => Err(EarlyClose::Left),
         };
         if let Err(ended) = carried {
             // The program must not take an interrupted transfer for complete.
             let _ = socket2::SockRef::from(&stream).set_linger(Some(Duration::ZERO));
-            if let Ended::Failed(error) = ended {
+            if let EarlyClose::Failed(error) = ended {
                 let _ = self.report.try_send(error);
             }
         }
     }
 
     /// Copies in both directions, until both have ended. No byte reaches the service before its sender is known.
-    async fn carry(&self, mut from: ReadHalf<'_>, to: WriteHalf<'_>) -> Result<(), Ended> {
+    async fn copy_both_directions(&self, mut from: ReadHalf<'_>, to: WriteHalf<'_>) -> Result<(), EarlyClose> {
         let mut first = pin!(maybe_done(async move {
-            let bytes = self.first_bytes(&mut from).await?;
-            Ok::<_, Ended>((bytes, from))
+            let bytes = self.read_and_reject_browsers(&mut from).await?;
+            Ok::<_, EarlyClose>((bytes, from))
         }));
         // A browser speaks at once, and then the service does not even get a connection.
-        let _ = timeout(FORWARD_PATIENCE, first.as_mut()).await;
+        let _ = timeout(FORWARD_FIRST_BYTES_TIMEOUT, first.as_mut()).await;
         let early = first.as_mut().take_output().transpose()?;
         let options = self.options.clone();
         let name = self.name.clone();
         let opened = spawn_blocking(move || Client::new(options).pipe(&name)).await;
-        let (reader, writer) = opened.map_err(|_| Ended::Left)?.map_err(Ended::Failed)?;
-        let _closing = Closing(writer.0.try_clone().map_err(ForwardError::Broken)?);
+        let (reader, writer) = opened.map_err(|_| EarlyClose::Left)?.map_err(EarlyClose::Failed)?;
+        let _closing = PipeCloseGuard(writer.0.try_clone().map_err(ForwardError::Broken)?);
         let mut uploading = pin!(async move {
             let (bytes, from) = match early {
                 Some(early) => early,
                 None => {
                     first.as_mut().await;
-                    first.take_output().unwrap_or(Err(Ended::Left))?
+                    first.take_output().unwrap_or(Err(EarlyClose::Left))?
                 }
             };
-            upload(bytes, from, writer).await
+            copy_to_service(bytes, from, writer).await
         });
-        let mut downloading = pin!(download(reader, to));
+        let mut downloading = pin!(copy_from_service(reader, to));
         let mut reader = tokio::select! {
             biased;
             reader = &mut downloading => reader?,
@@ -213,61 +213,61 @@ impl Port {
         };
         tokio::select! {
             uploaded = uploading => uploaded,
-            stopped = on_pipe(move || reader.wait_until_stopped()) => stopped,
+            stopped = run_blocking_pipe_io(move || reader.wait_until_stopped()) => stopped,
         }
     }
 
     /// Reads until it is known that no browser sends. The result is empty if the program has sent nothing at all.
-    async fn first_bytes(&self, from: &mut ReadHalf<'_>) -> Result<Vec<u8>, Ended> {
+    async fn read_and_reject_browsers(&self, from: &mut ReadHalf<'_>) -> Result<Vec<u8>, EarlyClose> {
         let mut bytes = Vec::with_capacity(SERVICE_BUFFER_BYTES);
-        let mut count = from.read_buf(&mut bytes).await.map_err(|_| Ended::Left)?;
+        let mut count = from.read_buf(&mut bytes).await.map_err(|_| EarlyClose::Left)?;
         loop {
-            match sender(&bytes, count == 0) {
-                Some(Sender::Program) => return Ok(bytes),
-                Some(Sender::Browser) => {
+            match detect_client_kind(&bytes, count == 0) {
+                Some(ClientKind::Program) => return Ok(bytes),
+                Some(ClientKind::Browser) => {
                     return Err(ForwardError::Browser(self.name.clone()).into());
                 }
                 None => {}
             }
-            let more = timeout(FORWARD_PATIENCE, from.read_buf(&mut bytes)).await;
-            count = more.unwrap_or(Ok(0)).map_err(|_| Ended::Left)?;
+            let more = timeout(FORWARD_FIRST_BYTES_TIMEOUT, from.read_buf(&mut bytes)).await;
+            count = more.unwrap_or(Ok(0)).map_err(|_| EarlyClose::Left)?;
         }
     }
 }
 
 /// Runs a read or a write of a pipe, which blocks.
-async fn on_pipe<T: Send + 'static>(
+async fn run_blocking_pipe_io<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> Result<T, Ended> {
-    Ok(spawn_blocking(work).await.map_err(|_| Ended::Left)?.map_err(ForwardError::Broken)?)
+) -> Result<T, EarlyClose> {
+    Ok(spawn_blocking(work).await.map_err(|_| EarlyClose::Left)?.map_err(ForwardError::Broken)?)
 }
 
 /// Copies `bytes` and what follows them to the service. If the pipe fails, the download learns the reason.
-async fn upload(
+async fn copy_to_service(
     mut bytes: Vec<u8>,
     mut from: ReadHalf<'_>,
     mut writer: PipeWriter,
-) -> Result<(), Ended> {
+) -> Result<(), EarlyClose> {
     while !bytes.is_empty() {
-        let written = on_pipe(move || writer.write_all(&bytes).map(|()| (writer, bytes))).await;
+        let written = run_blocking_pipe_io(move || writer.write_all(&bytes).map(|()| (writer, bytes))).await;
         let Ok(both) = written else { return Ok(()) };
         (writer, bytes) = both;
         bytes.clear();
-        from.read_buf(&mut bytes).await.map_err(|_| Ended::Left)?;
+        from.read_buf(&mut bytes).await.map_err(|_| EarlyClose::Left)?;
     }
-    let _ = on_pipe(move || writer.finish()).await;
+    let _ = run_blocking_pipe_io(move || writer.finish()).await;
     Ok(())
 }
 
-async fn download(mut reader: PipeReader, mut to: WriteHalf<'_>) -> Result<PipeReader, Ended> {
+async fn copy_from_service(mut reader: PipeReader, mut to: WriteHalf<'_>) -> Result<PipeReader, EarlyClose> {
     let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
     loop {
         let read = move || reader.read(&mut buffer).map(|count| (reader, buffer, count));
         let count;
-        (reader, buffer, count) = on_pipe(read).await?;
+        (reader, buffer, count) = run_blocking_pipe_io(read).await?;
         if count == 0 {
-            return to.shutdown().await.map(|()| reader).map_err(|_| Ended::Left);
+            return to.shutdown().await.map(|()| reader).map_err(|_| EarlyClose::Left);
         }
-        to.write_all(&buffer[..count]).await.map_err(|_| Ended::Left)?;
+        to.write_all(&buffer[..count]).await.map_err(|_| EarlyClose::Left)?;
     }
 }

@@ -13,7 +13,7 @@ use crate::{
     page::{rdata::ServiceRecord, record::RecordType},
 };
 
-pub(crate) fn recorded(search: &mut GrantSearch<'_>) {
+pub(crate) fn collect_page_grants(search: &mut GrantSearch<'_>) {
     for page in search.pages() {
         for (owner, sets) in entries_with_type(&page, RecordType::SERVICE) {
             let Ok(name) = owner.at(page.page().name()) else { continue };
@@ -28,8 +28,8 @@ pub(crate) fn recorded(search: &mut GrantSearch<'_>) {
     }
 }
 
-pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
-    let services = api.node.services();
+pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
+    let services = api.node.shared_services();
 
     for share in services.list() {
         if share.is_public {
@@ -37,7 +37,7 @@ pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
             search.add_local(Some(share.page), right, GrantHolder::Anyone, None);
         }
 
-        for gateway in share.gateways.iter().filter(|gateway| services.admits(&share, &gateway.node)) {
+        for gateway in share.gateways.iter().filter(|gateway| services.admits_gateway(&share, &gateway.node)) {
             let owner = services.gateway_owner(&share, &gateway.node);
             let right =
                 GrantedRight::Gateway { service: share.name.clone(), domain: gateway.domain.clone() };
@@ -47,14 +47,14 @@ pub(crate) fn local(api: Api<'_>, search: &mut GrantSearch<'_>) {
 }
 
 /// A problem for each gateway that a share names, but refuses.
-pub(crate) fn closed_gateways(api: Api<'_>) -> Vec<Problem> {
-    let services = api.node.services();
+pub(crate) fn refused_gateway_problems(api: Api<'_>) -> Vec<Problem> {
+    let services = api.node.shared_services();
     let mut problems = Vec::new();
 
     // A missing page is a problem of its own.
     for share in services.list().iter().filter(|share| api.node.page(&share.page).is_some()) {
         let mut open = share.clone();
-        open.gateways.retain(|gateway| services.admits(share, &gateway.node));
+        open.gateways.retain(|gateway| services.admits_gateway(share, &gateway.node));
 
         for gateway in share.gateways.iter().filter(|gateway| !open.gateways.contains(gateway)) {
             let Some(member) = services.gateway_owner(share, &gateway.node) else { continue };

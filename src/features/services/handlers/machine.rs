@@ -6,23 +6,23 @@ use super::shares;
 use crate::{
     api::trace::{MachineState, ServiceMachine},
     daemon::handlers::{Api, quorum::NodeAttendance},
-    features::services::{Target, limits::SERVICE_JUST_PARTED, node::only_member},
+    features::services::{ServiceTarget, limits::SERVICE_RECENT_DISCONNECT_WINDOW, node::sole_owner_presence},
     governance::{Governance, operation::Register},
     key::PublicKey,
     node::Node,
 };
 
 /// The machine of a service. `None` if its page is not stored here, or its key is invalid. May block.
-pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
+pub(crate) fn find_service_machine(api: Api<'_>, target: &ServiceTarget) -> Option<ServiceMachine> {
     let node = api.node;
     let page = node.page(&target.page)?;
     let key = PublicKey::admit(target.node).ok()?;
-    let member = member(node, &page, target);
+    let member = find_machine_owner(node, &page, target);
     let owner = member.and_then(|member| Some(page.presence(&member)?.as_presence()?.name()?.to_owned()));
     if key == node.key() {
-        let share = node.services().get(&target.name);
+        let share = node.shared_services().get(&target.name);
         let is_shared = share.is_some();
-        let is_listening = share.is_some_and(|share| shares::report(node, share).is_listening);
+        let is_listening = share.is_some_and(|share| shares::report_share(node, share).is_listening);
         return Some(ServiceMachine {
             owner,
             state: MachineState::Here { is_shared, is_listening },
@@ -33,7 +33,7 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
     };
     let attendance = NodeAttendance::collect(api);
     let now = node.timestamp();
-    let sighting = Sighting {
+    let sighting = MachineLiveness {
         is_connected: peers.is_connected(&key),
         is_there: attendance.is_there(&page, &key) == Some(true),
         parted: peers.disconnected_at(&key).map(|time| now.since(time)),
@@ -46,8 +46,8 @@ pub(crate) fn of(api: Api<'_>, target: &Target) -> Option<ServiceMachine> {
 }
 
 /// The only member who has named the machine. Otherwise the member who set the service's name.
-fn member(node: &Node, page: &Governance, target: &Target) -> Option<PublicKey> {
-    if let Some(only) = only_member(page, &target.node) {
+fn find_machine_owner(node: &Node, page: &Governance, target: &ServiceTarget) -> Option<PublicKey> {
+    if let Some(only) = sole_owner_presence(page, &target.node) {
         return Some(only.author());
     }
     let owner = target.name.relative_to(page.page().name()).ok()?;
@@ -56,7 +56,7 @@ fn member(node: &Node, page: &Governance, target: &Target) -> Option<PublicKey> 
 
 /// This node's knowledge of another machine. Times are seconds ago.
 #[derive(Clone, Copy, Default)]
-struct Sighting {
+struct MachineLiveness {
     is_connected: bool,
     /// Whether it was connected a moment ago, or its signatures arrive through other peers.
     is_there: bool,
@@ -71,9 +71,9 @@ struct Sighting {
     are_members: bool,
 }
 
-impl Sighting {
+impl MachineLiveness {
     fn state(self) -> MachineState {
-        let is_recent = |ago: Duration| ago < SERVICE_JUST_PARTED;
+        let is_recent = |ago: Duration| ago < SERVICE_RECENT_DISCONNECT_WINDOW;
         let is_newest = |ago: &Duration| self.parted.is_none_or(|parted| *ago <= parted);
         let has_just_failed = self.call_failed.filter(is_newest).is_some_and(is_recent);
         let has_just_parted = self.are_members && self.parted.is_some_and(is_recent);
@@ -100,16 +100,16 @@ mod tests {
     #[test]
     fn a_member_is_away_only_with_evidence() {
         let away = MachineState::Away { seconds: Some(5) };
-        let unseen = Sighting { are_members: true, ..Sighting::default() };
-        let seen = Sighting { seen: ago(5), ..unseen };
-        let parted = Sighting { parted: ago(5), is_there: true, ..seen };
+        let unseen = MachineLiveness { are_members: true, ..MachineLiveness::default() };
+        let seen = MachineLiveness { seen: ago(5), ..unseen };
+        let parted = MachineLiveness { parted: ago(5), is_there: true, ..seen };
         for (sighting, state) in [
             (parted, away),
-            (Sighting { is_connected: true, ..parted }, MachineState::On),
-            (Sighting { parted: ago(500), ..parted }, MachineState::On),
-            (Sighting { has_listened: true, ..seen }, away),
+            (MachineLiveness { is_connected: true, ..parted }, MachineState::On),
+            (MachineLiveness { parted: ago(500), ..parted }, MachineState::On),
+            (MachineLiveness { has_listened: true, ..seen }, away),
             (seen, MachineState::Unknown),
-            (Sighting { has_listened: true, ..unseen }, MachineState::Unknown),
+            (MachineLiveness { has_listened: true, ..unseen }, MachineState::Unknown),
         ] {
             assert_eq!(sighting.state(), state);
         }
@@ -118,13 +118,13 @@ mod tests {
     #[test]
     fn a_closed_spare_connection_is_no_absence() {
         let closed =
-            Sighting { parted: ago(30), seen: ago(30), has_listened: true, ..Sighting::default() };
+            MachineLiveness { parted: ago(30), seen: ago(30), has_listened: true, ..MachineLiveness::default() };
         for (sighting, state) in [
             (closed, MachineState::Unknown),
-            (Sighting { parted: ago(9000), seen: ago(9000), ..closed }, MachineState::Unknown),
-            (Sighting { call_failed: ago(5), ..closed }, MachineState::Away { seconds: Some(30) }),
-            (Sighting { call_failed: ago(40), ..closed }, MachineState::Unknown),
-            (Sighting { call_failed: ago(90), parted: None, ..closed }, MachineState::Unknown),
+            (MachineLiveness { parted: ago(9000), seen: ago(9000), ..closed }, MachineState::Unknown),
+            (MachineLiveness { call_failed: ago(5), ..closed }, MachineState::Away { seconds: Some(30) }),
+            (MachineLiveness { call_failed: ago(40), ..closed }, MachineState::Unknown),
+            (MachineLiveness { call_failed: ago(90), parted: None, ..closed }, MachineState::Unknown),
         ] {
             assert_eq!(sighting.state(), state);
         }

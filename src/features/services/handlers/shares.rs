@@ -7,23 +7,23 @@ use crate::{
             share::Share,
             visit::{ServiceFault, Visit},
         },
-        web::{Destination, Lookup, WebName},
+        web::{WebDestination, WebLookupResult, WebName},
     },
     node::Node,
     os::tcp_owner,
     page::name::Name,
 };
 
-pub(crate) fn report(node: &Node, share: Share) -> ShareReport {
+pub(crate) fn report_share(node: &Node, share: Share) -> ShareReport {
     let key = node.key().raw();
-    let is_named = match look_up(node, &share.name) {
-        Lookup::Found(WebName { name, page, destination: Destination::Service(record) }) => {
+    let is_named = match look_up_name(node, &share.name) {
+        WebLookupResult::Found(WebName { name, page, destination: WebDestination::Service(record) }) => {
             name == share.name && page == share.page && record.node == key
         }
         _ => false,
     };
     let is_listening = if share.proxy.is_some() {
-        !last_fault(node, &share).is_some_and(|fault| fault.is_of_connection())
+        !last_fault(node, &share).is_some_and(|fault| fault.is_connection_failure())
     } else {
         tcp_owner::loopback_listeners(share.port).next().is_some()
     };
@@ -37,10 +37,10 @@ pub(crate) fn report(node: &Node, share: Share) -> ShareReport {
     }
 }
 
-pub(super) fn look_up(node: &Node, name: &Name) -> Lookup {
-    crate::features::web::dns::look_up(&node.view().load(), name)
+pub(super) fn look_up_name(node: &Node, name: &Name) -> WebLookupResult {
+    crate::features::web::dns::look_up_web_name(&node.view().load(), name)
 }
 
 pub(super) fn last_fault(node: &Node, share: &Share) -> Option<ServiceFault> {
-    node.services().visits.of(share).as_ref().and_then(Visit::fault).cloned()
+    node.shared_services().visits.for_share(share).as_ref().and_then(Visit::fault).cloned()
 }

@@ -11,8 +11,8 @@ use crate::{
     daemon::{handle::DaemonHandle, handlers::Api},
     features::services::{
         api::ShareError,
-        limits::{TRIAL_FAILED_AGE, TRIAL_RETRY_PAUSE_MAX, TRIALS_AT_ONCE_MAX},
-        peers::{connector::Connector, trial::Trial},
+        limits::{TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX, CONCURRENT_TRIALS_MAX},
+        peers::{connector::ShareConnector, trial::ShareTrial},
         share::Share,
         visit::ServiceFault,
     },
@@ -22,44 +22,44 @@ use crate::{
 };
 
 /// Tries shares, and notes the visits in the node.
-pub(super) async fn try_shares(node: &Node, connector: &Connector, shares: Vec<Share>) {
+pub(super) async fn try_shares(node: &Node, connector: &ShareConnector, shares: Vec<Share>) {
     let trial = |share: Share| async move {
-        let trial = Trial { connector: connector.clone(), share: share.clone(), node: node.key() };
+        let trial = ShareTrial { connector: connector.clone(), share: share.clone(), node: node.key() };
         let visit = trial.run().await;
-        node.services().note_visit(&share, visit, clock::tick());
+        node.shared_services().record_visit(&share, visit, clock::tick());
     };
     let trials: Vec<_> =
         shares.into_iter().filter(|share| !share.is_unchecked).map(trial).collect();
-    let mut running = stream::iter(trials).buffer_unordered(TRIALS_AT_ONCE_MAX);
+    let mut running = stream::iter(trials).buffer_unordered(CONCURRENT_TRIALS_MAX);
     while running.next().await.is_some() {}
 }
 
 /// Tries each share at the daemon's start, and again when the list of problems is read. It repeats failed visits by itself, so
 /// that a problem goes away once it is mended.
-pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
+pub(crate) fn start_trial_task(runtime: &Spawner, node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
     let daemon = Arc::downgrade(daemon);
     let _ =
-        node.services().resolver.set(Box::new(move |view, begun, wanted| match daemon.upgrade() {
+        node.shared_services().resolver.set(Box::new(move |view, begun, wanted| match daemon.upgrade() {
             Some(daemon) => daemon.follow(view, begun, wanted),
             None => begun,
         }));
-    runtime.spawn(repeat(node.clone(), Connector::new(node)));
+    runtime.spawn(run_trial_loop(node.clone(), ShareConnector::new(node)));
 }
 
-async fn repeat(node: Arc<Node>, connector: Connector) {
-    let services = node.services();
-    let mut pause = TRIAL_FAILED_AGE;
+async fn run_trial_loop(node: Arc<Node>, connector: ShareConnector) {
+    let services = node.shared_services();
+    let mut pause = TRIAL_INTERVAL_AFTER_FAILURE;
     loop {
         let mut due = services.list();
         let now = clock::tick();
-        due.retain(|share| services.visits.is_due(share, now));
+        due.retain(|share| services.visits.is_trial_due(share, now));
         try_shares(&node, &connector, due).await;
         let fails =
-            |share: &Share| services.visits.of(share).is_some_and(|visit| visit.fault().is_some());
+            |share: &Share| services.visits.for_share(share).is_some_and(|visit| visit.fault().is_some());
         let has_fault = services.list().iter().any(fails);
         pause = tokio::select! {
-            () = services.visits.wanted.notified() => TRIAL_FAILED_AGE,
-            () = sleep(pause), if has_fault => Backoff::new(TRIAL_FAILED_AGE, TRIAL_RETRY_PAUSE_MAX).after(pause),
+            () = services.visits.wanted.notified() => TRIAL_INTERVAL_AFTER_FAILURE,
+            () = sleep(pause), if has_fault => Backoff::new(TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX).after(pause),
         };
     }
 }
@@ -67,13 +67,13 @@ async fn repeat(node: Arc<Node>, connector: Connector) {
 /// Checks where the URL of a share leads, and pins its server's key unless this machine trusts the certificate.
 ///
 /// A URL that is shared already keeps its pin, so that repeating a command never accepts another key.
-pub(super) async fn settle_url(
+pub(super) async fn check_url_and_pin_key(
     node: &Node,
-    connector: &Connector,
+    connector: &ShareConnector,
     mut share: Share,
 ) -> Result<Share, ShareError> {
     let Some(mut proxy) = share.proxy.clone() else { return Ok(share) };
-    match connector.check(&proxy.url).await {
+    match connector.check_url(&proxy.url).await {
         // The server may be off, and its name with it.
         Ok(()) | Err(ServiceFault::NoAddress) => {}
         Err(fault) => return Err(ShareError::Fault(Box::new(share), fault)),
@@ -81,7 +81,7 @@ pub(super) async fn settle_url(
     if !proxy.url.is_tls || proxy.pin.is_some() {
         return Ok(share);
     }
-    let earlier = node.services().get(&share.name).and_then(|earlier| earlier.proxy);
+    let earlier = node.shared_services().get(&share.name).and_then(|earlier| earlier.proxy);
     proxy.pin = match earlier.filter(|earlier| earlier.url == proxy.url) {
         Some(earlier) => earlier.pin,
         None => match connector.open_url(&proxy).await {

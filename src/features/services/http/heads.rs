@@ -14,18 +14,18 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use crate::{
     features::{
         services::{
-            share::{Identity, Proxy},
-            url::Host,
+            share::{VisitorIdentity, Proxy},
+            url::UrlHost,
             visitor_address::{address_behind_gateway, visitor_address},
         },
-        web::http::headers::{FORWARDED_MEMBER, remove_claims, remove_hop_by_hop, set, text},
+        web::http::headers::{FORWARDED_MEMBER, remove_proxy_claims, remove_hop_by_hop, set_header, get_str},
     },
     key::PublicKey,
     page::name::Name,
 };
 
 /// The address of one request, as the visitor and as the application know it.
-pub(crate) struct Translation<'a> {
+pub(crate) struct HeaderRewriter<'a> {
     proxy: &'a Proxy,
     /// Such as `https://films.ourclub`.
     visitor_origin: String,
@@ -34,35 +34,35 @@ pub(crate) struct Translation<'a> {
     host: String,
 }
 
-impl<'a> Translation<'a> {
+impl<'a> HeaderRewriter<'a> {
     /// For a request with these headers to the service `name`, which the visitor's gateway may serve under `public_hosts`.
     pub(crate) fn new(
         headers: &HeaderMap,
         name: &Name,
         public_hosts: &[String],
         proxy: &'a Proxy,
-    ) -> Translation<'a> {
-        let is_https = text(headers, "x-forwarded-proto") == Some("https");
+    ) -> HeaderRewriter<'a> {
+        let is_https = get_str(headers, "x-forwarded-proto") == Some("https");
         let scheme = if is_https { "https" } else { "http" };
-        let claimed = text(headers, "host").filter(|host| Host::with_port(host).is_ok());
+        let claimed = get_str(headers, "host").filter(|host| UrlHost::parse_with_port(host).is_ok());
         let claimed = claimed.map_or_else(|| name.to_host(), str::to_ascii_lowercase);
         let visitor_origin = format!("{scheme}://{claimed}");
         let (scheme, host) = match &proxy.host {
             Some(host) => (proxy.url.scheme(), host.clone()),
-            None if is_host_of(&claimed, name) || public_hosts.contains(&claimed) => {
+            None if is_gateway_host_for(&claimed, name) || public_hosts.contains(&claimed) => {
                 (scheme, claimed)
             }
             // Any other host could select another virtual host of the server, or pass for a local user's request.
             None => (scheme, name.to_host()),
         };
-        Translation { proxy, visitor_origin, scheme, host }
+        HeaderRewriter { proxy, visitor_origin, scheme, host }
     }
 
     /// Replaces all that a request says about its sender with what is known of the visitor.
     pub(crate) fn rewrite_request(
         &self,
         head: &mut request::Parts,
-        visitor: &Identity,
+        visitor: &VisitorIdentity,
         is_websocket: bool,
     ) {
         head.version = Version::HTTP_11;
@@ -75,43 +75,43 @@ impl<'a> Translation<'a> {
 
         let client = client_address(headers, visitor);
         let holder = pass_holder(headers, visitor);
-        remove_claims(headers);
+        remove_proxy_claims(headers);
 
-        let Translation { scheme, host, .. } = self;
-        set(headers, "host", host);
-        // Applications compare these headers with `Host`. Another site's origin stays as it is.
+        let HeaderRewriter { scheme, host, .. } = self;
+        set_header(headers, "host", host);
+        // Applications compare these headers with `UrlHost`. Another site's origin stays as it is.
         for name in ["origin", "referer", "destination"] {
-            let rest = text(headers, name).and_then(|url| url.strip_prefix(&self.visitor_origin));
+            let rest = get_str(headers, name).and_then(|url| url.strip_prefix(&self.visitor_origin));
             if let Some(rest) = rest.filter(|rest| rest.is_empty() || rest.starts_with('/')) {
                 let url = format!("{scheme}://{host}{rest}");
-                set(headers, name, &url);
+                set_header(headers, name, &url);
             }
         }
         if !self.proxy.omits_forwarding {
-            set(
+            set_header(
                 headers,
                 "forwarded",
                 &format!("for=\"[{client}]\";host=\"{host}\";proto={scheme}"),
             );
-            set(headers, "x-forwarded-for", &client.to_string());
-            set(headers, "x-forwarded-host", host);
-            set(headers, "x-forwarded-proto", scheme);
+            set_header(headers, "x-forwarded-for", &client.to_string());
+            set_header(headers, "x-forwarded-host", host);
+            set_header(headers, "x-forwarded-proto", scheme);
             if let Some(holder) = holder {
-                set(headers, FORWARDED_MEMBER, &holder.to_string());
+                set_header(headers, FORWARDED_MEMBER, &holder.to_string());
             }
         }
         // An application that admits a node must not admit its guests by mistake.
         let node_header = match visitor {
-            Identity { is_guest: true, .. } => "djdns-guest-node",
-            Identity { is_gateway: true, .. } => "djdns-gateway-node",
+            VisitorIdentity { is_guest: true, .. } => "djdns-guest-node",
+            VisitorIdentity { is_gateway: true, .. } => "djdns-gateway-node",
             _ => "djdns-node",
         };
-        set(headers, node_header, &visitor.node.to_string());
+        set_header(headers, node_header, &visitor.node.to_string());
         if let Some(member) = visitor.member {
-            set(headers, "djdns-member", &member.to_string());
+            set_header(headers, "djdns-member", &member.to_string());
         }
         if let Some(name) = &visitor.name {
-            set(headers, "djdns-display-name", &percent_encoded(name));
+            set_header(headers, "djdns-display-name", &percent_encoded(name));
         }
     }
 
@@ -121,22 +121,22 @@ impl<'a> Translation<'a> {
         let headers = &mut head.headers;
         remove_hop_by_hop(headers, head.status == StatusCode::SWITCHING_PROTOCOLS);
         for name in ["location", "content-location"] {
-            if let Some(path) = text(headers, name).and_then(|url| self.own_path(url)) {
+            if let Some(path) = get_str(headers, name).and_then(|url| self.strip_own_origin(url)) {
                 let url = format!("{}{path}", self.visitor_origin);
-                set(headers, name, &url);
+                set_header(headers, name, &url);
             }
         }
-        let refresh = text(headers, "refresh").and_then(|refresh| refresh.split_once('='));
+        let refresh = get_str(headers, "refresh").and_then(|refresh| refresh.split_once('='));
         if let Some((delay, url)) = refresh
-            && let Some(path) = self.own_path(url)
+            && let Some(path) = self.strip_own_origin(url)
         {
             let refresh = format!("{delay}={}{path}", self.visitor_origin);
-            set(headers, "refresh", &refresh);
+            set_header(headers, "refresh", &refresh);
         }
     }
 
     /// The rest of an absolute URL after its host, if it names this application.
-    pub(crate) fn own_path<'u>(&self, url: &'u str) -> Option<&'u str> {
+    pub(crate) fn strip_own_origin<'u>(&self, url: &'u str) -> Option<&'u str> {
         let (scheme, rest) = url.split_once("//")?;
         let default_port = match scheme.to_ascii_lowercase().as_str() {
             "http:" => ":80",
@@ -152,16 +152,16 @@ impl<'a> Translation<'a> {
 }
 
 /// Whether a gateway serves the name under this host.
-fn is_host_of(authority: &str, name: &Name) -> bool {
-    let Ok((host, _)) = Host::with_port(authority) else { return false };
+fn is_gateway_host_for(authority: &str, name: &Name) -> bool {
+    let Ok((host, _)) = UrlHost::parse_with_port(authority) else { return false };
     let suffixes = ["", ".localhost", ".djdns.alt", ".djdns.alt.localhost"];
     host.to_string().strip_prefix(&name.to_host()).is_some_and(|rest| suffixes.contains(&rest))
 }
 
 /// The visitor's address for the application. Only an admitted gateway opens a stream with the gateway flag.
-fn client_address(headers: &HeaderMap, visitor: &Identity) -> Ipv6Addr {
+fn client_address(headers: &HeaderMap, visitor: &VisitorIdentity) -> Ipv6Addr {
     let node = visitor.node.raw();
-    let stated = text(headers, "x-forwarded-for").and_then(|address| address.parse().ok());
+    let stated = get_str(headers, "x-forwarded-for").and_then(|address| address.parse().ok());
 
     match stated {
         Some(stated) if visitor.is_gateway => address_behind_gateway(&node, stated),
@@ -170,11 +170,11 @@ fn client_address(headers: &HeaderMap, visitor: &Identity) -> Ipv6Addr {
 }
 
 /// The member whose pass a gateway says that it has checked.
-fn pass_holder(headers: &HeaderMap, visitor: &Identity) -> Option<PublicKey> {
+fn pass_holder(headers: &HeaderMap, visitor: &VisitorIdentity) -> Option<PublicKey> {
     if !visitor.is_gateway || visitor.is_guest {
         return None;
     }
-    PublicKey::parse(text(headers, FORWARDED_MEMBER)?).ok()
+    PublicKey::parse(get_str(headers, FORWARDED_MEMBER)?).ok()
 }
 
 fn percent_encoded(text: &str) -> String {
@@ -194,9 +194,9 @@ mod tests {
         Proxy::to("http://10.0.0.5:8080".parse().unwrap())
     }
 
-    fn visitor() -> Identity {
+    fn visitor() -> VisitorIdentity {
         let [node, member] = [1, 2].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
-        Identity {
+        VisitorIdentity {
             node,
             is_guest: false,
             is_gateway: false,
@@ -205,12 +205,12 @@ mod tests {
         }
     }
 
-    fn passed(proxy: &Proxy, visitor: &Identity, sent: &[(&str, &str)]) -> HeaderMap {
+    fn passed(proxy: &Proxy, visitor: &VisitorIdentity, sent: &[(&str, &str)]) -> HeaderMap {
         let request =
             sent.iter().fold(Request::get("/"), |builder, (name, value)| builder.header(*name, *value));
         let (mut head, ()) = request.body(()).unwrap().into_parts();
         let name = Name::parse("films.club").unwrap();
-        Translation::new(&head.headers, &name, &[], proxy)
+        HeaderRewriter::new(&head.headers, &name, &[], proxy)
             .rewrite_request(&mut head, visitor, false);
         head.headers
     }
@@ -235,18 +235,18 @@ mod tests {
     #[test]
     fn only_a_gateway_tells_its_visitors_apart() {
         let member = SecretKey::from_seed(&[3; 32]).public().to_string();
-        let seen = |visitor: &Identity, address: &str| {
+        let seen = |visitor: &VisitorIdentity, address: &str| {
             let sent = [("x-forwarded-for", address), (FORWARDED_MEMBER, member.as_str())];
             passed(&proxy(), visitor, &sent)
         };
 
-        let gateway = Identity { is_gateway: true, member: None, name: None, ..visitor() };
+        let gateway = VisitorIdentity { is_gateway: true, member: None, name: None, ..visitor() };
         let first = seen(&gateway, "3d00::1");
         assert_ne!(first["x-forwarded-for"], seen(&gateway, "3d00::2")["x-forwarded-for"]);
         assert_eq!(first[FORWARDED_MEMBER], member);
         assert!(!first.contains_key("djdns-member"));
 
-        let guest = Identity { is_guest: true, ..gateway };
+        let guest = VisitorIdentity { is_guest: true, ..gateway };
         assert!(!seen(&guest, "3d00::1").contains_key(FORWARDED_MEMBER));
         assert_eq!(seen(&visitor(), "3d00::1"), passed(&proxy(), &visitor(), &[]));
     }
@@ -270,7 +270,7 @@ mod tests {
 
     #[test]
     fn only_the_own_origin_follows_the_host() {
-        let proxy = proxy().varied(true, true);
+        let proxy = proxy().with_header_options(true, true);
         let origin = |origin| {
             let sent = [("host", "films.club"), ("x-forwarded-proto", "https"), ("origin", origin)];
             let headers = passed(&proxy, &visitor(), &sent);

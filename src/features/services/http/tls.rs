@@ -16,7 +16,7 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 
 use crate::{
     features::{
-        services::{url::Host, visit::ServiceFault},
+        services::{url::UrlHost, visit::ServiceFault},
         web::http::dane,
     },
     os::root_certificates,
@@ -26,33 +26,33 @@ use crate::{
 /// Connects by TLS. Nothing is sent to a server that fails the check. `now` is for the dates of a certificate without a pin.
 pub(crate) async fn handshake<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
-    host: &Host,
+    host: &UrlHost,
     pin: Option<&str>,
     now: UnixTime,
 ) -> Result<TlsStream<S>, ServiceFault> {
-    fn failed(error: impl ToString) -> ServiceFault {
+    fn to_tls_fault(error: impl ToString) -> ServiceFault {
         ServiceFault::Handshake(error.to_string())
     }
     let name = match host {
-        Host::Address(address) => ServerName::from(*address),
-        Host::Name(name) => ServerName::try_from(name.to_host()).map_err(failed)?,
+        UrlHost::Address(address) => ServerName::from(*address),
+        UrlHost::Name(name) => ServerName::try_from(name.to_host()).map_err(to_tls_fault)?,
     };
-    let config = dane::config_for_any_key(name.clone()).map_err(failed)?;
+    let config = dane::config_for_any_key(name.clone()).map_err(to_tls_fault)?;
     let connecting = TlsConnector::from(config).connect(name.clone(), socket);
-    let stream = Box::pin(connecting).await.map_err(failed)?;
+    let stream = Box::pin(connecting).await.map_err(to_tls_fault)?;
     let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
-    let key = chain.first().and_then(|leaf| dane::key_of(leaf));
-    let key = key.ok_or_else(|| failed(rustls::Error::from(CertificateError::BadEncoding)))?;
+    let key = chain.first().and_then(|leaf| dane::extract_public_key_info(leaf));
+    let key = key.ok_or_else(|| to_tls_fault(rustls::Error::from(CertificateError::BadEncoding)))?;
     let hash = HEXLOWER.encode(&Sha256::digest(key));
     let is_expected = match pin {
         Some(pin) => pin == hash,
-        None => spawn_blocking(move || is_trusted(&chain, &name, now)).await.unwrap_or(false),
+        None => spawn_blocking(move || is_certificate_trusted(&chain, &name, now)).await.unwrap_or(false),
     };
     if is_expected { Ok(stream) } else { Err(ServiceFault::OtherKey(hash)) }
 }
 
 /// Whether an authority that this machine trusts has certified the name. The first call reads the authorities' files.
-fn is_trusted(chain: &[CertificateDer<'_>], name: &ServerName<'_>, now: UnixTime) -> bool {
+fn is_certificate_trusted(chain: &[CertificateDer<'_>], name: &ServerName<'_>, now: UnixTime) -> bool {
     static ROOTS: LazyLock<RootCertStore> = LazyLock::new(|| {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(root_certificates::load().0);

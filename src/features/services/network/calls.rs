@@ -10,15 +10,15 @@ use futures_util::future::BoxFuture;
 use quinn::Connection;
 use tokio::{sync::watch, time::timeout};
 
-use super::{InUse, ServiceStream, Usage};
+use super::{StreamGuard, ServiceStream, StreamCounter};
 use crate::{
     features::services::{
-        Caller, Refusal, ServiceError, StreamRequest, Target,
+        CallerKind, StreamRefusal, ServiceError, StreamRequest, ServiceTarget,
         limits::{
-            SERVICE_CALLED_MAX, SERVICE_GATEWAY_CONNECTIONS, SERVICE_OPEN_TIME, SERVICE_STALLED,
-            SERVICE_STREAMS_MAX, SERVICE_STREAMS_OF_ONE_MAX, SERVICE_UNUSED,
+            SERVICE_DIALED_NODES_MAX, SERVICE_GATEWAY_CONNECTIONS, SERVICE_OPEN_TIMEOUT, SERVICE_REDIAL_TIMEOUT,
+            SERVICE_STREAMS_MAX, STREAMS_PER_SERVICE_MAX, SERVICE_IDLE_TIMEOUT,
         },
-        origins::Purpose,
+        origins::StreamPurpose,
     },
     key::PublicKey,
     network::{
@@ -34,7 +34,7 @@ use crate::{
 
 /// One of the connections that this node may have to a sharing node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Lane {
+enum ConnectionLane {
     /// For the programs of this machine.
     Own,
     /// For the public gateway, whose queue shares the streams among services and visitors.
@@ -43,42 +43,42 @@ enum Lane {
 
 /// A connection to a sharing node.
 #[derive(Clone)]
-struct Link {
+struct ServiceConnection {
     connection: Connection,
-    lane: Lane,
-    usage: Usage,
+    lane: ConnectionLane,
+    usage: StreamCounter,
     /// The streams in `usage` that still wait for their status.
-    opening: Usage,
+    opening: StreamCounter,
     /// The open streams to each service.
-    services: Arc<Mutex<HashMap<Name, Usage>>>,
+    services: Arc<Mutex<HashMap<Name, StreamCounter>>>,
     is_relayed: bool,
 }
 
 /// The result of a call, which all streams to that node wait for. `None` while the call runs.
-type Call = watch::Receiver<Option<Result<Link, ServiceError>>>;
+type DialResultReceiver = watch::Receiver<Option<Result<ServiceConnection, ServiceError>>>;
 
 /// The newest call to each sharing node, in each lane.
 #[derive(Default)]
-pub(super) struct Calls(Mutex<HashMap<(PublicKey, Lane), Call>>);
+pub(super) struct OutboundServiceDials(Mutex<HashMap<(PublicKey, ConnectionLane), DialResultReceiver>>);
 
 /// Makes an N1 connection with the sharing node, by any means.
-type Reach<'a> = &'a (dyn Fn(PublicKey) -> BoxFuture<'static, Option<Peer>> + Send + Sync);
+type ConnectPeerFn<'a> = &'a (dyn Fn(PublicKey) -> BoxFuture<'static, Option<Peer>> + Send + Sync);
 
 impl Network {
     /// Opens a stream to a service of another node. `reach` is called if there is no service connection with that node.
     pub(crate) async fn open_service(
         &self,
-        target: &Target,
-        caller: Caller,
-        purpose: Purpose,
-        reach: Reach<'_>,
+        target: &ServiceTarget,
+        caller: CallerKind,
+        purpose: StreamPurpose,
+        reach: ConnectPeerFn<'_>,
     ) -> Result<ServiceStream, ServiceError> {
-        if !matches!(caller, Caller::Gateway { .. }) {
-            return self.open_in(Lane::Own, target, caller, purpose, reach).await;
+        if !matches!(caller, CallerKind::Gateway { .. }) {
+            return self.open_service_in_lane(ConnectionLane::Own, target, caller, purpose, reach).await;
         }
 
-        for lane in (0..SERVICE_GATEWAY_CONNECTIONS).map(Lane::Gateway) {
-            match self.open_in(lane, target, caller, purpose, reach).await {
+        for lane in (0..SERVICE_GATEWAY_CONNECTIONS).map(ConnectionLane::Gateway) {
+            match self.open_service_in_lane(lane, target, caller, purpose, reach).await {
                 Err(ServiceError::Busy) => {}
                 opened => return opened,
             }
@@ -86,39 +86,39 @@ impl Network {
         Err(ServiceError::Busy)
     }
 
-    async fn open_in(
+    async fn open_service_in_lane(
         &self,
-        lane: Lane,
-        target: &Target,
-        caller: Caller,
-        purpose: Purpose,
-        reach: Reach<'_>,
+        lane: ConnectionLane,
+        target: &ServiceTarget,
+        caller: CallerKind,
+        purpose: StreamPurpose,
+        reach: ConnectPeerFn<'_>,
     ) -> Result<ServiceStream, ServiceError> {
         let key = PublicKey::admit(target.node).map_err(|_| ServiceError::InvalidKey)?;
-        let mut request = StreamRequest::new(target, caller).write();
+        let mut request = StreamRequest::new(target, caller).encode();
         request[0] |= purpose as u8;
         // A connection that was kept may have ended, or its node may have moved. The second attempt has a new one.
         for _ in 0..2 {
-            let mut call = self.call_of(key, lane, reach)?;
+            let mut call = self.get_or_start_service_dial(key, lane, reach)?;
             let link = call.wait_for(Option::is_some).await.ok().and_then(|done| done.clone());
             let link = link.unwrap_or(Err(ServiceError::PeersOff))?;
-            if let Some(response) = link.open_while_alive(&target.name, &request).await {
-                return response.map_err(|refusal| refusal.error(caller));
+            if let Some(response) = link.open_stream_while_alive(&target.name, &request).await {
+                return response.map_err(|refusal| refusal.to_service_error(caller));
             }
             let reason = link.connection.close_reason();
             if reason.is_some_and(|reason| is_closed_with_code(&reason, CloseCode::NotAdmitted)) {
                 return Err(ServiceError::Busy);
             }
             // Its open streams stay, since the node may come back.
-            lock(&self.0.services().calls.0).retain(|_, other| !other.same_channel(&call));
+            lock(&self.0.service_connections().calls.0).retain(|_, other| !other.same_channel(&call));
         }
         Err(ServiceError::Unreachable)
     }
 
     /// The running or successful call to a node, or else a new call.
-    fn call_of(&self, key: PublicKey, lane: Lane, reach: Reach<'_>) -> Result<Call, ServiceError> {
+    fn get_or_start_service_dial(&self, key: PublicKey, lane: ConnectionLane, reach: ConnectPeerFn<'_>) -> Result<DialResultReceiver, ServiceError> {
         let has_direct = self.0.table.get(&key).is_some_and(|live| !live.peer.is_relayed());
-        let mut calls = lock(&self.0.services().calls.0);
+        let mut calls = lock(&self.0.service_connections().calls.0);
         calls.retain(|(node, _), call| match &*call.borrow() {
             None => true,
             Some(Err(_)) => false,
@@ -131,7 +131,7 @@ impl Network {
         }
         let others: HashSet<PublicKey> =
             calls.keys().map(|(node, _)| *node).filter(|node| *node != key).collect();
-        if others.len() >= SERVICE_CALLED_MAX {
+        if others.len() >= SERVICE_DIALED_NODES_MAX {
             return Err(ServiceError::Busy);
         }
         let (result, call) = watch::channel(None);
@@ -139,8 +139,8 @@ impl Network {
         let reaching = reach(key);
         // A task of its own, since the stream that began the call may be cancelled.
         runtime::spawn(async move {
-            let calling = async { network.call(reaching.await?, lane).await };
-            let link = timeout(SERVICE_OPEN_TIME, calling).await.ok().flatten();
+            let calling = async { network.dial_service_node(reaching.await?, lane).await };
+            let link = timeout(SERVICE_OPEN_TIMEOUT, calling).await.ok().flatten();
             result.send_replace(Some(link.unwrap_or(Err(ServiceError::Unreachable))));
         });
         calls.insert((key, lane), call.clone());
@@ -148,7 +148,7 @@ impl Network {
     }
 
     /// Opens a service connection on the way that the N1 connection takes. `None`: the node does not respond.
-    async fn call(&self, peer: Peer, lane: Lane) -> Option<Result<Link, ServiceError>> {
+    async fn dial_service_node(&self, peer: Peer, lane: ConnectionLane) -> Option<Result<ServiceConnection, ServiceError>> {
         let shared = &self.0;
         let key = peer.key;
         let (endpoint, address, is_relayed) = match shared.table.get(&key) {
@@ -168,8 +168,8 @@ impl Network {
             }
         };
         let configs = match lane {
-            Lane::Own => &shared.services().client,
-            Lane::Gateway(_) => &shared.services().gateway_client,
+            ConnectionLane::Own => &shared.service_connections().client,
+            ConnectionLane::Gateway(_) => &shared.service_connections().gateway_client,
         };
         let config = configs[usize::from(is_relayed)].clone();
         let connecting = endpoint.connect_with(config, address, tls::SERVER_NAME).ok()?;
@@ -189,34 +189,34 @@ impl Network {
         if is_relayed {
             self.supervise_service_connection(connection.clone(), key, true);
         }
-        let usage = Usage::default();
+        let usage = StreamCounter::default();
         // Normally the sharing node closes first. It knows when the last data of an upload has arrived.
-        runtime::spawn(usage.clone().close_unused(connection.clone(), SERVICE_UNUSED * 2));
-        Some(Ok(Link {
+        runtime::spawn(usage.clone().close_when_idle(connection.clone(), SERVICE_IDLE_TIMEOUT * 2));
+        Some(Ok(ServiceConnection {
             connection,
             lane,
             usage,
-            opening: Usage::default(),
+            opening: StreamCounter::default(),
             services: Arc::default(),
             is_relayed,
         }))
     }
 }
 
-impl Link {
-    /// [`Link::open`] for as long as packets of the node arrive. A slow line may delay the response for longer.
-    async fn open_while_alive(
+impl ServiceConnection {
+    /// [`ServiceConnection::open_stream`] for as long as packets of the node arrive. A slow line may delay the response for longer.
+    async fn open_stream_while_alive(
         &self,
         name: &Name,
         request: &[u8],
-    ) -> Option<Result<ServiceStream, Refusal>> {
+    ) -> Option<Result<ServiceStream, StreamRefusal>> {
         let received = || self.connection.stats().udp_rx.datagrams;
-        let mut opening = pin!(self.open(name, request));
+        let mut opening = pin!(self.open_stream(name, request));
         loop {
             let before = received();
-            match timeout(SERVICE_STALLED + self.connection.rtt() * 3, &mut opening).await {
+            match timeout(SERVICE_REDIAL_TIMEOUT + self.connection.rtt() * 3, &mut opening).await {
                 Ok(response) => return response,
-                Err(_) if received() == before && self.abandon() => return None,
+                Err(_) if received() == before && self.try_abandon() => return None,
                 Err(_) => {}
             }
         }
@@ -226,8 +226,8 @@ impl Link {
     ///
     /// A gateway may already have all the connections that the node accepts, and a further connection would cut the responses
     /// on the oldest. So it waits while streams are open, until the node responds or the connection is lost.
-    fn abandon(&self) -> bool {
-        if self.lane == Lane::Own {
+    fn try_abandon(&self) -> bool {
+        if self.lane == ConnectionLane::Own {
             return true;
         }
         if self.usage.count() > self.opening.count() {
@@ -238,25 +238,25 @@ impl Link {
     }
 
     /// Counts a new stream to a service. `None` at a limit.
-    fn begin(&self, name: &Name) -> Option<[InUse; 2]> {
+    fn reserve_stream(&self, name: &Name) -> Option<[StreamGuard; 2]> {
         let mut services = lock(&self.services);
         services.retain(|_, usage| usage.count() > 0);
         let service = services.entry(name.clone()).or_default();
         let is_free = self.usage.count() < SERVICE_STREAMS_MAX as usize
-            && (self.lane != Lane::Own || service.count() < SERVICE_STREAMS_OF_ONE_MAX as usize);
-        is_free.then(|| [self.usage.begin(), service.begin()])
+            && (self.lane != ConnectionLane::Own || service.count() < STREAMS_PER_SERVICE_MAX as usize);
+        is_free.then(|| [self.usage.track_stream(), service.track_stream()])
     }
 
     /// Sends a request on a new stream. `None`: the connection has ended.
-    async fn open(&self, name: &Name, request: &[u8]) -> Option<Result<ServiceStream, Refusal>> {
-        let Some(in_use) = self.begin(name) else { return Some(Err(Refusal::Busy)) };
-        let _opening = self.opening.begin();
+    async fn open_stream(&self, name: &Name, request: &[u8]) -> Option<Result<ServiceStream, StreamRefusal>> {
+        let Some(in_use) = self.reserve_stream(name) else { return Some(Err(StreamRefusal::Busy)) };
+        let _opening = self.opening.track_stream();
         let (mut send, mut recv) = self.connection.open_bi().await.ok()?;
         send.write_all(request).await.ok()?;
         let mut status = [0];
         recv.read_exact(&mut status).await.ok()?;
-        Some(match Refusal::read(status[0]) {
-            None => Ok(ServiceStream::remote(send, recv, in_use)),
+        Some(match StreamRefusal::from_status(status[0]) {
+            None => Ok(ServiceStream::from_quic_streams(send, recv, in_use)),
             Some(refusal) => Err(refusal),
         })
     }

@@ -24,9 +24,9 @@ pub(crate) enum ServiceSocket {
     },
 }
 
-trait Duplex: AsyncRead + AsyncWrite + Unpin {}
+trait AsyncReadWrite: AsyncRead + AsyncWrite + Unpin {}
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Duplex for S {}
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncReadWrite for S {}
 
 impl ServiceSocket {
     /// Makes closing the socket send a reset instead of an orderly end. The proxy's messages show where they end.
@@ -36,8 +36,8 @@ impl ServiceSocket {
         }
     }
 
-    fn stream(&mut self) -> Pin<&mut dyn Duplex> {
-        let stream: &mut dyn Duplex = match self {
+    fn stream(&mut self) -> Pin<&mut dyn AsyncReadWrite> {
+        let stream: &mut dyn AsyncReadWrite = match self {
             ServiceSocket::Port(socket) => socket,
             ServiceSocket::Proxy { stream, .. } => stream,
         };

@@ -10,21 +10,21 @@ use futures_util::future::BoxFuture;
 use quinn::{ReadError, RecvStream, SendStream, WriteError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::{Admitted, BROKEN, InUse, REVOKED, ServiceSocket};
+use super::{AdmittedConnection, ERROR_CODE_BROKEN, StreamGuard, ERROR_CODE_REVOKED, ServiceSocket};
 use crate::network::fault::describe_close_reason;
 
 /// A byte stream to a service. Like a TCP connection, it can be shut down for writing, and dropping it closes it.
 pub(crate) struct ServiceStream {
-    kind: Kind,
+    kind: ServiceStreamKind,
     /// Whether data is left that was never sent. Dropping the stream then resets it.
     is_incomplete: bool,
 }
 
-enum Kind {
+enum ServiceStreamKind {
     Remote {
         send: SendStream,
         recv: RecvStream,
-        _in_use: [InUse; 2],
+        _in_use: [StreamGuard; 2],
     },
     /// The service is on this machine. `revoked` is `None` after it has completed.
     Local {
@@ -34,12 +34,12 @@ enum Kind {
 }
 
 impl ServiceStream {
-    pub(super) fn remote(send: SendStream, recv: RecvStream, in_use: [InUse; 2]) -> ServiceStream {
-        ServiceStream { kind: Kind::Remote { send, recv, _in_use: in_use }, is_incomplete: false }
+    pub(super) fn from_quic_streams(send: SendStream, recv: RecvStream, in_use: [StreamGuard; 2]) -> ServiceStream {
+        ServiceStream { kind: ServiceStreamKind::Remote { send, recv, _in_use: in_use }, is_incomplete: false }
     }
 
-    pub(crate) fn local(Admitted { socket, revoked }: Admitted) -> ServiceStream {
-        ServiceStream { kind: Kind::Local { socket, revoked: Some(revoked) }, is_incomplete: false }
+    pub(crate) fn from_local_connection(AdmittedConnection { socket, revoked }: AdmittedConnection) -> ServiceStream {
+        ServiceStream { kind: ServiceStreamKind::Local { socket, revoked: Some(revoked) }, is_incomplete: false }
     }
 
     /// Resets the stream, so that the service does not take what it has received for complete.
@@ -49,8 +49,8 @@ impl ServiceStream {
 
     fn writer(&mut self, cx: &mut Context<'_>) -> io::Result<Pin<&mut (dyn AsyncWrite + Unpin)>> {
         let writer: &mut (dyn AsyncWrite + Unpin) = match &mut self.kind {
-            Kind::Remote { send, .. } => send,
-            Kind::Local { socket, revoked } => check(revoked, cx).map(|()| socket)?,
+            ServiceStreamKind::Remote { send, .. } => send,
+            ServiceStreamKind::Local { socket, revoked } => check_not_revoked(revoked, cx).map(|()| socket)?,
         };
         Ok(Pin::new(writer))
     }
@@ -61,35 +61,35 @@ impl Drop for ServiceStream {
         match &mut self.kind {
             _ if !self.is_incomplete => {}
             // While its write to the service is blocked, the sharing node notices only the stop.
-            Kind::Remote { send, recv, .. } => _ = (send.reset(BROKEN), recv.stop(BROKEN)),
-            Kind::Local { socket, .. } => socket.reset_on_close(),
+            ServiceStreamKind::Remote { send, recv, .. } => _ = (send.reset(ERROR_CODE_BROKEN), recv.stop(ERROR_CODE_BROKEN)),
+            ServiceStreamKind::Local { socket, .. } => socket.reset_on_close(),
         }
     }
 }
 
 /// Fails once a local stream is revoked.
-fn check(revoked: &mut Option<BoxFuture<'static, ()>>, cx: &mut Context<'_>) -> io::Result<()> {
+fn check_not_revoked(revoked: &mut Option<BoxFuture<'static, ()>>, cx: &mut Context<'_>) -> io::Result<()> {
     if revoked.as_mut().is_some_and(|revoked| revoked.as_mut().poll(cx).is_pending()) {
         return Ok(());
     }
     *revoked = None;
-    Err(revocation())
+    Err(revoked_error())
 }
 
-fn revocation() -> io::Error {
+fn revoked_error() -> io::Error {
     let text = "the service is no longer shared with this machine";
     io::Error::new(io::ErrorKind::PermissionDenied, text)
 }
 
 /// Replaces an error of QUIC by its meaning for the visitor.
-fn explain(error: io::Error) -> io::Error {
+fn translate_quic_error(error: io::Error) -> io::Error {
     let read = error.get_ref().and_then(|inner| inner.downcast_ref::<ReadError>());
     let write = error.get_ref().and_then(|inner| inner.downcast_ref::<WriteError>());
     match (read, write) {
         (Some(ReadError::Reset(code)), _) | (_, Some(WriteError::Stopped(code)))
-            if *code == REVOKED =>
+            if *code == ERROR_CODE_REVOKED =>
         {
-            revocation()
+            revoked_error()
         }
         (Some(ReadError::Reset(_)), _) => {
             io::Error::new(io::ErrorKind::ConnectionReset, "the service reset the connection")
@@ -113,11 +113,11 @@ impl AsyncRead for ServiceStream {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         match &mut self.kind {
-            Kind::Remote { recv, .. } => {
-                AsyncRead::poll_read(Pin::new(recv), cx, buffer).map_err(explain)
+            ServiceStreamKind::Remote { recv, .. } => {
+                AsyncRead::poll_read(Pin::new(recv), cx, buffer).map_err(translate_quic_error)
             }
-            Kind::Local { socket, revoked } => {
-                check(revoked, cx)?;
+            ServiceStreamKind::Local { socket, revoked } => {
+                check_not_revoked(revoked, cx)?;
                 Pin::new(socket).poll_read(cx, buffer)
             }
         }
@@ -132,7 +132,7 @@ impl AsyncWrite for ServiceStream {
     ) -> Poll<io::Result<usize>> {
         let written = self.writer(cx)?.poll_write(cx, bytes);
         self.is_incomplete = written.is_pending();
-        written.map_err(explain)
+        written.map_err(translate_quic_error)
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

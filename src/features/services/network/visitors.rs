@@ -18,19 +18,19 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Admitted, BROKEN, InUse, REVOKED, ServiceHost, ServiceSocket, Usage, window::Window};
+use super::{AdmittedConnection, ERROR_CODE_BROKEN, StreamGuard, ERROR_CODE_REVOKED, ServiceHost, ServiceSocket, StreamCounter, window::ReceiveWindow};
 use crate::{
     beacon::scope::{RateLimitSubnet, rate_limit_subnet},
     features::services::{
-        OPEN, Refusal, StreamRequest,
+        STATUS_OPEN, StreamRefusal, StreamRequest,
         limits::{
-            SERVICE_BUFFER_BYTES, SERVICE_CONNECTIONS_OF_ONE_MAX, SERVICE_LINGER,
+            SERVICE_BUFFER_BYTES, SERVICE_CONNECTIONS_PER_PEER_MAX, SERVICE_LINGER,
             SERVICE_PARTICIPANT_CONNECTIONS_MAX, SERVICE_PARTICIPANT_STALLS_MAX,
-            SERVICE_REQUEST_TIME, SERVICE_RESET_DELAY, SERVICE_STRANGER_CONNECTIONS_MAX,
-            SERVICE_STRANGER_STALLS_MAX, SERVICE_STRANGER_WINDOW_BYTES, SERVICE_UNUSED,
-            SERVICE_UPLOAD_STALLED, SERVICE_WINDOW_BYTES,
+            SERVICE_REQUEST_TIMEOUT, SERVICE_RESET_DELAY, SERVICE_STRANGER_CONNECTIONS_MAX,
+            SERVICE_STRANGER_STALLS_MAX, SERVICE_STRANGER_WINDOW_BYTES, SERVICE_IDLE_TIMEOUT,
+            SERVICE_UPLOAD_STALL_THRESHOLD, SERVICE_WINDOW_BYTES,
         },
-        origins::{self, Purpose},
+        origins::{self, StreamPurpose},
     },
     key::PublicKey,
     network::{
@@ -44,46 +44,46 @@ use crate::{
 
 /// An accepted connection.
 #[derive(Clone)]
-struct Visitor {
+struct VisitorConnection {
     key: PublicKey,
     from: RateLimitSubnet,
     is_participant: bool,
     connection: Connection,
-    usage: Usage,
-    window: Arc<Window>,
+    usage: StreamCounter,
+    window: Arc<ReceiveWindow>,
 }
 
-pub(super) struct Visitors {
+pub(super) struct VisitorConnections {
     /// The accepted connections, oldest first.
-    all: Mutex<Vec<Visitor>>,
+    all: Mutex<Vec<VisitorConnection>>,
     /// The stalled uploads that get an enlarged window: of participants, and of strangers.
     stalls: [Arc<Semaphore>; 2],
 }
 
-impl Default for Visitors {
-    fn default() -> Visitors {
+impl Default for VisitorConnections {
+    fn default() -> VisitorConnections {
         let stalls = [SERVICE_PARTICIPANT_STALLS_MAX, SERVICE_STRANGER_STALLS_MAX];
-        Visitors { all: Mutex::default(), stalls: stalls.map(|max| Arc::new(Semaphore::new(max))) }
+        VisitorConnections { all: Mutex::default(), stalls: stalls.map(|max| Arc::new(Semaphore::new(max))) }
     }
 }
 
-impl Visitors {
+impl VisitorConnections {
     /// Adds a connection. At a limit it replaces the oldest connection without open streams. False: there is none.
-    fn add(&self, new: &Visitor) -> bool {
+    fn add_or_evict(&self, new: &VisitorConnection) -> bool {
         let mut all = lock(&self.all);
         all.retain(|old| old.connection.close_reason().is_none());
         let total = match new.is_participant {
             true => SERVICE_PARTICIPANT_CONNECTIONS_MAX,
             false => SERVICE_STRANGER_CONNECTIONS_MAX,
         };
-        let is_same_kind = |old: &Visitor| old.is_participant == new.is_participant;
-        let is_same_source = |old: &Visitor| match new.is_participant || new.from.is_none() {
+        let is_same_kind = |old: &VisitorConnection| old.is_participant == new.is_participant;
+        let is_same_source = |old: &VisitorConnection| match new.is_participant || new.from.is_none() {
             true => old.key == new.key,
             false => !old.is_participant && old.from == new.from,
         };
-        type Group<'g> = &'g dyn Fn(&Visitor) -> bool;
-        let groups: [(Group<'_>, usize); 2] =
-            [(&is_same_source, SERVICE_CONNECTIONS_OF_ONE_MAX), (&is_same_kind, total)];
+        type ConnectionLimitGroup<'g> = &'g dyn Fn(&VisitorConnection) -> bool;
+        let groups: [(ConnectionLimitGroup<'_>, usize); 2] =
+            [(&is_same_source, SERVICE_CONNECTIONS_PER_PEER_MAX), (&is_same_kind, total)];
         for (is_member, max) in groups {
             if all.iter().filter(|old| is_member(old)).count() < max {
                 continue;
@@ -100,69 +100,69 @@ impl Visitors {
 }
 
 /// Serves a connection whose handshake has proved the visitor's key, until the connection ends.
-pub(crate) async fn serve(
+pub(crate) async fn serve_connection(
     shared: Arc<NetworkState>,
     connection: Connection,
     key: PublicKey,
     from: SocketAddr,
 ) {
-    let Some(host) = shared.services().host.get() else {
+    let Some(host) = shared.service_connections().host.get() else {
         return close_with_code(&connection, CloseCode::NotAdmitted, "this node shares no services");
     };
     let is_participant = host.is_participant(&key);
     let bytes = if is_participant { SERVICE_WINDOW_BYTES } else { SERVICE_STRANGER_WINDOW_BYTES };
-    let stalls = shared.services().visitors.stalls[usize::from(!is_participant)].clone();
-    let visitor = Visitor {
+    let stalls = shared.service_connections().visitors.stalls[usize::from(!is_participant)].clone();
+    let visitor = VisitorConnection {
         key,
         from: rate_limit_subnet(from.ip()),
         is_participant,
         connection: connection.clone(),
-        usage: Usage::default(),
-        window: Arc::new(Window::new(connection.clone(), bytes, stalls)),
+        usage: StreamCounter::default(),
+        window: Arc::new(ReceiveWindow::new(connection.clone(), bytes, stalls)),
     };
-    if !shared.services().visitors.add(&visitor) {
+    if !shared.service_connections().visitors.add_or_evict(&visitor) {
         return close_with_code(&connection, CloseCode::NotAdmitted, "it accepts no more connections for now");
     }
     connection.set_send_window(bytes.into());
     if is_relayed(from) {
         Network(shared.clone()).supervise_service_connection(connection.clone(), key, false);
     }
-    runtime::spawn(visitor.usage.clone().close_unused(connection.clone(), SERVICE_UNUSED));
+    runtime::spawn(visitor.usage.clone().close_when_idle(connection.clone(), SERVICE_IDLE_TIMEOUT));
     while let Ok((send, recv)) = connection.accept_bi().await {
         runtime::spawn(serve_stream(host.clone(), visitor.clone(), send, recv));
     }
-    lock(&shared.services().visitors.all).retain(|old| old.connection.close_reason().is_none());
+    lock(&shared.service_connections().visitors.all).retain(|old| old.connection.close_reason().is_none());
 }
 
 async fn serve_stream(
     host: Arc<dyn ServiceHost>,
-    visitor: Visitor,
+    visitor: VisitorConnection,
     mut send: SendStream,
     mut recv: RecvStream,
 ) {
-    let admitted = match timeout(SERVICE_REQUEST_TIME, read_request(&mut recv)).await {
-        Ok(Some((Purpose::Connection, request))) => host.connect(visitor.key, request).await,
-        Ok(Some((Purpose::Origins, request))) => {
-            let response = origins::write(host.origins(visitor.key, &request));
-            let _ = timeout(SERVICE_REQUEST_TIME, send.write_all(&response)).await;
+    let admitted = match timeout(SERVICE_REQUEST_TIMEOUT, read_request(&mut recv)).await {
+        Ok(Some((StreamPurpose::Connection, request))) => host.connect(visitor.key, request).await,
+        Ok(Some((StreamPurpose::Origins, request))) => {
+            let response = origins::encode_response(host.allowed_origins(visitor.key, &request));
+            let _ = timeout(SERVICE_REQUEST_TIMEOUT, send.write_all(&response)).await;
             return;
         }
-        _ => Err(Refusal::NotShared),
+        _ => Err(StreamRefusal::NotShared),
     };
-    let Admitted { mut socket, revoked } = match admitted {
+    let AdmittedConnection { mut socket, revoked } = match admitted {
         Ok(admitted) => admitted,
         Err(refusal) => {
-            let _ = timeout(SERVICE_REQUEST_TIME, send.write_all(&[refusal as u8])).await;
+            let _ = timeout(SERVICE_REQUEST_TIMEOUT, send.write_all(&[refusal as u8])).await;
             return;
         }
     };
-    let _in_use = visitor.usage.begin();
+    let _in_use = visitor.usage.track_stream();
     let code = tokio::select! {
         biased;
-        () = revoked => REVOKED,
-        copied = copy(&mut socket, &mut send, &mut recv, &visitor) => match copied {
+        () = revoked => ERROR_CODE_REVOKED,
+        copied = copy_both_directions(&mut socket, &mut send, &mut recv, &visitor) => match copied {
             Ok(()) => return,
-            Err(_) => BROKEN,
+            Err(_) => ERROR_CODE_BROKEN,
         },
     };
     // Neither side may take an interrupted transfer for complete.
@@ -170,34 +170,34 @@ async fn serve_stream(
     socket.reset_on_close();
 }
 
-async fn read_request(recv: &mut RecvStream) -> Option<(Purpose, StreamRequest)> {
+async fn read_request(recv: &mut RecvStream) -> Option<(StreamPurpose, StreamRequest)> {
     let mut head = [0; StreamRequest::HEAD_BYTES];
     recv.read_exact(&mut head).await.ok()?;
     let [.., length] = head;
     let mut name = vec![0; usize::from(length)];
     recv.read_exact(&mut name).await.ok()?;
-    let purpose = Purpose::take(&mut head[0]);
-    Some((purpose, StreamRequest::read(&head, &name)?))
+    let purpose = StreamPurpose::take_from_flags(&mut head[0]);
+    Some((purpose, StreamRequest::decode(&head, &name)?))
 }
 
 /// How the copying to the visitor has ended.
-enum Download {
+enum DownloadOutcome {
     Complete,
     /// The visitor reads no more, and has given this code.
     Stopped(VarInt),
 }
 
 /// Copies in both directions, until both have ended.
-async fn copy(
+async fn copy_both_directions(
     socket: &mut ServiceSocket,
     send: &mut SendStream,
     recv: &mut RecvStream,
-    Visitor { connection, window, .. }: &Visitor,
+    VisitorConnection { connection, window, .. }: &VisitorConnection,
 ) -> io::Result<()> {
     let (from_service, to_service) = split(socket);
     let is_last = AtomicBool::new(false);
-    let mut upload = pin!(upload(recv, to_service, window, &is_last));
-    let mut download = pin!(download(from_service, send, connection));
+    let mut upload = pin!(copy_to_service(recv, to_service, window, &is_last));
+    let mut download = pin!(copy_to_visitor(from_service, send, connection));
     let both = async {
         tokio::select! {
             uploaded = &mut upload => {
@@ -205,12 +205,12 @@ async fn copy(
                 download.await.map(drop)
             }
             downloaded = &mut download => match downloaded? {
-                Download::Complete => {
+                DownloadOutcome::Complete => {
                     is_last.store(true, Relaxed);
                     upload.await
                 }
-                Download::Stopped(code) if code == BROKEN => Err(io::ErrorKind::BrokenPipe.into()),
-                Download::Stopped(_) => timeout(SERVICE_LINGER, upload).await?,
+                DownloadOutcome::Stopped(code) if code == ERROR_CODE_BROKEN => Err(io::ErrorKind::BrokenPipe.into()),
+                DownloadOutcome::Stopped(_) => timeout(SERVICE_LINGER, upload).await?,
             },
         }
     };
@@ -221,10 +221,10 @@ async fn copy(
 }
 
 /// Copies to the service. `is_last` tells that the other direction has ended.
-async fn upload(
+async fn copy_to_service(
     recv: &mut RecvStream,
     mut to_service: WriteHalf<&mut ServiceSocket>,
-    window: &Window,
+    window: &ReceiveWindow,
     is_last: &AtomicBool,
 ) -> io::Result<()> {
     let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
@@ -233,7 +233,7 @@ async fn upload(
         let written = tokio::select! {
             biased;
             written = to_service.write_all(&buffer[..count]) => written,
-            error = until_hopeless(window, &mut stall, is_last) => return Err(error),
+            error = watch_blocked_upload(window, &mut stall, is_last) => return Err(error),
         };
         if written.is_err() {
             // The service may have responded before it closed, and the visitor still gets that response.
@@ -248,13 +248,13 @@ async fn upload(
 
 /// Runs beside a blocked write. The end of a visitor's data waits behind that write, so once the service has finished
 /// sending, nothing could tell that the visitor has gone. The service then has [`SERVICE_LINGER`] to read on.
-async fn until_hopeless(
-    window: &Window,
-    stall: &mut Option<InUse>,
+async fn watch_blocked_upload(
+    window: &ReceiveWindow,
+    stall: &mut Option<StreamGuard>,
     is_last: &AtomicBool,
 ) -> io::Error {
-    sleep(SERVICE_UPLOAD_STALLED).await;
-    stall.get_or_insert_with(|| window.stall());
+    sleep(SERVICE_UPLOAD_STALL_THRESHOLD).await;
+    stall.get_or_insert_with(|| window.mark_upload_stalled());
     loop {
         sleep(SERVICE_LINGER).await;
         if is_last.load(Relaxed) {
@@ -263,17 +263,17 @@ async fn until_hopeless(
     }
 }
 
-async fn download(
+async fn copy_to_visitor(
     mut from_service: ReadHalf<&mut ServiceSocket>,
     send: &mut SendStream,
     connection: &Connection,
-) -> io::Result<Download> {
+) -> io::Result<DownloadOutcome> {
     let mut stopped = pin!(send.stopped());
     // QUIC keeps the parts of the buffer until they are acknowledged, so the bytes are not copied again.
-    let mut buffer = BytesMut::from(&[OPEN][..]);
+    let mut buffer = BytesMut::from(&[STATUS_OPEN][..]);
     while !buffer.is_empty() {
         match send.write_chunk(buffer.split().freeze()).await {
-            Err(quinn::WriteError::Stopped(code)) => return Ok(Download::Stopped(code)),
+            Err(quinn::WriteError::Stopped(code)) => return Ok(DownloadOutcome::Stopped(code)),
             written => written?,
         }
         if buffer.capacity() < SERVICE_BUFFER_BYTES / 4 {
@@ -282,7 +282,7 @@ async fn download(
         let read = tokio::select! {
             biased;
             read = from_service.read_buf(&mut buffer) => read,
-            code = &mut stopped => return Ok(Download::Stopped(code?.unwrap_or_default())),
+            code = &mut stopped => return Ok(DownloadOutcome::Stopped(code?.unwrap_or_default())),
         };
         if let Err(error) = read {
             // A reset discards what the visitor has not read, such as the response that refuses an upload.
@@ -292,5 +292,5 @@ async fn download(
     }
     let _ = send.finish();
     // The connection counts as used until the visitor has everything.
-    Ok(stopped.await?.map_or(Download::Complete, Download::Stopped))
+    Ok(stopped.await?.map_or(DownloadOutcome::Complete, DownloadOutcome::Stopped))
 }

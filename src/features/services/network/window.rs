@@ -8,30 +8,30 @@ use std::sync::{Arc, Mutex};
 use quinn::Connection;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::{InUse, Usage};
+use super::{StreamGuard, StreamCounter};
 use crate::{features::services::limits::SERVICE_UPLOAD_WINDOW_BYTES, util::mutex::lock};
 
 /// The receive window of one connection.
-pub(super) struct Window {
+pub(super) struct ReceiveWindow {
     connection: Connection,
     /// Its size without stalled uploads.
     bytes: u32,
-    stalled: Usage,
+    stalled: StreamCounter,
     /// The enlargements that the node's connections may still make.
     reserve: Arc<Semaphore>,
     /// Kept until the connection ends, because QUIC cannot take credit back.
     taken: Mutex<Vec<OwnedSemaphorePermit>>,
 }
 
-impl Window {
-    pub(crate) fn new(connection: Connection, bytes: u32, reserve: Arc<Semaphore>) -> Window {
+impl ReceiveWindow {
+    pub(crate) fn new(connection: Connection, bytes: u32, reserve: Arc<Semaphore>) -> ReceiveWindow {
         connection.set_receive_window(bytes.into());
-        Window { connection, bytes, stalled: Usage::default(), reserve, taken: Mutex::default() }
+        ReceiveWindow { connection, bytes, stalled: StreamCounter::default(), reserve, taken: Mutex::default() }
     }
 
     /// Counts an upload as stalled until the result is dropped.
-    pub(crate) fn stall(&self) -> InUse {
-        let stall = self.stalled.begin();
+    pub(crate) fn mark_upload_stalled(&self) -> StreamGuard {
+        let stall = self.stalled.track_stream();
         let mut taken = lock(&self.taken);
         if self.stalled.count() > taken.len()
             && let Ok(permit) = self.reserve.clone().try_acquire_owned()

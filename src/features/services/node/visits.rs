@@ -6,7 +6,7 @@ use tokio::sync::Notify;
 
 use crate::{
     features::services::{
-        limits::{TRIAL_FAILED_AGE, TRIAL_WORKING_AGE},
+        limits::{TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_INTERVAL_AFTER_SUCCESS},
         share::Share,
         visit::{ServiceFault, Visit},
     },
@@ -17,32 +17,32 @@ use crate::{
 
 /// The last visits, at most one for each shared name. They are not stored.
 #[derive(Default)]
-pub(crate) struct Visits {
-    last: Mutex<BTreeMap<Name, Last>>,
+pub(crate) struct LastVisits {
+    last: Mutex<BTreeMap<Name, LastVisit>>,
     /// Wakes the task that repeats the trials that are due.
     pub wanted: Notify,
 }
 
-struct Last {
+struct LastVisit {
     /// A visit says nothing about a share with other options.
     share: Share,
     visit: Visit,
     at: Tick,
 }
 
-impl Visits {
-    pub(crate) fn of(&self, share: &Share) -> Option<Visit> {
+impl LastVisits {
+    pub(crate) fn for_share(&self, share: &Share) -> Option<Visit> {
         let last = lock(&self.last);
         last.get(&share.name).filter(|last| last.share == *share).map(|last| last.visit.clone())
     }
 
-    pub(crate) fn note(&self, share: &Share, visit: Visit, now: Tick) {
+    pub(crate) fn record_visit(&self, share: &Share, visit: Visit, now: Tick) {
         // The system shows at any time whether a port has a listener.
         if visit == Visit::Fails(ServiceFault::NotListening) {
             return self.forget(&share.name);
         }
         let is_fault = visit.fault().is_some();
-        let new = Last { share: share.clone(), visit, at: now };
+        let new = LastVisit { share: share.clone(), visit, at: now };
         let old = lock(&self.last).insert(share.name.clone(), new);
         if is_fault && old.is_none_or(|old| old.visit.fault().is_none()) {
             self.wanted.notify_one();
@@ -50,12 +50,12 @@ impl Visits {
     }
 
     /// Notes that a visitor's connection has reached the server.
-    pub(crate) fn note_connected(&self, share: &Share) {
+    pub(crate) fn record_connected(&self, share: &Share) {
         if self
-            .of(share)
+            .for_share(share)
             .as_ref()
             .and_then(Visit::fault)
-            .is_some_and(ServiceFault::is_of_connection)
+            .is_some_and(ServiceFault::is_connection_failure)
         {
             self.forget(&share.name);
         }
@@ -66,11 +66,11 @@ impl Visits {
     }
 
     /// Whether a share is to be tried again. A port with another protocol is left alone.
-    pub(crate) fn is_due(&self, share: &Share, now: Tick) -> bool {
+    pub(crate) fn is_trial_due(&self, share: &Share, now: Tick) -> bool {
         let last = lock(&self.last);
-        let is_old = |last: &Last| match last.visit {
-            Visit::Works | Visit::SkipsLogin => now.since(last.at) >= TRIAL_WORKING_AGE,
-            Visit::Fails(_) => now.since(last.at) >= TRIAL_FAILED_AGE,
+        let is_old = |last: &LastVisit| match last.visit {
+            Visit::Works | Visit::SkipsLogin => now.since(last.at) >= TRIAL_INTERVAL_AFTER_SUCCESS,
+            Visit::Fails(_) => now.since(last.at) >= TRIAL_INTERVAL_AFTER_FAILURE,
             Visit::OtherProtocol | Visit::Silent => false,
         };
         !share.is_unchecked
@@ -84,19 +84,19 @@ mod tests {
 
     #[test]
     fn only_web_applications_are_tried_again() {
-        let visits = Visits::default();
+        let visits = LastVisits::default();
         let share = Share::of_port(Name::parse("a.club").unwrap(), 80);
-        assert!(visits.is_due(&share, Tick::START));
-        assert!(!visits.is_due(&Share { is_unchecked: true, ..share.clone() }, Tick::START));
-        let times = [Tick::START, Tick::START + TRIAL_FAILED_AGE, Tick::START + TRIAL_WORKING_AGE];
+        assert!(visits.is_trial_due(&share, Tick::START));
+        assert!(!visits.is_trial_due(&Share { is_unchecked: true, ..share.clone() }, Tick::START));
+        let times = [Tick::START, Tick::START + TRIAL_INTERVAL_AFTER_FAILURE, Tick::START + TRIAL_INTERVAL_AFTER_SUCCESS];
         for (visit, expect) in [
             (Visit::Works, [false, false, true]),
             (Visit::Fails(ServiceFault::RedirectLoop), [false, true, true]),
             (Visit::OtherProtocol, [false; 3]),
         ] {
-            visits.note(&share, visit, Tick::START);
-            assert_eq!(times.map(|now| visits.is_due(&share, now)), expect);
+            visits.record_visit(&share, visit, Tick::START);
+            assert_eq!(times.map(|now| visits.is_trial_due(&share, now)), expect);
         }
-        assert_eq!(visits.of(&Share { port: 81, ..share }), None);
+        assert_eq!(visits.for_share(&Share { port: 81, ..share }), None);
     }
 }

@@ -21,15 +21,15 @@ use crate::{
         services::{
             http::tls,
             limits::{
-                SERVICE_ADDRESSES_MAX, SERVICE_CONNECT_TIME, SERVICE_LOOKUPS_MAX,
-                SERVICE_REQUEST_TIME, SERVICES_MAX,
+                SERVICE_ADDRESSES_MAX, SERVICE_CONNECT_TIMEOUT, SERVICE_LOOKUPS_MAX,
+                SERVICE_REQUEST_TIMEOUT, SERVICES_MAX,
             },
-            node::Resolver,
+            node::UpstreamResolveFn,
             share::Proxy,
-            url::{Host, ServiceUrl, may_lead_to},
+            url::{UrlHost, ServiceUrl, is_permitted_address},
             visit::ServiceFault,
         },
-        web::{http::Stream, limits::ORIGIN_KEEPALIVE},
+        web::{http::AsyncStream, limits::ORIGIN_KEEPALIVE},
     },
     http::upload_socket::ResetOnDropSocket,
     node::Node,
@@ -44,19 +44,19 @@ use crate::{
 
 /// Opens the connections of shares. A clone shares what is known about listeners.
 #[derive(Clone)]
-pub(crate) struct Connector {
+pub(crate) struct ShareConnector {
     view: Arc<ArcSwap<View>>,
-    resolver: Arc<OnceLock<Resolver>>,
+    resolver: Arc<OnceLock<UpstreamResolveFn>>,
     /// The listener that was checked last at each address, and whether it is one of djdns.
     checked: Arc<Mutex<LruCache<SocketAddr, (ListenerId, bool)>>>,
 }
 
-impl Connector {
-    pub(crate) fn new(node: &Node) -> Connector {
+impl ShareConnector {
+    pub(crate) fn new(node: &Node) -> ShareConnector {
         let addresses = NonZeroUsize::new(SERVICES_MAX).unwrap_or(NonZeroUsize::MIN);
-        Connector {
+        ShareConnector {
             view: node.view().clone(),
-            resolver: node.services().resolver.clone(),
+            resolver: node.shared_services().resolver.clone(),
             checked: Arc::new(Mutex::new(LruCache::new(addresses))),
         }
     }
@@ -65,61 +65,61 @@ impl Connector {
     pub(crate) async fn open_port(&self, port: u16) -> Result<TcpStream, ServiceFault> {
         for address in tcp_owner::loopback(port) {
             if let Ok(socket) = sockets::connect(address).await {
-                return self.accept(socket, address).await;
+                return self.check_new_connection(socket, address).await;
             }
         }
         Err(ServiceFault::NotListening)
     }
 
     /// Connects to the server of a URL, with TLS if the URL has `https`.
-    pub(crate) async fn open_url(&self, proxy: &Proxy) -> Result<Box<dyn Stream>, ServiceFault> {
+    pub(crate) async fn open_url(&self, proxy: &Proxy) -> Result<Box<dyn AsyncStream>, ServiceFault> {
         let opening = async {
-            let socket = self.open_any(&proxy.url).await?;
+            let socket = self.connect_to_any_address(&proxy.url).await?;
             // Another machine can vanish without closing its connections.
             let keepalive = TcpKeepalive::new().with_time(ORIGIN_KEEPALIVE);
             let _ = SockRef::from(&socket).set_tcp_keepalive(&keepalive);
             let socket = ResetOnDropSocket::from(socket);
             if !proxy.url.is_tls {
-                return Ok::<Box<dyn Stream>, ServiceFault>(Box::new(socket));
+                return Ok::<Box<dyn AsyncStream>, ServiceFault>(Box::new(socket));
             }
             let now = UnixTime::since_unix_epoch(Duration::from_secs(clock::now()));
             Ok(Box::new(tls::handshake(socket, &proxy.url.host, proxy.pin.as_deref(), now).await?))
         };
-        let opened = timeout(SERVICE_REQUEST_TIME, Box::pin(opening)).await;
-        opened.unwrap_or_else(|_| Err(unreachable(&io::ErrorKind::TimedOut.into())))
+        let opened = timeout(SERVICE_REQUEST_TIMEOUT, Box::pin(opening)).await;
+        opened.unwrap_or_else(|_| Err(unreachable_fault(&io::ErrorKind::TimedOut.into())))
     }
 
     /// Checks where a URL leads now, without a connection.
-    pub(crate) async fn check(&self, url: &ServiceUrl) -> Result<(), ServiceFault> {
-        for address in self.addresses(url).await? {
-            if is_local(address.ip()) {
-                self.refuse_own(address).await?;
+    pub(crate) async fn check_url(&self, url: &ServiceUrl) -> Result<(), ServiceFault> {
+        for address in self.permitted_addresses(url).await? {
+            if is_local_address(address.ip()) {
+                self.reject_djdns_port(address).await?;
             }
         }
         Ok(())
     }
 
-    async fn open_any(&self, url: &ServiceUrl) -> Result<TcpStream, ServiceFault> {
+    async fn connect_to_any_address(&self, url: &ServiceUrl) -> Result<TcpStream, ServiceFault> {
         let mut fault = ServiceFault::NoAddress;
-        for address in self.addresses(url).await? {
-            let connected = timeout(SERVICE_CONNECT_TIME, sockets::connect(address)).await;
+        for address in self.permitted_addresses(url).await? {
+            let connected = timeout(SERVICE_CONNECT_TIMEOUT, sockets::connect(address)).await;
             match connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
-                Ok(socket) => return self.accept(socket, address).await,
-                Err(error) => fault = unreachable(&error),
+                Ok(socket) => return self.check_new_connection(socket, address).await,
+                Err(error) => fault = unreachable_fault(&error),
             }
         }
         Err(fault)
     }
 
     /// The permitted addresses of a URL, IPv4 first.
-    async fn addresses(&self, url: &ServiceUrl) -> Result<Vec<SocketAddr>, ServiceFault> {
+    async fn permitted_addresses(&self, url: &ServiceUrl) -> Result<Vec<SocketAddr>, ServiceFault> {
         let all = match &url.host {
-            Host::Address(address) => vec![*address],
+            UrlHost::Address(address) => vec![*address],
             host if host.is_localhost() => tcp_owner::loopback(0).map(|address| address.ip()).to_vec(),
-            Host::Name(name) => self.resolve(name).await?,
+            UrlHost::Name(name) => self.resolve_host(name).await?,
         };
         let (mut permitted, forbidden): (Vec<IpAddr>, Vec<IpAddr>) =
-            all.iter().map(IpAddr::to_canonical).partition(|address| may_lead_to(*address));
+            all.iter().map(IpAddr::to_canonical).partition(|address| is_permitted_address(*address));
         if permitted.is_empty() {
             let first = forbidden.first().copied();
             return Err(first.map_or(ServiceFault::NoAddress, ServiceFault::ForbiddenAddress));
@@ -134,26 +134,26 @@ impl Connector {
         Ok(permitted.into_iter().map(|address| SocketAddr::new(address, url.port)).collect())
     }
 
-    async fn resolve(&self, name: &Name) -> Result<Vec<IpAddr>, ServiceFault> {
-        static LOOKUPS: Semaphore = Semaphore::const_new(SERVICE_LOOKUPS_MAX);
+    async fn resolve_host(&self, name: &Name) -> Result<Vec<IpAddr>, ServiceFault> {
+        static LOOKUP_PERMITS: Semaphore = Semaphore::const_new(SERVICE_LOOKUPS_MAX);
         let view = self.view.load_full();
         let resolver = self.resolver.clone();
         let name = name.clone();
-        let found = spawn_blocking_with_permit(&LOOKUPS, move || addresses_of(&name, &view, resolver.get())).await;
+        let found = spawn_blocking_with_permit(&LOOKUP_PERMITS, move || resolve_outside_pages(&name, &view, resolver.get())).await;
         found.unwrap_or(Err(ServiceFault::NoAddress))
     }
 
     /// Checks a new connection, before anything is sent.
-    async fn accept(&self, socket: TcpStream, to: SocketAddr) -> Result<TcpStream, ServiceFault> {
+    async fn check_new_connection(&self, socket: TcpStream, to: SocketAddr) -> Result<TcpStream, ServiceFault> {
         // djdns may have taken the port after it was shared. Its ports trust connections from this machine.
-        if is_local(to.ip()) || socket.local_addr().is_ok_and(|from| from.ip() == to.ip()) {
-            self.refuse_own(to).await?;
+        if is_local_address(to.ip()) || socket.local_addr().is_ok_and(|from| from.ip() == to.ip()) {
+            self.reject_djdns_port(to).await?;
         }
         let _ = socket.set_nodelay(true);
         Ok(socket)
     }
 
-    async fn refuse_own(&self, address: SocketAddr) -> Result<(), ServiceFault> {
+    async fn reject_djdns_port(&self, address: SocketAddr) -> Result<(), ServiceFault> {
         match self.is_port_of_djdns(address).await {
             Ok(false) => Ok(()),
             Ok(true) => Err(ServiceFault::OwnPort(address.port())),
@@ -186,10 +186,10 @@ impl Connector {
 
 /// The addresses of a host name. Blocks. Fails if a page answers for the name or for an alias on its way, since a vote could
 /// repoint it. Only the daemon's resolver shows those aliases, so the system's resolver gets only the names that are left.
-fn addresses_of(
+fn resolve_outside_pages(
     name: &Name,
     view: &View,
-    resolver: Option<&Resolver>,
+    resolver: Option<&UpstreamResolveFn>,
 ) -> Result<Vec<IpAddr>, ServiceFault> {
     let is_in_page =
         |name: &QueryName| Answer::look_up(view, name, RecordType::A).source == Source::Page;
@@ -224,10 +224,10 @@ fn addresses_of(
     Ok(addresses)
 }
 
-fn is_local(address: IpAddr) -> bool {
+fn is_local_address(address: IpAddr) -> bool {
     address.is_loopback() || interfaces::is_local(address)
 }
 
-fn unreachable(error: &io::Error) -> ServiceFault {
+fn unreachable_fault(error: &io::Error) -> ServiceFault {
     ServiceFault::Unreachable(error.kind().to_string())
 }

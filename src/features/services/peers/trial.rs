@@ -7,32 +7,32 @@ use http_body_util::BodyExt;
 use hyper::{Request, header};
 use tokio::{io::AsyncReadExt, time::timeout};
 
-use super::connector::Connector;
+use super::connector::ShareConnector;
 use crate::{
     features::{
         services::{
-            http::heads::Translation,
+            http::heads::HeaderRewriter,
             limits::{
-                TRIAL_BODY_BYTES_MAX, TRIAL_PAUSE, TRIAL_REDIRECTS_MAX, TRIAL_RESPONSE_TIME,
-                TRIAL_TIME,
+                TRIAL_BODY_BYTES_MAX, TRIAL_GREETING_TIMEOUT, TRIAL_REDIRECTS_MAX, TRIAL_RESPONSE_TIMEOUT,
+                TRIAL_TIMEOUT,
             },
-            share::{Identity, Proxy, Share},
-            url::Host,
-            visit::{KnownApplication, Reception, Rejection, ServiceFault, Visit},
+            share::{VisitorIdentity, Proxy, Share},
+            url::UrlHost,
+            visit::{KnownApplication, StatusClass, Rejection, ServiceFault, Visit},
         },
-        web::http::{Stream, body::full, headers::text},
+        web::http::{AsyncStream, body::from_bytes, headers::get_str},
     },
     http::upstream::BackendConnection,
     key::PublicKey,
 };
 
 /// The gateway's two addresses: a scheme, and what follows the name. The port is the default of the visitor's gateway.
-const ADDRESSES: [Address<'static>; 2] = [("http", ".localhost:8055"), ("https", "")];
+const GATEWAY_URL_FORMS: [GatewayUrlForm<'static>; 2] = [("http", ".localhost:8055"), ("https", "")];
 
-type Address<'a> = (&'static str, &'a str);
+type GatewayUrlForm<'a> = (&'static str, &'a str);
 
 /// The last response of a visit.
-struct Page {
+struct FrontPageResponse {
     status: u16,
     /// Whether it asks for a password, by its status or its path.
     is_login: bool,
@@ -40,7 +40,7 @@ struct Page {
 }
 
 /// Why a visit has no page.
-enum Failure {
+enum TrialFailure {
     /// The server speaks first.
     Greeting,
     NotHttp,
@@ -50,36 +50,36 @@ enum Failure {
 }
 
 /// One trial of a share.
-pub(crate) struct Trial {
-    pub connector: Connector,
+pub(crate) struct ShareTrial {
+    pub connector: ShareConnector,
     pub share: Share,
     /// This node, which is the visitor.
     pub node: PublicKey,
 }
 
-impl Trial {
+impl ShareTrial {
     pub(crate) async fn run(self) -> Visit {
-        let visit = timeout(TRIAL_TIME, Box::pin(self.judge())).await;
-        visit.unwrap_or_else(|_| self.without_response(Visit::Silent))
+        let visit = timeout(TRIAL_TIMEOUT, Box::pin(self.diagnose())).await;
+        visit.unwrap_or_else(|_| self.classify_missing_response(Visit::Silent))
     }
 
-    async fn judge(&self) -> Visit {
+    async fn diagnose(&self) -> Visit {
         let proxy = self.share.proxy.clone().unwrap_or_else(|| Proxy::to(self.share.url()));
-        let visit = match self.visit_both(&proxy).await {
+        let visit = match self.visit_both_addresses(&proxy).await {
             Ok(visit) if visit.fault().is_none() => return visit,
             Ok(rejected) => rejected,
-            Err(Failure::Greeting) => return self.without_response(Visit::OtherProtocol),
-            Err(Failure::Timeout) => return self.without_response(Visit::Silent),
-            Err(Failure::NotHttp) => self.without_response(Visit::OtherProtocol),
-            Err(Failure::Closed) => self.without_response(Visit::Silent),
-            Err(Failure::Fault(fault)) => Visit::Fails(fault),
+            Err(TrialFailure::Greeting) => return self.classify_missing_response(Visit::OtherProtocol),
+            Err(TrialFailure::Timeout) => return self.classify_missing_response(Visit::Silent),
+            Err(TrialFailure::NotHttp) => self.classify_missing_response(Visit::OtherProtocol),
+            Err(TrialFailure::Closed) => self.classify_missing_response(Visit::Silent),
+            Err(TrialFailure::Fault(fault)) => Visit::Fails(fault),
         };
         // A TLS server closes the connection, sends an alert, responds with status 400, or redirects to https.
         let may_need_tls = match visit.fault() {
             Some(ServiceFault::Rejected(it)) => {
                 it.status == 400 && !it.checks_host && !it.refuses_forwarding
             }
-            fault => !fault.is_some_and(ServiceFault::is_of_connection),
+            fault => !fault.is_some_and(ServiceFault::is_connection_failure),
         };
         if may_need_tls && !proxy.url.is_tls && self.works_with_tls(&proxy).await {
             return Visit::Fails(ServiceFault::NeedsTls(proxy.url.with_tls()));
@@ -88,7 +88,7 @@ impl Trial {
     }
 
     /// A port may speak any protocol, but a URL has to speak HTTP.
-    fn without_response(&self, of_port: Visit) -> Visit {
+    fn classify_missing_response(&self, of_port: Visit) -> Visit {
         if self.share.proxy.is_some() { Visit::Fails(ServiceFault::NoResponse) } else { of_port }
     }
 
@@ -97,24 +97,24 @@ impl Trial {
         if let Err(ServiceFault::OtherKey(hash)) = self.connector.open_url(&proxy).await {
             proxy.pin = Some(hash);
         }
-        self.visit(&proxy, ADDRESSES[1]).await.is_ok()
+        self.fetch_front_page(&proxy, GATEWAY_URL_FORMS[1]).await.is_ok()
     }
 
-    async fn visit_both(&self, proxy: &Proxy) -> Result<Visit, Failure> {
+    async fn visit_both_addresses(&self, proxy: &Proxy) -> Result<Visit, TrialFailure> {
         if self.share.proxy.is_none() {
-            self.await_greeting().await?;
+            self.check_no_greeting().await?;
         }
         let pages =
-            [self.visit(proxy, ADDRESSES[0]).await?, self.visit(proxy, ADDRESSES[1]).await?];
-        let receptions = pages.each_ref().map(|page| Reception::of(page.status));
+            [self.fetch_front_page(proxy, GATEWAY_URL_FORMS[0]).await?, self.fetch_front_page(proxy, GATEWAY_URL_FORMS[1]).await?];
+        let receptions = pages.each_ref().map(|page| StatusClass::from_status(page.status));
         let worse = usize::from(receptions[1] < receptions[0]);
         let reception = receptions[worse];
-        if reception == Reception::Page {
+        if reception == StatusClass::Page {
             for gateway in &self.share.gateways {
                 let suffix = format!(".{}", gateway.domain.to_host());
-                let status = self.visit(proxy, ("https", &suffix)).await?.status;
-                if Reception::of(status) != Reception::Page {
-                    let host = gateway.host_of(&self.share.name);
+                let status = self.fetch_front_page(proxy, ("https", &suffix)).await?.status;
+                if StatusClass::from_status(status) != StatusClass::Page {
+                    let host = gateway.host_for_name(&self.share.name);
                     return Ok(Visit::Fails(ServiceFault::RefusesGateway { host, status }));
                 }
             }
@@ -130,34 +130,34 @@ impl Trial {
             application: pages[worse].application,
         };
         for (own_host, no_forwarding) in [(true, false), (false, true), (true, true)] {
-            let varied = proxy.varied(own_host, no_forwarding);
+            let varied = proxy.with_header_options(own_host, no_forwarding);
             if varied != *proxy
-                && let Ok(page) = self.visit(&varied, ADDRESSES[worse]).await
-                && Reception::of(page.status) > reception
+                && let Ok(page) = self.fetch_front_page(&varied, GATEWAY_URL_FORMS[worse]).await
+                && StatusClass::from_status(page.status) > reception
             {
                 (rejection.checks_host, rejection.refuses_forwarding) = (own_host, no_forwarding);
                 rejection.application = rejection.application.or(page.application);
                 return Ok(Visit::Fails(ServiceFault::Rejected(rejection)));
             }
         }
-        if reception == Reception::NoPage {
+        if reception == StatusClass::NoPage {
             return Ok(Visit::Works);
         }
         Ok(Visit::Fails(ServiceFault::Rejected(rejection)))
     }
 
     /// Fails if the server speaks first, as ssh and mail servers do. They would log a request as an attack.
-    async fn await_greeting(&self) -> Result<(), Failure> {
-        let mut socket = self.connector.open_port(self.share.port).await.map_err(Failure::Fault)?;
-        match timeout(TRIAL_PAUSE, socket.read(&mut vec![0; TRIAL_BODY_BYTES_MAX])).await {
-            Ok(Ok(1..)) => Err(Failure::Greeting),
+    async fn check_no_greeting(&self) -> Result<(), TrialFailure> {
+        let mut socket = self.connector.open_port(self.share.port).await.map_err(TrialFailure::Fault)?;
+        match timeout(TRIAL_GREETING_TIMEOUT, socket.read(&mut vec![0; TRIAL_BODY_BYTES_MAX])).await {
+            Ok(Ok(1..)) => Err(TrialFailure::Greeting),
             _ => Ok(()),
         }
     }
 
     /// Opens the front page under one address.
-    async fn visit(&self, proxy: &Proxy, (scheme, suffix): Address<'_>) -> Result<Page, Failure> {
-        let visitor = Identity {
+    async fn fetch_front_page(&self, proxy: &Proxy, (scheme, suffix): GatewayUrlForm<'_>) -> Result<FrontPageResponse, TrialFailure> {
+        let visitor = VisitorIdentity {
             node: self.node,
             is_guest: false,
             is_gateway: false,
@@ -165,7 +165,7 @@ impl Trial {
             name: None,
         };
         let hosts: Vec<String> =
-            self.share.gateways.iter().map(|gateway| gateway.host_of(&self.share.name)).collect();
+            self.share.gateways.iter().map(|gateway| gateway.host_for_name(&self.share.name)).collect();
         let mut path = "/".to_owned();
         let mut visited = Vec::new();
         let mut has_cookie = false;
@@ -176,25 +176,25 @@ impl Trial {
                 .header(header::ACCEPT, "text/html,*/*")
                 .header("x-forwarded-proto", scheme);
             let (mut head, body) =
-                request.body(full("")).map_err(|_| Failure::Closed)?.into_parts();
-            let translation = Translation::new(&head.headers, &self.share.name, &hosts, proxy);
+                request.body(from_bytes("")).map_err(|_| TrialFailure::Closed)?.into_parts();
+            let translation = HeaderRewriter::new(&head.headers, &self.share.name, &hosts, proxy);
             translation.rewrite_request(&mut head, &visitor, false);
             if self.share.proxy.is_none() {
                 head.headers.remove("djdns-node");
             }
             let mut upstream =
-                BackendConnection::new(self.open(proxy).await?).await.map_err(|_| Failure::Closed)?;
+                BackendConnection::new(self.open_connection(proxy).await?).await.map_err(|_| TrialFailure::Closed)?;
             let sending = upstream.send(Request::from_parts(head, body));
-            let response = match timeout(TRIAL_RESPONSE_TIME, sending).await {
+            let response = match timeout(TRIAL_RESPONSE_TIMEOUT, sending).await {
                 Ok(Ok(response)) => response,
-                Ok(Err(error)) if error.is_parse() => return Err(Failure::NotHttp),
-                Ok(Err(_)) => return Err(Failure::Closed),
-                Err(_) => return Err(Failure::Timeout),
+                Ok(Err(error)) if error.is_parse() => return Err(TrialFailure::NotHttp),
+                Ok(Err(_)) => return Err(TrialFailure::Closed),
+                Err(_) => return Err(TrialFailure::Timeout),
             };
             let (head, mut body) = response.into_parts();
-            let location = text(&head.headers, "location").filter(|_| head.status.is_redirection());
+            let location = get_str(&head.headers, "location").filter(|_| head.status.is_redirection());
             let next = location.and_then(|url| {
-                followed(&path, url, translation.own_path(url).or_else(|| loopback_path(url)))
+                resolve_redirect_path(&path, url, translation.strip_own_origin(url).or_else(|| strip_loopback_origin(url)))
             });
             has_cookie |= head.headers.contains_key(header::SET_COOKIE);
             visited.push(path.clone());
@@ -203,7 +203,7 @@ impl Trial {
                 Some(next) if !is_loop && visited.len() <= TRIAL_REDIRECTS_MAX => path = next,
                 // With a cookie, a browser may get another response.
                 _ if is_loop && !has_cookie => {
-                    return Err(Failure::Fault(ServiceFault::RedirectLoop));
+                    return Err(TrialFailure::Fault(ServiceFault::RedirectLoop));
                 }
                 _ => {
                     let mut begin = Vec::new();
@@ -215,27 +215,27 @@ impl Trial {
                         }
                     };
                     // The page may be a stream without an end.
-                    let _ = timeout(TRIAL_PAUSE * 4, read).await;
-                    let application = KnownApplication::of(&begin);
+                    let _ = timeout(TRIAL_GREETING_TIMEOUT * 4, read).await;
+                    let application = KnownApplication::detect(&begin);
                     let status = head.status.as_u16();
                     let is_login = status == 401 || path.to_ascii_lowercase().contains("login");
-                    return Ok(Page { status, is_login, application });
+                    return Ok(FrontPageResponse { status, is_login, application });
                 }
             }
         }
     }
 
-    async fn open(&self, proxy: &Proxy) -> Result<Box<dyn Stream>, Failure> {
+    async fn open_connection(&self, proxy: &Proxy) -> Result<Box<dyn AsyncStream>, TrialFailure> {
         if self.share.proxy.is_some() || proxy.url.is_tls {
-            return self.connector.open_url(proxy).await.map_err(Failure::Fault);
+            return self.connector.open_url(proxy).await.map_err(TrialFailure::Fault);
         }
-        Ok(Box::new(self.connector.open_port(self.share.port).await.map_err(Failure::Fault)?))
+        Ok(Box::new(self.connector.open_port(self.share.port).await.map_err(TrialFailure::Fault)?))
     }
 }
 
 /// The path to which a redirect from `path` leads, unless it leaves the application. `own` is the rest of an absolute URL
 /// that names the application.
-fn followed(path: &str, location: &str, own: Option<&str>) -> Option<String> {
+fn resolve_redirect_path(path: &str, location: &str, own: Option<&str>) -> Option<String> {
     let mut directory = path.split('?').next()?.rsplit_once('/')?.0;
     let first = location.split(['/', '?', '#']).next()?;
     let next = match own {
@@ -255,13 +255,13 @@ fn followed(path: &str, location: &str, own: Option<&str>) -> Option<String> {
 }
 
 /// The rest of a URL with a loopback host. A visitor's gateway points a redirect to such a URL at the service.
-fn loopback_path(url: &str) -> Option<&str> {
+fn strip_loopback_origin(url: &str) -> Option<&str> {
     let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"))?;
     let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-    let (host, _) = Host::with_port(authority).ok()?;
+    let (host, _) = UrlHost::parse_with_port(authority).ok()?;
     let is_loopback = match &host {
-        Host::Address(address) => address.is_loopback(),
-        Host::Name(name) => name.to_host() == "localhost",
+        UrlHost::Address(address) => address.is_loopback(),
+        UrlHost::Name(name) => name.to_host() == "localhost",
     };
     is_loopback.then_some(path)
 }
@@ -272,12 +272,12 @@ mod tests {
 
     #[test]
     fn a_trial_stays_in_the_application() {
-        let next = |location, own| followed("/a/b?c=/d", location, own);
+        let next = |location, own| resolve_redirect_path("/a/b?c=/d", location, own);
         assert_eq!(next("/login?next=/#top", None).unwrap(), "/login?next=/");
         assert_eq!(next("./web/", None).unwrap(), "/a/web/");
         assert_eq!(next("../../app/", None).unwrap(), "/app/");
-        assert_eq!(loopback_path("http://127.0.0.1:8000/app"), Some("/app"));
-        assert_eq!(loopback_path("http://other.example/app"), None);
+        assert_eq!(strip_loopback_origin("http://127.0.0.1:8000/app"), Some("/app"));
+        assert_eq!(strip_loopback_origin("http://other.example/app"), None);
         assert_eq!(next("https://films.club?a", Some("?a")).unwrap(), "/?a");
         for location in ["https://other.example/", "//other.example", "mailto:a", "/a b"] {
             assert_eq!(next(location, None), None, "{location}");

@@ -11,11 +11,11 @@ use crate::{
 };
 
 /// The warning for the owner of a share whose options hide that visitors are remote.
-pub(crate) const TAKEN_FOR_LOCAL: &str = "with --host or --no-forwarded-headers, the application may take every visitor \
+pub(crate) const VISITORS_LOOK_LOCAL_WARNING: &str = "with --host or --no-forwarded-headers, the application may take every visitor \
     for a local user. Make sure that it asks for a password";
 
 /// The warning for [`Visit::SkipsLogin`].
-pub(crate) fn skips_login(share: &Share) -> String {
+pub(crate) fn skipped_login_warning(share: &Share) -> String {
     let name = share.name.to_host();
     format!(
         "the application asks visitors of https://{name} to log in, but takes visitors of {name}.localhost for local users\n\
@@ -25,7 +25,7 @@ pub(crate) fn skips_login(share: &Share) -> String {
 
 impl Visit {
     /// The state in the list of shares.
-    pub(crate) fn state(&self) -> String {
+    pub(crate) fn state_label(&self) -> String {
         use ServiceFault::*;
         let state = match self {
             Visit::Works => "ready",
@@ -59,12 +59,12 @@ impl Visit {
 }
 
 impl ServiceFault {
-    /// The fault and its remedy. If [`ServiceFault::mended`] has a share, the text leads up to its command.
-    pub(crate) fn explain(&self, share: &Share) -> Advice {
+    /// The fault and its remedy. If [`ServiceFault::suggest_fixed_share`] has a share, the text leads up to its command.
+    pub(crate) fn advice(&self, share: &Share) -> Advice {
         use ServiceFault::*;
         let name = share.name.to_host();
         let url = share.url();
-        let place = share.place();
+        let place = share.describe_port_or_url();
         let host = &url.host;
         match self {
             NotListening => advice!("no program listens on {place} of 127.0.0.1 or ::1 yet"),
@@ -84,7 +84,7 @@ impl ServiceFault {
                 "{name} cannot lead to {url}, because {address} is a link-local, multicast or unspecified address";
                 "Give the server's ordinary address, or 127.0.0.1 for this machine"
             ),
-            OwnPort(port) => super::own_port(*port),
+            OwnPort(port) => super::djdns_port_advice(*port),
             UnknownOwner => advice!(
                 "{name} is closed to visitors, because the system does not show which program has {place}";
                 "The port might belong to djdns itself. Let the daemon read the system's list of sockets"
@@ -114,7 +114,7 @@ impl ServiceFault {
                 "{name} does not open in a browser, because its front page redirects to itself";
                 "Turn off the application's redirect to https, since djdns encrypts the visit already"
             ),
-            Rejected(rejection) => rejection.explain(share),
+            Rejected(rejection) => rejection.advice(share),
             RefusesGateway { host, status } => advice!(
                 "visitors of https://{host} get status {status}, because the application refuses this host name";
                 "Add {host} to the application's allowed hosts"
@@ -122,10 +122,10 @@ impl ServiceFault {
         }
     }
 
-    /// [`ServiceFault::explain`] with its command, for the list of problems.
-    pub(crate) fn describe(&self, share: &Share) -> Advice {
-        let command = self.mended(share).map(|mended| format!(" `{}`", mended.command()));
-        self.explain(share)
+    /// [`ServiceFault::advice`] with its command, for the list of problems.
+    pub(crate) fn advice_with_command(&self, share: &Share) -> Advice {
+        let command = self.suggest_fixed_share(share).map(|mended| format!(" `{}`", mended.to_command_line()));
+        self.advice(share)
             .and(&command.unwrap_or_default())
             .then("`djdns share list` tries the service again")
     }
@@ -154,7 +154,7 @@ impl Display for ProxyError {
 }
 
 impl Rejection {
-    fn explain(&self, share: &Share) -> Advice {
+    fn advice(&self, share: &Share) -> Advice {
         let name = share.name.to_host();
         let status = self.status;
         let address = match (self.below_localhost, self.with_https) {
@@ -177,12 +177,12 @@ impl Rejection {
             }
         };
         let mut lines = Vec::new();
-        if self.trusts_localhost() {
+        if self.accepts_only_localhost() {
             lines.push(format!(
                 "Warning: it takes visitors of {name}.localhost for local users, and may let them in without a password"
             ));
         }
-        lines.push(self.setting(&name));
+        lines.push(self.application_setting_hint(&name));
         lines.push(format!(
             "Or let djdns {effect}. The application may then take every visitor for a local user, so it needs a password:"
         ));
@@ -190,7 +190,7 @@ impl Rejection {
     }
 
     /// The application's own setting.
-    fn setting(&self, name: &str) -> String {
+    fn application_setting_hint(&self, name: &str) -> String {
         use KnownApplication::*;
         match (self.application, self.checks_host, self.refuses_forwarding) {
             (Some(Django), true, false) => format!(

@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
-use super::SitePlace;
+use super::SiteLocation;
 use crate::{
     api::request::Failure,
     features::sites::{
         findings::{BadLink, BasePath, MisnamedFile},
-        hosts::{Excerpt, Hosts},
+        hosts::{ListExcerpt, ExternalHosts},
         rules::IgnoredRule,
     },
     page::{
@@ -65,15 +65,15 @@ pub(crate) enum SiteNote<'a> {
     NoDaemon,
     /// The command with which a user who is no participant requests a version.
     Request {
-        place: &'a SitePlace,
+        place: &'a SiteLocation,
         record: SiteRecord,
     },
-    OtherHosts(&'a Hosts),
-    BlockedHosts(&'a Excerpt<String>),
-    IgnoredRules(&'a Excerpt<IgnoredRule>),
-    BrokenLinks(&'a Excerpt<BadLink>),
-    WrongCaseLinks(&'a Excerpt<BadLink>),
+    OtherHosts(&'a ExternalHosts),
+    BlockedHosts(&'a ListExcerpt<String>),
+    IgnoredRules(&'a ListExcerpt<IgnoredRule>),
+    BrokenLinks(&'a ListExcerpt<BadLink>),
+    WrongCaseLinks(&'a ListExcerpt<BadLink>),
     BuiltFor(&'a BasePath),
-    ServiceWorkers(&'a Excerpt<String>),
+    ServiceWorkers(&'a ListExcerpt<String>),
     Misnamed(&'a MisnamedFile),
 }

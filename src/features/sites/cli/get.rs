@@ -14,7 +14,7 @@ use crate::{
     },
     client::{Result, signing::KeyNames},
     clock,
-    features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED},
+    features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED_MAX},
     page::name::Name,
     util::plural::{agree, counted},
 };
@@ -26,7 +26,7 @@ use crate::{
 /// and the exit code is 4. Nothing is overwritten.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site get www.ourclub our-site")]
-pub(crate) struct Get {
+pub(crate) struct SiteGetCommand {
     /// The site's full name, such as www.ourclub
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
@@ -43,15 +43,15 @@ pub(crate) struct Get {
 /// `djdns propose PAGE revert ID` brings an earlier version back. With the id of the served version, it undoes that version.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site versions www.ourclub")]
-pub(crate) struct Versions {
+pub(crate) struct SiteVersionsCommand {
     /// The site's full name, such as www.ourclub
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
     name: Name,
 }
 
-impl Get {
+impl SiteGetCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let version = context.site_version(&self.name, self.version.as_deref())?;
+        let version = context.find_site_version(&self.name, self.version.as_deref())?;
         let copy = context.copy_site(version.record, &self.folder)?;
         if context.json {
             output::print_json(
@@ -63,10 +63,10 @@ impl Get {
             counted(copy.files, "file"),
             self.name.to_host(),
             self.folder.display(),
-            version.title().to_lowercase()
+            version.state_label().to_lowercase()
         ));
-        copy.remarks().take(SITE_CHANGES_LISTED).for_each(|line| context.show_note(line));
-        if copy.missing.len() + copy.renamed.len() > SITE_CHANGES_LISTED {
+        copy.warning_lines().take(SITE_CHANGES_LISTED_MAX).for_each(|line| context.show_note(line));
+        if copy.missing.len() + copy.renamed.len() > SITE_CHANGES_LISTED_MAX {
             context.show_note("and more; --json lists all");
         }
         if copy.missing.is_empty() {
@@ -83,17 +83,17 @@ impl Get {
     }
 }
 
-impl Versions {
+impl SiteVersionsCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let versions = context.site_versions(&self.name)?;
+        let versions = context.require_site_versions(&self.name)?;
         if context.json {
             return output::print_json(&versions.iter().map(to_json).collect::<Vec<_>>());
         }
         let people = KeyNames::load(context);
         for version in &versions {
-            let facts = version.facts(&|key| people.name_or_abbreviation(key), clock::timestamp());
+            let facts = version.format_summary(&|key| people.name_or_abbreviation(key), clock::timestamp());
             let id = version.record.root.short();
-            output::print(&sanitize(&format!("{id}  {}: {facts}\n", version.title())))?;
+            output::print(&sanitize(&format!("{id}  {}: {facts}\n", version.state_label())))?;
         }
         let name = self.name.to_host();
         context.show_note(format!("to copy a version: `djdns site get {name} FOLDER --version ID`"));

@@ -51,7 +51,7 @@ pub enum LeftOutReason {
 
 /// The files of a folder.
 #[derive(Debug)]
-pub(super) struct Folder {
+pub(super) struct SiteFolder {
     dir: PathBuf,
     /// Sorted by path.
     pub files: Vec<SourceFile>,
@@ -59,9 +59,9 @@ pub(super) struct Folder {
     pub bytes: u64,
 }
 
-impl Folder {
+impl SiteFolder {
     /// Lists a folder and its subfolders. Follows no link inside it.
-    pub(super) fn scan(dir: &Path) -> Result<Folder> {
+    pub(super) fn scan(dir: &Path) -> Result<SiteFolder> {
         let found = fs::metadata(dir).map_err(|error| ClientError::from_file_error("read", dir, &error))?;
         if !found.is_dir() {
             return Err(ClientError::invalid(format!(
@@ -70,10 +70,10 @@ impl Folder {
             )));
         }
         let mut folder =
-            Folder { dir: dir.to_owned(), files: Vec::new(), left_out: Vec::new(), bytes: 0 };
+            SiteFolder { dir: dir.to_owned(), files: Vec::new(), left_out: Vec::new(), bytes: 0 };
         let mut prefixes = vec![String::new()];
         while let Some(prefix) = prefixes.pop() {
-            folder.scan_one(&prefix, &mut prefixes)?;
+            folder.scan_subfolder(&prefix, &mut prefixes)?;
         }
         folder.files.order_by(|left, other| left.path.cmp(&other.path));
         folder.left_out.order();
@@ -93,7 +93,7 @@ impl Folder {
         let found = own
             .find(|own| own.starts_with(&dir) || dir.starts_with(own))
             .or_else(|| dir.ancestors().find(|dir| secrets::is_data_dir(dir)).map(Path::to_owned))
-            .or_else(|| paths.find(|path| secrets::has_secret(path)));
+            .or_else(|| paths.find(|path| secrets::has_secret_content(path)));
         let Some(found) = found else { return Ok(()) };
         Err(ClientError::refused(format!(
             "the folder has keys or data of djdns, so nothing was published\n\
@@ -104,7 +104,7 @@ impl Folder {
     }
 
     /// Lists the subfolder whose paths begin with `prefix`, and adds the prefixes of its own subfolders.
-    fn scan_one(&mut self, prefix: &str, prefixes: &mut Vec<String>) -> Result<()> {
+    fn scan_subfolder(&mut self, prefix: &str, prefixes: &mut Vec<String>) -> Result<()> {
         let dir = self.dir.join(prefix);
         let failed = |error: io::Error| ClientError::from_file_error("read", &dir, &error);
         let mut lowercase = HashSet::new();
@@ -116,7 +116,7 @@ impl Folder {
             let checked = check_path(&path);
             let reason = match checked {
                 Err(PathRefusal::Hidden) => Some(LeftOutReason::Hidden),
-                _ if is_left_by_system(&name.to_string_lossy()) => Some(LeftOutReason::FileManager),
+                _ if is_os_metadata_name(&name.to_string_lossy()) => Some(LeftOutReason::FileManager),
                 _ if kind.is_symlink() => Some(LeftOutReason::Link),
                 _ if !kind.is_dir() && !kind.is_file() => Some(LeftOutReason::Special),
                 _ => None,
@@ -138,13 +138,13 @@ impl Folder {
             }
             match kind.is_dir() {
                 true => prefixes.push(path + "/"),
-                false => self.add(path, entry.metadata().map_err(failed)?.len())?,
+                false => self.add_file(path, entry.metadata().map_err(failed)?.len())?,
             }
         }
         Ok(())
     }
 
-    fn add(&mut self, path: String, size: u64) -> Result<()> {
+    fn add_file(&mut self, path: String, size: u64) -> Result<()> {
         self.files.push(SourceFile { path, size });
         self.bytes = self.bytes.saturating_add(size);
         let limit = match self.files.len() > SITE_FILES_MAX {
@@ -159,7 +159,7 @@ impl Folder {
     }
 
     /// Appends a range of a file. Fails if the file's size has changed since it was listed.
-    pub(super) fn read(
+    pub(super) fn read_file_range(
         &self,
         file: &SourceFile,
         range: Range<u64>,
@@ -178,14 +178,14 @@ impl Folder {
         };
         match read() {
             Ok(true) => Ok(()),
-            Ok(false) => Err(changed()),
+            Ok(false) => Err(file_changed_message()),
             Err(error) => Err(ClientError::from_file_error("read", &path, &error).to_string()),
         }
     }
 }
 
 /// Whether a name belongs to a file manager, an archiver or a drive of any system. A folder may come from another system.
-fn is_left_by_system(name: &str) -> bool {
+fn is_os_metadata_name(name: &str) -> bool {
     let names = [
         // The icon of a folder on macOS, and its name on a drive that cannot store a carriage return.
         "Icon\r",
@@ -206,7 +206,7 @@ fn is_left_by_system(name: &str) -> bool {
 }
 
 /// The message about a file that was written to meanwhile.
-pub(super) fn changed() -> String {
+pub(super) fn file_changed_message() -> String {
     "a file changed while the folder was read, so nothing was proposed\n\
      Run the command again when the folder is complete"
         .to_owned()
@@ -220,14 +220,14 @@ const _: () = assert!(UPLOAD_PATH_BYTES_MAX >= SITE_PATH_BYTES_MAX);
 mod tests {
     use super::*;
 
-    fn scan(paths: &[&str]) -> (tempfile::TempDir, Result<Folder>) {
+    fn scan(paths: &[&str]) -> (tempfile::TempDir, Result<SiteFolder>) {
         let dir = tempfile::tempdir().unwrap();
         for path in paths.iter().map(|path| dir.path().join(path)) {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, "text").unwrap();
         }
         file_system::create_link(Path::new("index.html"), &dir.path().join("link")).unwrap();
-        let folder = Folder::scan(dir.path());
+        let folder = SiteFolder::scan(dir.path());
         (dir, folder)
     }
 
@@ -247,7 +247,7 @@ mod tests {
         let folder = scan(&[&own[..], &["Icon", "index.html"]].concat()).1.unwrap();
         let left_out = folder.left_out.iter().filter(|file| file.reason == LeftOutReason::FileManager);
         assert_eq!((folder.files.len(), left_out.count()), (2, own.len()));
-        assert!(is_left_by_system("Icon\r") && is_left_by_system("a.png:Zone.Identifier"));
+        assert!(is_os_metadata_name("Icon\r") && is_os_metadata_name("a.png:Zone.Identifier"));
     }
 
     #[test]
@@ -276,7 +276,7 @@ mod tests {
             [("a.txt", &b"djdns-key 1\n"[..]), ("b.gz", &zipped), ("node.key", b"0")]
         {
             fs::write(dir.join(name), bytes).unwrap();
-            let error = Folder::scan(dir).unwrap().refuse_secrets(&[]).unwrap_err().to_string();
+            let error = SiteFolder::scan(dir).unwrap().refuse_secrets(&[]).unwrap_err().to_string();
             assert!(error.contains(name), "{error}");
             fs::remove_file(dir.join(name)).unwrap();
         }
@@ -287,6 +287,6 @@ mod tests {
         let (dir, folder) = scan(&["index.html"]);
         let folder = folder.unwrap();
         fs::write(dir.path().join("index.html"), "longer").unwrap();
-        assert_eq!(folder.read(&folder.files[0], 0..4, &mut Vec::new()), Err(changed()));
+        assert_eq!(folder.read_file_range(&folder.files[0], 0..4, &mut Vec::new()), Err(file_changed_message()));
     }
 }

@@ -10,12 +10,12 @@ use crate::{
     client::{Client, ClientError, Result, parse},
     clock,
     features::sites::{
-        File, Index, Manifest, Part, SiteRefusal,
+        SiteFile, SiteIndex, Manifest, SitePart, SiteRefusal,
         api::{SiteVersion, VersionState, error::SiteActionError},
         calls,
-        file_names::FileNames,
+        file_names::SafePathMapper,
         limits::SITE_COPY_FAILURES_MAX,
-        zip::Zip,
+        zip::ZipWriter,
     },
     id::Id,
     os::{file_names, file_system, platform::Platform},
@@ -28,7 +28,7 @@ const NOTE_FILE: &str = "READ ME FIRST.txt";
 
 /// The files that a copy of a site has, and lacks.
 #[derive(Debug, Default, serde::Serialize)]
-pub(crate) struct SiteCopy {
+pub(crate) struct SiteCopyReport {
     /// The number of copied files.
     pub files: usize,
     /// The files that no reachable machine has.
@@ -37,8 +37,8 @@ pub(crate) struct SiteCopy {
     pub renamed: Vec<(String, String)>,
 }
 
-impl SiteCopy {
-    fn count(&mut self, path: &str, local: &str, is_whole: bool) {
+impl SiteCopyReport {
+    fn record_file(&mut self, path: &str, local: &str, is_whole: bool) {
         if !is_whole {
             return self.missing.push(path.to_owned());
         }
@@ -47,7 +47,7 @@ impl SiteCopy {
     }
 
     /// A line for each missing or renamed file.
-    pub(crate) fn remarks(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn warning_lines(&self) -> impl Iterator<Item = String> {
         let missing = self.missing.iter().map(|path| format!("missing: {path}"));
         let renamed = self.renamed.iter().map(|(old, new)| format!("renamed: {old} is now {new}"));
         missing.chain(renamed).map(|line| sanitize(&line))
@@ -56,13 +56,13 @@ impl SiteCopy {
 
 impl Client {
     /// The versions of a site that this machine or other machines keep. The served version comes first.
-    pub(crate) fn kept_site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
+    pub(crate) fn available_site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
         self.call(calls::versions(name.clone()))
     }
 
-    /// [`Client::kept_site_versions`], but it is an error if there is none.
-    pub(crate) fn site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
-        let versions = self.kept_site_versions(name)?;
+    /// [`Client::available_site_versions`], but it is an error if there is none.
+    pub(crate) fn require_site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
+        let versions = self.available_site_versions(name)?;
         if versions.is_empty() {
             return Err(SiteActionError::NoVersions { name: name.clone() }.into());
         }
@@ -70,40 +70,40 @@ impl Client {
     }
 
     /// The version whose id begins with these digits. By default the served version, or else the newest previous version.
-    pub(crate) fn site_version(&mut self, name: &Name, id: Option<&str>) -> Result<SiteVersion> {
+    pub(crate) fn find_site_version(&mut self, name: &Name, id: Option<&str>) -> Result<SiteVersion> {
         let prefix = id.map(parse::parse_id_prefix).transpose().map_err(ClientError::invalid)?;
         let is_meant = |version: &SiteVersion| match &prefix {
             Some(prefix) => version.record.root.has_hex_prefix(prefix),
             None => matches!(version.state, VersionState::Served | VersionState::Previous),
         };
-        self.site_versions(name)?.into_iter().find(is_meant).ok_or_else(|| {
+        self.require_site_versions(name)?.into_iter().find(is_meant).ok_or_else(|| {
             SiteActionError::NoSuchVersion { name: name.clone(), has_id: id.is_some() }.into()
         })
     }
 
     /// Writes the files of a version into a folder that is new or empty.
-    pub(crate) fn copy_site(&mut self, record: SiteRecord, folder: &Path) -> Result<SiteCopy> {
-        check_empty(folder)?;
-        let (mut parts, index) = Parts::open(self, record)?;
-        let allowed = |name: &str| allowed_name(Platform::CURRENT, name);
-        let mut names = FileNames::new(&allowed, Platform::CURRENT != Platform::Linux);
-        let mut copy = SiteCopy::default();
+    pub(crate) fn copy_site(&mut self, record: SiteRecord, folder: &Path) -> Result<SiteCopyReport> {
+        check_folder_empty(folder)?;
+        let (mut parts, index) = SitePartReader::open(self, record)?;
+        let allowed = |name: &str| sanitize_file_name(Platform::CURRENT, name);
+        let mut names = SafePathMapper::new(&allowed, Platform::CURRENT != Platform::Linux);
+        let mut copy = SiteCopyReport::default();
         let mut progress = parts.client.start_progress();
         let mut done = 0;
         for (path, file) in index.files() {
-            let local = names.of(path);
+            let local = names.map_path(path);
             let target: PathBuf =
                 folder.iter().chain(local.split('/').map(AsRef::as_ref)).collect();
             let failed = |error: io::Error| ClientError::from_file_error("written", &target, &error);
             fs::create_dir_all(target.parent().unwrap_or(folder)).map_err(failed)?;
             let mut out = fs::File::create_new(&target).map_err(failed)?;
             let copied =
-                parts.copy(&index, file, &mut |bytes| out.write_all(bytes).map_err(failed));
+                parts.copy_file(&index, file, &mut |bytes| out.write_all(bytes).map_err(failed));
             drop(out);
             if !matches!(copied, Ok(true)) {
                 file_system::remove_file(&target).map_err(failed)?;
             }
-            copy.count(path, &local, copied?);
+            copy.record_file(path, &local, copied?);
             done += file.size;
             progress.update("copying", done, record.bytes);
         }
@@ -115,31 +115,31 @@ impl Client {
         &mut self,
         record: SiteRecord,
         top: &str,
-    ) -> Result<(Vec<u8>, SiteCopy)> {
-        let (mut parts, index) = Parts::open(self, record)?;
-        let allowed = |name: &str| allowed_name(Platform::Windows, name);
+    ) -> Result<(Vec<u8>, SiteCopyReport)> {
+        let (mut parts, index) = SitePartReader::open(self, record)?;
+        let allowed = |name: &str| sanitize_file_name(Platform::Windows, name);
         let top = allowed(top);
-        let mut names = FileNames::new(&allowed, true);
+        let mut names = SafePathMapper::new(&allowed, true);
         let sizes =
-            index.files().map(|(path, file)| (top.len() + 1 + names.of(path).len(), file.size));
+            index.files().map(|(path, file)| (top.len() + 1 + names.map_path(path).len(), file.size));
         let mut zip =
-            Zip::new(sizes, clock::now()).map_err(|_| SiteActionError::ArchiveTooLarge)?;
-        let mut copy = SiteCopy::default();
+            ZipWriter::new(sizes, clock::now()).map_err(|_| SiteActionError::ArchiveTooLarge)?;
+        let mut copy = SiteCopyReport::default();
         for (path, file) in index.files() {
-            let local = names.of(path);
-            let is_whole = zip.add(&format!("{top}/{local}"), |out| {
-                parts.copy(&index, file, &mut |bytes| {
+            let local = names.map_path(path);
+            let is_whole = zip.add_file(&format!("{top}/{local}"), |out| {
+                parts.copy_file(&index, file, &mut |bytes| {
                     out.extend_from_slice(bytes);
                     Ok(())
                 })
             })?;
-            copy.count(path, &local, is_whole);
+            copy.record_file(path, &local, is_whole);
         }
-        let remarks: String = copy.remarks().map(|line| line + "\r\n").collect();
+        let remarks: String = copy.warning_lines().map(|line| line + "\r\n").collect();
         if !remarks.is_empty() {
             let legend = "A file is missing if no machine that is on has it.\r\n\
                           A file is renamed if Windows or macOS does not allow its name.\r\n\r\n";
-            zip.add(NOTE_FILE, |out| {
+            zip.add_file(NOTE_FILE, |out| {
                 out.extend(legend.bytes().chain(remarks.bytes()));
                 Ok::<_, ClientError>(true)
             })?;
@@ -148,7 +148,7 @@ impl Client {
     }
 }
 
-fn check_empty(folder: &Path) -> Result<()> {
+fn check_folder_empty(folder: &Path) -> Result<()> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         entries => entries.map_err(|error| ClientError::from_file_error("used", folder, &error))?,
@@ -164,7 +164,7 @@ fn check_empty(folder: &Path) -> Result<()> {
 }
 
 /// A name that this system takes for a file in the current folder: not for a drive, a stream or a device.
-fn allowed_name(platform: Platform, name: &str) -> String {
+fn sanitize_file_name(platform: Platform, name: &str) -> String {
     if file_names::refusal(platform, name).is_none() {
         return name.to_owned();
     }
@@ -174,37 +174,37 @@ fn allowed_name(platform: Platform, name: &str) -> String {
     format!("{start}{name}{end}")
 }
 
-fn invalid(refusal: SiteRefusal) -> ClientError {
+fn invalid_site_error(refusal: SiteRefusal) -> ClientError {
     ClientError::refused(sanitize(&format!("this version of the site is invalid\nCause: {refusal}")))
 }
 
 /// Reads the parts of one version from the node.
-struct Parts<'c> {
+struct SitePartReader<'c> {
     client: &'c mut Client,
     site: Id,
     /// The last part, which often has the next file too. Its bytes are `None` if it is missing.
-    last: Option<(Part, Option<Vec<u8>>)>,
+    last: Option<(SitePart, Option<Vec<u8>>)>,
     /// The number of missing parts. Each makes the daemon wait for peers.
     failures: usize,
 }
 
-impl<'c> Parts<'c> {
-    fn open(client: &'c mut Client, record: SiteRecord) -> Result<(Parts<'c>, Index)> {
-        let mut parts = Parts { client, site: record.root, last: None, failures: 0 };
-        let manifest = parts.require(Part::manifest(&record).map_err(invalid)?)?;
-        let manifest = Manifest::admit(&record, &manifest).map_err(invalid)?;
-        let listed = manifest.index.iter().map(|part| parts.require(*part));
+impl<'c> SitePartReader<'c> {
+    fn open(client: &'c mut Client, record: SiteRecord) -> Result<(SitePartReader<'c>, SiteIndex)> {
+        let mut parts = SitePartReader { client, site: record.root, last: None, failures: 0 };
+        let manifest = parts.require_part(SitePart::for_manifest(&record).map_err(invalid_site_error)?)?;
+        let manifest = Manifest::decode_and_check(&record, &manifest).map_err(invalid_site_error)?;
+        let listed = manifest.index.iter().map(|part| parts.require_part(*part));
         let listed: Vec<Vec<u8>> = listed.collect::<Result<_>>()?;
         let listed: Vec<&[u8]> = listed.iter().map(Vec::as_slice).collect();
-        Ok((parts, Index::admit(&record, &manifest, &listed).map_err(invalid)?))
+        Ok((parts, SiteIndex::decode_and_check(&record, &manifest, &listed).map_err(invalid_site_error)?))
     }
 
-    fn get(&mut self, part: Part) -> Result<Option<&[u8]>> {
+    fn fetch_part(&mut self, part: SitePart) -> Result<Option<&[u8]>> {
         if self.last.as_ref().is_none_or(|(last, _)| *last != part) {
             let fetch = self.failures < SITE_COPY_FAILURES_MAX;
             let bytes =
                 self.client.call(calls::read_part(self.site, part.root, part.size, fetch))?;
-            let bytes = bytes.map(|bytes| bytes.0.to_vec()).filter(|bytes| part.proves(bytes));
+            let bytes = bytes.map(|bytes| bytes.0.to_vec()).filter(|bytes| part.matches_bytes(bytes));
             self.failures += usize::from(bytes.is_none());
             self.last = Some((part, bytes));
         }
@@ -212,25 +212,25 @@ impl<'c> Parts<'c> {
     }
 
     /// A part without which no file can be found.
-    fn require(&mut self, part: Part) -> Result<Vec<u8>> {
-        if let Some(bytes) = self.get(part)? {
+    fn require_part(&mut self, part: SitePart) -> Result<Vec<u8>> {
+        if let Some(bytes) = self.fetch_part(part)? {
             return Ok(bytes.to_vec());
         }
         Err(SiteActionError::VersionMissing { daemon_runs: self.client.daemon_runs()? }.into())
     }
 
     /// Passes the bytes of a file to `write`. Returns false if a part is missing.
-    fn copy(
+    fn copy_file(
         &mut self,
-        index: &Index,
-        file: &File,
+        index: &SiteIndex,
+        file: &SiteFile,
         write: &mut dyn FnMut(&[u8]) -> Result<()>,
     ) -> Result<bool> {
         let mut offset = 0;
-        while let Some((part, range)) = index.locate(file, offset) {
-            let Some(bytes) = self.get(part)?.map(|bytes| &bytes[range]) else { return Ok(false) };
+        while let Some((part, range)) = index.locate_offset(file, offset) {
+            let Some(bytes) = self.fetch_part(part)?.map(|bytes| &bytes[range]) else { return Ok(false) };
             if !file.is_large() && Id::hash(&[bytes]) != file.hash {
-                return Err(invalid(SiteRefusal::File));
+                return Err(invalid_site_error(SiteRefusal::File));
             }
             write(bytes)?;
             offset += bytes.len() as u64;
@@ -246,9 +246,9 @@ mod tests {
     #[test]
     fn windows_gets_no_drive_stream_or_device() {
         let names = ["C:", "a:b.txt", "nul", "CON.html", "con .", "a. ", "ok.txt"];
-        let allowed = names.map(|name| allowed_name(Platform::Windows, name));
+        let allowed = names.map(|name| sanitize_file_name(Platform::Windows, name));
         assert_eq!(allowed, ["C_", "a_b.txt", "_nul", "_CON.html", "_con ._", "a. _", "ok.txt"]);
         assert!(allowed.iter().all(|name| file_names::refusal(Platform::Windows, name).is_none()));
-        assert_eq!(names.map(|name| allowed_name(Platform::Linux, name)), names);
+        assert_eq!(names.map(|name| sanitize_file_name(Platform::Linux, name)), names);
     }
 }

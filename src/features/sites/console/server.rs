@@ -23,9 +23,9 @@ use crate::{
 };
 
 /// The archive of the version that the query names.
-pub(crate) fn download(client: &mut Client, query: &FormFields) -> Result<Response<Full<Bytes>>> {
+pub(crate) fn serve_zip_download(client: &mut Client, query: &FormFields) -> Result<Response<Full<Bytes>>> {
     let name = parse::parse_name(query.get("name")).map_err(ClientError::invalid)?;
-    let version = client.site_version(&name, Some(query.get("version")))?;
+    let version = client.find_site_version(&name, Some(query.get("version")))?;
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-.".contains(letter);
     let host = name.to_host().replace(|letter| !is_plain(letter), "_");
     let top = format!("{}-{}", host.trim_start_matches('.'), version.record.root.short());
@@ -43,7 +43,7 @@ pub(crate) fn download(client: &mut Client, query: &FormFields) -> Result<Respon
 }
 
 /// Parses the form that publishes an uploaded folder.
-pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
+pub(crate) fn parse_publish_form(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "publish-site" {
         return Ok(None);
     }
@@ -75,7 +75,7 @@ pub(crate) fn check_web_name(
     name: &Name,
     rtype: RecordType,
 ) -> Result<(), FormRefusal> {
-    let place = client.site_place(name).at_field("owner")?;
+    let place = client.locate_site(name).at_field("owner")?;
     let name = name.to_string();
 
     if Id::from_hex(page).is_some_and(|page| page != place.page) {

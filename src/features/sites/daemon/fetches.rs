@@ -15,42 +15,42 @@ use tokio::{
 use super::SiteError;
 use crate::{
     features::sites::{
-        Part,
-        limits::{SITE_FETCH_LINGER, SITE_FETCHES_MAX, SITE_FETCHES_OF_ONE_MAX},
+        SitePart,
+        limits::{SITE_FETCH_LINGER, SITE_FETCHES_MAX, SITE_FETCHES_PER_VERSION_MAX},
     },
     id::Id,
     runtime,
     util::mutex::lock,
 };
 
-type Fetched = Result<Bytes, SiteError>;
+type PartFetchResult = Result<Bytes, SiteError>;
 
-pub(super) struct Fetches {
+pub(super) struct PartFetchCoordinator {
     /// The result of each running fetch. Its callers hold the receivers.
-    running: Mutex<HashMap<Part, watch::Sender<Option<Fetched>>>>,
+    running: Mutex<HashMap<SitePart, watch::Sender<Option<PartFetchResult>>>>,
     /// The permits of each version that has running or waiting fetches.
     sites: Mutex<HashMap<Id, Weak<Semaphore>>>,
     all: Arc<Semaphore>,
 }
 
-impl Fetches {
-    pub(crate) fn new() -> Arc<Fetches> {
+impl PartFetchCoordinator {
+    pub(crate) fn new() -> Arc<PartFetchCoordinator> {
         let all = Arc::new(Semaphore::new(SITE_FETCHES_MAX));
-        Arc::new(Fetches { running: Mutex::default(), sites: Mutex::default(), all })
+        Arc::new(PartFetchCoordinator { running: Mutex::default(), sites: Mutex::default(), all })
     }
 
     /// Waits for the running fetch of a part, or else runs `download` in its turn.
-    pub(crate) async fn join(
+    pub(crate) async fn join_or_start(
         self: Arc<Self>,
         site: Id,
-        part: Part,
-        download: BoxFuture<'static, Fetched>,
-    ) -> Fetched {
+        part: SitePart,
+        download: BoxFuture<'static, PartFetchResult>,
+    ) -> PartFetchResult {
         let running = lock(&self.running).get(&part).map(watch::Sender::subscribe);
         let mut fetched = match running {
             Some(fetched) => fetched,
             None => {
-                let of_site = self.permits_of(site).acquire_owned().await;
+                let of_site = self.site_semaphore(site).acquire_owned().await;
                 let permits = (of_site, self.all.clone().acquire_owned().await);
                 let mut running = lock(&self.running);
                 let start = || {
@@ -58,7 +58,7 @@ impl Fetches {
                     let result = watch::Sender::new(None);
                     let shared = result.clone();
                     runtime::spawn(async move {
-                        fetches.run(part, download, &result).await;
+                        fetches.run_fetch(part, download, &result).await;
                         drop(permits);
                     });
                     shared
@@ -67,25 +67,25 @@ impl Fetches {
             }
         };
         let result = fetched.wait_for(Option::is_some).await.ok().and_then(|result| result.clone());
-        result.unwrap_or_else(|| Err(SiteError::stopping()))
+        result.unwrap_or_else(|| Err(SiteError::shutting_down()))
     }
 
-    fn permits_of(&self, site: Id) -> Arc<Semaphore> {
+    fn site_semaphore(&self, site: Id) -> Arc<Semaphore> {
         let mut sites = lock(&self.sites);
         sites.retain(|_, permits| permits.strong_count() > 0);
         sites.get(&site).and_then(Weak::upgrade).unwrap_or_else(|| {
-            let permits = Arc::new(Semaphore::new(SITE_FETCHES_OF_ONE_MAX));
+            let permits = Arc::new(Semaphore::new(SITE_FETCHES_PER_VERSION_MAX));
             sites.insert(site, Arc::downgrade(&permits));
             permits
         })
     }
 
     /// Runs a fetch until it ends, or has been without a caller for [`SITE_FETCH_LINGER`].
-    async fn run(
+    async fn run_fetch(
         &self,
-        part: Part,
-        download: BoxFuture<'static, Fetched>,
-        result: &watch::Sender<Option<Fetched>>,
+        part: SitePart,
+        download: BoxFuture<'static, PartFetchResult>,
+        result: &watch::Sender<Option<PartFetchResult>>,
     ) {
         let abandoned = async {
             loop {
@@ -126,16 +126,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_absent_site_holds_few_permits_briefly() {
-        let fetches = Fetches::new();
-        let part = |byte| Part { root: id(byte), size: 1 };
+        let fetches = PartFetchCoordinator::new();
+        let part = |byte| SitePart { root: id(byte), size: 1 };
         let absent =
-            (0..40).map(|byte| fetches.clone().join(id(1), part(byte), Box::pin(pending())));
+            (0..40).map(|byte| fetches.clone().join_or_start(id(1), part(byte), Box::pin(pending())));
         let mut absent = Box::pin(join_all(absent));
         assert!(timeout(MOMENT, &mut absent).await.is_err());
-        let other = fetches.clone().join(id(2), part(99), Box::pin(async { Ok(Bytes::new()) }));
+        let other = fetches.clone().join_or_start(id(2), part(99), Box::pin(async { Ok(Bytes::new()) }));
         assert_eq!(timeout(MOMENT, other).await, Ok(Ok(Bytes::new())));
         sleep(2 * SITE_FETCH_LINGER).await;
-        assert_eq!(lock(&fetches.running).len(), SITE_FETCHES_OF_ONE_MAX);
+        assert_eq!(lock(&fetches.running).len(), SITE_FETCHES_PER_VERSION_MAX);
         drop(absent);
         sleep(SITE_FETCH_LINGER + MOMENT).await;
         assert!(lock(&fetches.running).is_empty());

@@ -15,18 +15,18 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::Sites;
+use super::SiteManager;
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
     clock,
     features::sites::{
-        Part,
+        SitePart,
         api::{MissingPart, SiteError},
         limits::{
-            SITE_FETCHES_PER_SITE, SITE_KEEPING_REST, SITE_RETRY_MAX, SITE_VERSIONS_FETCHED,
+            SITE_FETCHES_PER_SITE, SITE_CLEANUP_INTERVAL_MIN, SITE_RETRY_DELAY_MAX, SITE_CONCURRENT_VERSIONS_MAX,
             SITE_VERSIONS_MAX,
         },
-        retention::Listed,
+        retention::ListedVersion,
     },
     limits::*,
     page::rdata::SiteRecord,
@@ -35,14 +35,14 @@ use crate::{
 };
 
 /// Starts both tasks.
-pub(super) fn start(runtime: &Spawner, sites: &Arc<Sites>) {
+pub(super) fn start_hosting_tasks(runtime: &Spawner, sites: &Arc<SiteManager>) {
     let (sender, hosted) = watch::channel(Vec::new());
-    runtime.spawn(follow_pages(sites.clone(), sender));
-    runtime.spawn(fetch_hosted(sites.clone(), hosted));
+    runtime.spawn(watch_page_changes(sites.clone(), sender));
+    runtime.spawn(prefetch_hosted_sites(sites.clone(), hosted));
 }
 
 /// The served sites that this node hosts, and could not fetch completely.
-pub(crate) fn problems(sites: &Sites) -> Vec<Problem> {
+pub(crate) fn collect_problems(sites: &SiteManager) -> Vec<Problem> {
     let node = &sites.parts.node;
     let failures = lock(&sites.failures).clone();
     // Listing the sites searches the pages.
@@ -51,9 +51,9 @@ pub(crate) fn problems(sites: &Sites) -> Vec<Problem> {
     }
     let store = node.site_store();
     let is_complete = |record: &SiteRecord| {
-        store.manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
+        store.read_manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
     };
-    let problem = |listed: &Listed| {
+    let problem = |listed: &ListedVersion| {
         let error = failures.get(&listed.record)?.clone();
         let site = listed.owner.at(node.page(&listed.page)?.page().name()).ok()?;
         Some(match error {
@@ -73,14 +73,14 @@ pub(crate) fn problems(sites: &Sites) -> Vec<Problem> {
         .collect()
 }
 
-async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>) {
+async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<SiteRecord>>) {
     let node = &sites.parts.node;
     loop {
         let earlier: Vec<String> = lock(&sites.proposed).keys().cloned().collect();
         let tidying = node.clone();
         let begun = clock::tick();
         let planned = spawn_blocking(move || {
-            let plan = tidying.tidy_sites();
+            let plan = tidying.update_site_retention();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
             let proposed: HashMap<_, _> = proposed.map(|record| (record.preview_label(), *record)).collect();
             (plan, proposed)
@@ -100,9 +100,9 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
             is_new
         });
         // A page with very many open proposals must not keep a processor busy.
-        let rest = (clock::tick().since(begun) * 4).clamp(SITE_KEEPING_REST, CONTENT_COPIES_REST);
+        let rest = (clock::tick().since(begun) * 4).clamp(SITE_CLEANUP_INTERVAL_MIN, CONTENT_COPIES_REST);
         let rested = sleep(rest);
-        let changed = node.next_site_change();
+        let changed = node.wait_for_site_change();
         match plan.next_expiry.map(|at| at.since(node.timestamp())) {
             Some(left) => _ = timeout(left, changed).await,
             None => changed.await,
@@ -111,7 +111,7 @@ async fn follow_pages(sites: Arc<Sites>, hosted: watch::Sender<Vec<SiteRecord>>)
     }
 }
 
-async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRecord>>) {
+async fn prefetch_hosted_sites(sites: Arc<SiteManager>, mut hosted: watch::Receiver<Vec<SiteRecord>>) {
     let mut done = BTreeSet::new();
     let mut pause = Duration::ZERO;
     loop {
@@ -119,7 +119,7 @@ async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRec
         done.retain(|record| wanted.contains(record));
         lock(&sites.failures).retain(|record, _| wanted.contains(record));
         let round = async {
-            match fetch_all(&sites, &wanted, &mut done, !pause.is_zero()).await {
+            match fetch_missing_versions(&sites, &wanted, &mut done, !pause.is_zero()).await {
                 true => pending().await,
                 false => wait_for_retry(&sites, &mut pause).await,
             }
@@ -130,14 +130,14 @@ async fn fetch_hosted(sites: Arc<Sites>, mut hosted: watch::Receiver<Vec<SiteRec
                 Ok(()) => pause = Duration::ZERO,
                 Err(_) => return,
             },
-            () = sites.parts.node.next_site_damage() => done.clear(),
+            () = sites.parts.node.wait_for_site_damage() => done.clear(),
         }
     }
 }
 
 /// Fetches the versions that are not `done`. Returns whether all are done.
-async fn fetch_all(
-    sites: &Sites,
+async fn fetch_missing_versions(
+    sites: &SiteManager,
     wanted: &[SiteRecord],
     done: &mut BTreeSet<SiteRecord>,
     is_retry: bool,
@@ -145,7 +145,7 @@ async fn fetch_all(
     let open: Vec<SiteRecord> = wanted.iter().filter(|record| !done.contains(record)).copied().collect();
     let fetch = |record: SiteRecord| async move { (record, fetch_version(sites, record).await) };
     // A version that no peer has must not delay the next one for long.
-    let mut results = stream::iter(open).map(fetch).buffer_unordered(SITE_VERSIONS_FETCHED);
+    let mut results = stream::iter(open).map(fetch).buffer_unordered(SITE_CONCURRENT_VERSIONS_MAX);
     while let Some((record, result)) = results.next().await {
         let version = record.root.short();
         match &result {
@@ -165,31 +165,31 @@ async fn fetch_all(
 }
 
 /// Waits for a new peer, or for a pause that doubles.
-async fn wait_for_retry(sites: &Sites, pause: &mut Duration) {
-    *pause = Backoff::new(CONTENT_ASKED_EVERY, SITE_RETRY_MAX).after(*pause);
+async fn wait_for_retry(sites: &SiteManager, pause: &mut Duration) {
+    *pause = Backoff::new(CONTENT_ASKED_EVERY, SITE_RETRY_DELAY_MAX).after(*pause);
     match sites.parts.peers.get() {
-        Some(peers) => _ = timeout(*pause, peers.next_peer()).await,
+        Some(peers) => _ = timeout(*pause, peers.wait_for_new_peer()).await,
         None => sleep(*pause).await,
     }
 }
 
 /// Stores all parts of a version. The index comes first, so that no data of an invalid version is fetched.
-async fn fetch_version(sites: &Sites, record: SiteRecord) -> Result<(), SiteError> {
-    let manifest = sites.manifest(&record).await?;
+async fn fetch_version(sites: &SiteManager, record: SiteRecord) -> Result<(), SiteError> {
+    let manifest = sites.fetch_manifest(&record).await?;
     let node = sites.parts.node.clone();
-    let first = Part::manifest(&record)?;
+    let first = SitePart::for_manifest(&record)?;
     let missing = spawn_blocking(move || {
         let store = node.site_store();
-        store.need(&record, &manifest);
+        store.mark_version_needed(&record, &manifest);
         let all = [&first].into_iter().chain(manifest.parts());
-        all.filter(|part| !store.has(part)).copied().collect::<Vec<Part>>()
+        all.filter(|part| !store.has(part)).copied().collect::<Vec<SitePart>>()
     });
-    let missing = missing.await.map_err(|_| SiteError::stopping())?;
+    let missing = missing.await.map_err(|_| SiteError::shutting_down())?;
     if missing.is_empty() {
         return Ok(());
     }
-    sites.open(&record).await?;
-    let fetch = |part: Part| async move {
+    sites.open_version(&record).await?;
+    let fetch = |part: SitePart| async move {
         sites.parts.clone().fetch(record.root, part).await?;
         match sites.parts.node.site_store().has(&part) {
             true => Ok(()),

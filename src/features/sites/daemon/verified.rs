@@ -1,6 +1,6 @@
 //! Remembers which files of parts were verified, so that each download does not hash them again (W2).
 //!
-//! A file is verified before it is sent. It is not hashed again for [`SITE_VERIFIED_TIME`], unless it was written or replaced.
+//! A file is verified before it is sent. It is not hashed again for [`SITE_VERIFICATION_TTL`], unless it was written or replaced.
 //! Bytes that are read into memory meanwhile are also compared with a CRC-32 of the verified bytes.
 
 use std::{
@@ -16,8 +16,8 @@ use lru::LruCache;
 use crate::{
     clock,
     features::sites::{
-        Part,
-        limits::{SITE_VERIFIED_PARTS_MAX, SITE_VERIFIED_TIME},
+        SitePart,
+        limits::{SITE_VERIFIED_PARTS_MAX, SITE_VERIFICATION_TTL},
     },
     os::file_system::{self, Version},
     runtime::spawn_blocking,
@@ -26,23 +26,23 @@ use crate::{
 };
 
 /// Changes with every write to a file.
-type Stamp = (Version, (i64, i64));
+type FileChangeStamp = (Version, (i64, i64));
 
-fn stamp(file: &File) -> Option<Stamp> {
+fn read_change_stamp(file: &File) -> Option<FileChangeStamp> {
     file_system::stamp(file).ok()
 }
 
 /// The state of a file when it was verified.
 #[derive(Clone, Copy)]
-struct Verification {
-    stamp: Stamp,
+struct VerifiedFileState {
+    stamp: FileChangeStamp,
     crc: u32,
     at: Tick,
 }
 
 /// The parts that were verified recently.
 #[derive(Clone)]
-pub(super) struct VerifiedFiles(Arc<Mutex<LruCache<Part, Verification>>>);
+pub(super) struct VerifiedFiles(Arc<Mutex<LruCache<SitePart, VerifiedFileState>>>);
 
 impl VerifiedFiles {
     pub(super) fn new() -> VerifiedFiles {
@@ -51,7 +51,7 @@ impl VerifiedFiles {
     }
 
     /// The file of a part. `None` if it is missing or damaged.
-    pub(super) async fn open(&self, part: Part, path: PathBuf) -> Option<File> {
+    pub(super) async fn open(&self, part: SitePart, path: PathBuf) -> Option<File> {
         // A recently verified file was read a moment ago, so opening it does not wait for the disk.
         if let Some((file, _)) = self.open_unchanged(&part, &path) {
             return Some(file);
@@ -60,9 +60,9 @@ impl VerifiedFiles {
         let verified = self.clone();
         let verify = move || {
             let file = File::open(path).ok()?;
-            let before = stamp(&file)?;
-            let bytes = read_part(&file, &part).filter(|bytes| part.proves(bytes))?;
-            verified.remember(part, before, &bytes);
+            let before = read_change_stamp(&file)?;
+            let bytes = read_part(&file, &part).filter(|bytes| part.matches_bytes(bytes))?;
+            verified.record_verified(part, before, &bytes);
             Some(file)
         };
         spawn_blocking(verify).await.ok().flatten()
@@ -71,7 +71,7 @@ impl VerifiedFiles {
     /// The bytes of a part. Unless its file was verified recently and is unchanged, `verify` reads and verifies them. Blocks.
     pub(super) fn read(
         &self,
-        part: Part,
+        part: SitePart,
         path: &Path,
         verify: impl FnOnce() -> Option<Vec<u8>>,
     ) -> Option<Vec<u8>> {
@@ -82,31 +82,31 @@ impl VerifiedFiles {
             return Some(bytes);
         }
 
-        let before = File::open(path).ok().and_then(|file| stamp(&file));
+        let before = File::open(path).ok().and_then(|file| read_change_stamp(&file));
         let bytes = verify();
         match before.zip(bytes.as_deref()) {
-            Some((before, bytes)) => self.remember(part, before, bytes),
+            Some((before, bytes)) => self.record_verified(part, before, bytes),
             None => drop(lock(&self.0).pop(&part)),
         }
         bytes
     }
 
     /// The file of a part and the CRC of its bytes, if it was verified recently and has not been written since.
-    fn open_unchanged(&self, part: &Part, path: &Path) -> Option<(File, u32)> {
+    fn open_unchanged(&self, part: &SitePart, path: &Path) -> Option<(File, u32)> {
         let known = lock(&self.0).get(part).copied();
-        let known = known.filter(|known| clock::tick().since(known.at) < SITE_VERIFIED_TIME)?;
-        let file = File::open(path).ok().filter(|file| stamp(file) == Some(known.stamp))?;
+        let known = known.filter(|known| clock::tick().since(known.at) < SITE_VERIFICATION_TTL)?;
+        let file = File::open(path).ok().filter(|file| read_change_stamp(file) == Some(known.stamp))?;
         Some((file, known.crc))
     }
 
     /// `stamp` is from before the bytes were read.
-    fn remember(&self, part: Part, stamp: Stamp, bytes: &[u8]) {
-        let verification = Verification { stamp, crc: crc32fast::hash(bytes), at: clock::tick() };
+    fn record_verified(&self, part: SitePart, stamp: FileChangeStamp, bytes: &[u8]) {
+        let verification = VerifiedFileState { stamp, crc: crc32fast::hash(bytes), at: clock::tick() };
         lock(&self.0).put(part, verification);
     }
 }
 
-fn read_part(file: &File, part: &Part) -> Option<Vec<u8>> {
+fn read_part(file: &File, part: &SitePart) -> Option<Vec<u8>> {
     // Unlike `read_exact`, this does not fill the buffer with zeros first.
     let mut bytes = Vec::with_capacity(part.size as usize);
     let count = file.take(part.size.into()).read_to_end(&mut bytes).ok()?;
@@ -121,12 +121,12 @@ mod tests {
     fn an_unchanged_part_is_hashed_once() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("part");
-        let part = Part::of(b"right").unwrap();
+        let part = SitePart::from_bytes(b"right").unwrap();
         let verified = VerifiedFiles::new();
         let hashed = std::cell::Cell::new(0);
         let verify = || {
             hashed.set(hashed.get() + 1);
-            std::fs::read(&path).ok().filter(|bytes| part.proves(bytes))
+            std::fs::read(&path).ok().filter(|bytes| part.matches_bytes(bytes))
         };
 
         std::fs::write(&path, "right").unwrap();
@@ -137,7 +137,7 @@ mod tests {
 
         // A failing disk changes bytes, and leaves the stamp as it is.
         std::fs::write(&path, "wrong").unwrap();
-        verified.remember(part, stamp(&File::open(&path).unwrap()).unwrap(), b"right");
+        verified.record_verified(part, read_change_stamp(&File::open(&path).unwrap()).unwrap(), b"right");
         assert_eq!(verified.read(part, &path, verify), None);
         assert!(verified.open_unchanged(&part, &path).is_none());
     }
@@ -148,7 +148,7 @@ mod tests {
         let path = dir.path().join("part");
         let other = dir.path().join("other");
         let verified = VerifiedFiles::new();
-        let part = Part::of(b"right").unwrap();
+        let part = SitePart::from_bytes(b"right").unwrap();
         assert!(verified.open(part, path.clone()).await.is_none());
         std::fs::write(&path, "right").unwrap();
         assert!(verified.open(part, path.clone()).await.is_some());

@@ -8,8 +8,8 @@ use serde::Serialize;
 
 use crate::features::sites::{
     limits::{SITE_BASE_PATH_SEGMENTS_MAX, SITE_FINDINGS_COUNTED_MAX},
-    paths::{self, Find},
-    rules::{Route, Rules},
+    paths::{self, FindFileFn},
+    rules::{RoutingDecision, SiteRules},
 };
 
 /// The path for which a site was built.
@@ -35,13 +35,13 @@ impl BasePathSearch {
     }
 
     /// Counts a link to a path that has no file.
-    pub(super) fn add_missing_link(&mut self, target: &str, rules: &Rules, find: Find<'_, &str>) {
-        let route = rules.route(target, None, find);
+    pub(super) fn add_missing_link(&mut self, target: &str, rules: &SiteRules, find: FindFileFn<'_, &str>) {
+        let route = rules.route_path(target, None, find);
         let is_meant = |rest: &str| match &route {
-            Route::Redirect { .. } => false,
+            RoutingDecision::Redirect { .. } => false,
             // The fallback of a single-page application answers every path, also the path of its own script.
-            Route::File { file, status: 200, .. } => find(rest).is_some_and(|meant| meant != *file),
-            _ => paths::look_up(rest, find).is_some(),
+            RoutingDecision::File { file, status: 200, .. } => find(rest).is_some_and(|meant| meant != *file),
+            _ => paths::look_up_file(rest, find).is_some(),
         };
 
         let slashes = target.match_indices('/').take(SITE_BASE_PATH_SEGMENTS_MAX);
@@ -65,7 +65,7 @@ impl BasePathSearch {
         }
 
         let mut path = "/".to_owned();
-        paths::escape(&base, "", &mut path);
+        paths::percent_encode_into(&base, "", &mut path);
         let rule = format!("{path}* /:splat 200");
         Some(BasePath { path, rule })
     }
@@ -73,10 +73,10 @@ impl BasePathSearch {
 
 #[cfg(test)]
 mod tests {
-    use crate::features::sites::findings::of_bytes;
+    use crate::features::sites::findings::check_in_memory;
 
     fn rule(page: &str, redirects: &str) -> Option<String> {
-        let findings = of_bytes(&[
+        let findings = check_in_memory(&[
             ("_redirects", redirects.as_bytes()),
             ("assets/app.js", b""),
             ("guide/index.html", b"<img src=logo.png>"),

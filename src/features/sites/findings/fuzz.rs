@@ -1,10 +1,10 @@
 //! The fuzz target for the search of hosts and links in the text of a site.
 
-use super::of_bytes;
+use super::check_in_memory;
 
 /// The input is a page, a style sheet and a precompressed script. A host that is found is safe to print.
 pub(crate) fn run(bytes: &[u8]) {
-    let hosts = of_bytes(&[("a/b.html", bytes), ("c.css", bytes), ("d.js.gz", bytes)]).hosts;
+    let hosts = check_in_memory(&[("a/b.html", bytes), ("c.css", bytes), ("d.js.gz", bytes)]).hosts;
     for host in [hosts.loaded, hosts.mentioned, hosts.blocked].iter().flat_map(|list| &list.first) {
         assert!(host.len() < 260 && host.bytes().all(|byte| byte.is_ascii_graphic()));
     }

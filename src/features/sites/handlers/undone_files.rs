@@ -9,9 +9,9 @@ use crate::{
     api::timeline::ProposedEntry,
     daemon::handlers::{Api, hooks::EarlierChange},
     features::sites::{
-        Index, Part, changes,
+        SiteIndex, SitePart, changes,
         daemon::OpenSite,
-        limits::{SITE_PREVIOUS_KEPT, SITE_REVIEW_PATIENCE, SITE_REVIEW_REPEAT_PATIENCE},
+        limits::{SITE_PREVIOUS_VERSIONS_MAX, SITE_REVIEW_TIMEOUT, SITE_REVIEW_REPEAT_TIMEOUT},
     },
     id::Id,
     node::Node,
@@ -21,14 +21,14 @@ use crate::{
 /// For each change of the site whose work is undone, its number and the files. `history` has the newest change first.
 ///
 /// The search ends at the first version whose list of files this machine cannot get.
-pub(crate) fn find(
+pub(crate) fn find_reverted_files(
     api: Api<'_>,
     history: &[EarlierChange],
     entry: &ProposedEntry,
 ) -> Vec<(usize, Vec<String>)> {
     let mut undone = Vec::new();
-    let Some(proposed) = site(&entry.sets) else { return undone };
-    let Some(present) = history.first().and_then(|change| site(&change.after)) else {
+    let Some(proposed) = find_site_record(&entry.sets) else { return undone };
+    let Some(present) = history.first().and_then(|change| find_site_record(&change.after)) else {
         return undone;
     };
     if proposed == present {
@@ -37,11 +37,11 @@ pub(crate) fn find(
 
     // The publisher asks once, and needs the answer. A voter's review has just waited for these two versions.
     let (patience, earlier_patience) = match entry.files {
-        Some(_) => (SITE_REVIEW_PATIENCE, SITE_REVIEW_PATIENCE),
-        None => (Duration::ZERO, SITE_REVIEW_REPEAT_PATIENCE),
+        Some(_) => (SITE_REVIEW_TIMEOUT, SITE_REVIEW_TIMEOUT),
+        None => (Duration::ZERO, SITE_REVIEW_REPEAT_TIMEOUT),
     };
     let open = |record, patience| {
-        Version::stored(api.node, record).or_else(|| Version::fetch(api, record, patience))
+        SiteVersionIndex::from_disk(api.node, record).or_else(|| SiteVersionIndex::fetch(api, record, patience))
     };
     let Some(served) = open(present, patience) else { return undone };
     let listed = if entry.files.is_some() { None } else { open(proposed, patience) };
@@ -53,30 +53,30 @@ pub(crate) fn find(
             let at = files.binary_search_by(|(other, _)| other.as_str().cmp(path)).ok()?;
             Some(files[at].1)
         }
-        None => listed.as_ref()?.hash(path),
+        None => listed.as_ref()?.file_hash(path),
     };
 
     let mut later = None;
     let mut versions = 0;
     for (nth, change) in history.iter().enumerate() {
-        let Some(before) = change.before.as_deref().and_then(site) else { break };
-        if Some(before) == site(&change.after) {
+        let Some(before) = change.before.as_deref().and_then(find_site_record) else { break };
+        if Some(before) == find_site_record(&change.after) {
             continue;
         }
 
         // Other machines keep only the newest versions, so it is no use to wait for an older version.
         versions += 1;
-        let earlier = match versions <= SITE_PREVIOUS_KEPT {
+        let earlier = match versions <= SITE_PREVIOUS_VERSIONS_MAX {
             true => open(before, earlier_patience),
-            false => Version::stored(api.node, before),
+            false => SiteVersionIndex::from_disk(api.node, before),
         };
         let Some(earlier) = earlier else { break };
 
-        let after: &Version = later.as_ref().unwrap_or(&served);
+        let after: &SiteVersionIndex = later.as_ref().unwrap_or(&served);
         let mut files = Vec::new();
-        for file in changes::between(Some(earlier.index()), after.index()) {
+        for file in changes::diff_versions(Some(earlier.index()), after.index()) {
             let wanted = proposed_hash(file.path);
-            if wanted == earlier.hash(file.path) && wanted != served.hash(file.path) {
+            if wanted == earlier.file_hash(file.path) && wanted != served.file_hash(file.path) {
                 files.push(file.path.to_owned());
             }
         }
@@ -88,45 +88,45 @@ pub(crate) fn find(
     undone
 }
 
-fn site(sets: &[RecordSet]) -> Option<SiteRecord> {
+fn find_site_record(sets: &[RecordSet]) -> Option<SiteRecord> {
     SiteRecord::from_rdata(&find_record_set(sets, RecordType::SITE)?.rdata.first()?.0)
 }
 
 /// The list of files of a version.
-enum Version {
-    Stored(Index),
+enum SiteVersionIndex {
+    Stored(SiteIndex),
     Fetched(Arc<OpenSite>),
 }
 
-impl Version {
-    fn stored(node: &Node, record: SiteRecord) -> Option<Version> {
-        let manifest = node.site_store().manifest(&record)?;
-        let read = |part: &Part| node.read_site_part(part);
+impl SiteVersionIndex {
+    fn from_disk(node: &Node, record: SiteRecord) -> Option<SiteVersionIndex> {
+        let manifest = node.site_store().read_manifest(&record)?;
+        let read = |part: &SitePart| node.read_site_part(part);
         let parts: Vec<Vec<u8>> = manifest.index.iter().map(read).collect::<Option<_>>()?;
 
         let parts: Vec<&[u8]> = parts.iter().map(Vec::as_slice).collect();
-        Index::admit(&record, &manifest, &parts).ok().map(Version::Stored)
+        SiteIndex::decode_and_check(&record, &manifest, &parts).ok().map(SiteVersionIndex::Stored)
     }
 
-    fn fetch(api: Api<'_>, record: SiteRecord, patience: Duration) -> Option<Version> {
+    fn fetch(api: Api<'_>, record: SiteRecord, patience: Duration) -> Option<SiteVersionIndex> {
         let daemon = api.daemon?;
         let sites = daemon.sites()?.clone();
 
         let (sender, opened) = mpsc::channel();
         daemon.runtime().spawn(async move {
-            let _ = sender.send(super::open(&sites, record, patience).await);
+            let _ = sender.send(super::open_with_timeout(&sites, record, patience).await);
         });
-        opened.recv().ok()?.ok().map(Version::Fetched)
+        opened.recv().ok()?.ok().map(SiteVersionIndex::Fetched)
     }
 
-    fn index(&self) -> &Index {
+    fn index(&self) -> &SiteIndex {
         match self {
-            Version::Stored(index) => index,
-            Version::Fetched(site) => site.index(),
+            SiteVersionIndex::Stored(index) => index,
+            SiteVersionIndex::Fetched(site) => site.index(),
         }
     }
 
-    fn hash(&self, path: &str) -> Option<Id> {
+    fn file_hash(&self, path: &str) -> Option<Id> {
         self.index().find(path).map(|file| file.hash)
     }
 }

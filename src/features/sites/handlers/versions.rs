@@ -1,14 +1,14 @@
 //! Lists the versions of a site that can be copied, and reads their parts (W1).
 
-use super::place;
+use super::locate_site;
 use crate::{
     api::request::Failure,
     daemon::{handle::DaemonHandle, handlers::Api},
     features::sites::{
-        Part,
+        SitePart,
         api::{SiteVersion, VersionState},
         built_in,
-        limits::{SITE_HISTORY_STEPS_MAX, SITE_PREVIOUS_KEPT},
+        limits::{SITE_HISTORY_STEPS_MAX, SITE_PREVIOUS_VERSIONS_MAX},
     },
     governance::{
         Governance,
@@ -27,16 +27,16 @@ use crate::{
 };
 
 /// The served version of a name, the previous versions from the newest on, and the versions that were never served.
-pub(super) fn list(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure> {
-    let place = place(node, name)?;
+pub(super) fn list_versions(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure> {
+    let place = locate_site(node, name)?;
     let page = node.select(&place.page.to_string())?;
-    let published = published(node, &page, &place.owner);
+    let published = published_versions(node, &page, &place.owner);
     let mut found: Vec<(SiteRecord, VersionState, Option<Timestamp>)> = Vec::new();
     found.extend(page.ratified(&place.owner).0.site_record().map(|record| (record, VersionState::Served, None)));
-    let kept = node.kept_site_versions(place.page, &place.owner);
-    let since = |record: SiteRecord| kept.iter().find(|version| version.record == record)?.unused();
+    let kept = node.retained_site_versions(place.page, &place.owner);
+    let since = |record: SiteRecord| kept.iter().find(|version| version.record == record)?.unused_since();
     // Other machines keep these versions, even if this machine never had them.
-    let recent = published.iter().map(|(record, _)| *record).take(1 + SITE_PREVIOUS_KEPT);
+    let recent = published.iter().map(|(record, _)| *record).take(1 + SITE_PREVIOUS_VERSIONS_MAX);
     let served = kept.iter().filter(|version| version.was_served).map(|version| version.record);
     found.extend(recent.chain(served).map(|record| (record, VersionState::Previous, since(record))));
     let listed = node.listed_sites();
@@ -53,7 +53,7 @@ pub(super) fn list(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure
     for (record, state, replaced) in found {
         if versions.iter().all(|version| version.record != record) {
             let author = author(record).map(|key| key.to_string());
-            let is_complete = is_complete(node, &record);
+            let is_complete = has_all_parts(node, &record);
             versions.push(SiteVersion { record, state, replaced, author, is_complete });
         }
     }
@@ -61,17 +61,17 @@ pub(super) fn list(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure
 }
 
 /// Whether this machine has all parts of a version.
-pub(crate) fn is_complete(node: &Node, record: &SiteRecord) -> bool {
+pub(crate) fn has_all_parts(node: &Node, record: &SiteRecord) -> bool {
     if built_in::has_version(record) {
         return true;
     }
 
     let store = node.site_store();
-    store.manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
+    store.read_manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
 }
 
 /// The versions in the history of a name, newest first, each with the member who published it first.
-fn published(node: &Node, page: &Governance, owner: &Owner) -> Vec<(SiteRecord, PublicKey)> {
+fn published_versions(node: &Node, page: &Governance, owner: &Owner) -> Vec<(SiteRecord, PublicKey)> {
     let mut versions: Vec<(SiteRecord, PublicKey)> = Vec::new();
     let mut id = page.version(&Register::Entry(owner.clone()));
     for _ in 0..SITE_HISTORY_STEPS_MAX {
@@ -92,11 +92,11 @@ fn published(node: &Node, page: &Governance, owner: &Owner) -> Vec<(SiteRecord, 
 }
 
 /// The verified bytes of a part of the version `site`. With `fetch`, a running daemon requests a missing part from peers.
-pub(super) fn read(api: Api<'_>, site: Id, part: Part, fetch: bool) -> Option<Rdata> {
+pub(super) fn read_part(api: Api<'_>, site: Id, part: SitePart, fetch: bool) -> Option<Rdata> {
     let bytes = match api.daemon.zip(api.daemon.and_then(DaemonHandle::sites)).filter(|_| fetch) {
-        Some((daemon, sites)) => daemon.runtime().block_on(sites.part(site, part)).ok()?.to_vec(),
+        Some((daemon, sites)) => daemon.runtime().block_on(sites.fetch_part(site, part)).ok()?.to_vec(),
         None => {
-            api.node.read_site_part(&part).or_else(|| built_in::part(&part).map(<[u8]>::to_vec))?
+            api.node.read_site_part(&part).or_else(|| built_in::find_part(&part).map(<[u8]>::to_vec))?
         }
     };
     Some(Rdata(bytes.into()))

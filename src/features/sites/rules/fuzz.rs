@@ -7,10 +7,10 @@ use super::*;
 pub(crate) fn run(bytes: &[u8]) {
     let end = bytes.iter().position(|byte| *byte == b'\n').unwrap_or(bytes.len());
     let (path, text) = bytes.split_at(end);
-    let rules = Rules::parse(text, text, &mut |_| {});
-    let Some(path) = paths::decode(&String::from_utf8_lossy(path)) else { return };
+    let rules = SiteRules::parse(text, text, &mut |_| {});
+    let Some(path) = paths::decode_request_path(&String::from_utf8_lossy(path)) else { return };
     let find = |path: &str| ["index.html", "a/index.html"].contains(&path).then_some(());
-    if let Route::Redirect { location, .. } = rules.route(&path, None, &find) {
+    if let RoutingDecision::Redirect { location, .. } = rules.route_path(&path, None, &find) {
         assert!(location.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\'));
         match location.strip_prefix("https://") {
             Some(rest) => {

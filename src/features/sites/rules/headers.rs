@@ -10,11 +10,11 @@ use hyper::{
     header::{self, HeaderName, HeaderValue},
 };
 
-use super::{HEADERS, IgnoredRule, Unsupported, pattern::Pattern};
+use super::{HEADERS_FILE, IgnoredRule, IgnoredRuleReason, pattern::PathPattern};
 use crate::features::sites::limits::SITE_RULE_BYTES_MAX;
 
 /// The headers whose value is a list. Their lines below one path are joined, as on Netlify.
-const LISTS: [&str; 5] = [
+const LIST_VALUED_HEADERS: [&str; 5] = [
     "cache-control",
     "content-language",
     "content-security-policy",
@@ -24,12 +24,12 @@ const LISTS: [&str; 5] = [
 
 /// A path with its headers.
 #[derive(Debug)]
-pub(super) struct Block {
-    path: Pattern,
+pub(super) struct HeaderBlock {
+    path: PathPattern,
     headers: Vec<(HeaderName, HeaderValue)>,
 }
 
-impl Block {
+impl HeaderBlock {
     /// Sets the headers, in place of the headers of earlier blocks.
     ///
     /// A header that describes the bytes depends only on the file, because `404.html` or a rule may answer any path.
@@ -49,8 +49,8 @@ impl Block {
 }
 
 #[derive(Default)]
-pub(super) struct Reader {
-    pub blocks: Vec<Block>,
+pub(super) struct HeadersFileParser {
+    pub blocks: Vec<HeaderBlock>,
     /// Whether the last path is the path of the last block.
     has_path: bool,
     /// The lines of the last block whose header is not a list, in case a later line replaces them.
@@ -59,24 +59,24 @@ pub(super) struct Reader {
     pub replaced: Vec<IgnoredRule>,
 }
 
-impl Reader {
-    pub(super) fn add(&mut self, number: usize, line: &str) -> Result<(), Unsupported> {
+impl HeadersFileParser {
+    pub(super) fn parse_line(&mut self, number: usize, line: &str) -> Result<(), IgnoredRuleReason> {
         let is_path = ["/", "*", "http://", "https://"].iter().any(|start| line.starts_with(start));
         self.has_path &= !is_path;
         if line.len() > SITE_RULE_BYTES_MAX {
-            return Err(Unsupported::LongLine);
+            return Err(IgnoredRuleReason::LongLine);
         }
         if is_path {
-            self.blocks.push(Block { path: Pattern::parse(line)?, headers: Vec::new() });
+            self.blocks.push(HeaderBlock { path: PathPattern::parse(line)?, headers: Vec::new() });
             self.has_path = true;
             self.lines.clear();
             return Ok(());
         }
         let block = self.blocks.last_mut().filter(|_| self.has_path);
         let (block, (name, value)) =
-            block.zip(line.split_once(':')).ok_or(Unsupported::HeaderForm)?;
-        let name = HeaderName::try_from(name.trim()).map_err(|_| Unsupported::HeaderForm)?;
-        let is_list = LISTS.contains(&name.as_str());
+            block.zip(line.split_once(':')).ok_or(IgnoredRuleReason::HeaderForm)?;
+        let name = HeaderName::try_from(name.trim()).map_err(|_| IgnoredRuleReason::HeaderForm)?;
+        let is_list = LIST_VALUED_HEADERS.contains(&name.as_str());
 
         let earlier = block.headers.iter().find(|(known, _)| *known == name);
         let value = match earlier.and_then(|(_, earlier)| earlier.to_str().ok()) {
@@ -84,13 +84,13 @@ impl Reader {
             _ => value.trim().to_owned(),
         };
         if value.len() > SITE_RULE_BYTES_MAX {
-            return Err(Unsupported::LongLine);
+            return Err(IgnoredRuleReason::LongLine);
         }
-        check(name.as_str(), &value.to_ascii_lowercase())?;
-        let value = HeaderValue::from_str(&value).map_err(|_| Unsupported::Value)?;
+        check_header_allowed(name.as_str(), &value.to_ascii_lowercase())?;
+        let value = HeaderValue::from_str(&value).map_err(|_| IgnoredRuleReason::Value)?;
 
         if !is_list {
-            let rule = IgnoredRule::new(HEADERS, number, line, Unsupported::Replaced);
+            let rule = IgnoredRule::new(HEADERS_FILE, number, line, IgnoredRuleReason::Replaced);
             self.replaced.extend(self.lines.insert(name.clone(), rule));
         }
         block.headers.retain(|(known, _)| *known != name);
@@ -100,9 +100,9 @@ impl Reader {
 }
 
 /// Both arguments are in lower case.
-fn check(name: &str, value: &str) -> Result<(), Unsupported> {
+fn check_header_allowed(name: &str, value: &str) -> Result<(), IgnoredRuleReason> {
     let is_allowed = match name {
-        "content-type" => is_ordinary_type(value),
+        "content-type" => is_safe_content_type(value),
         "content-encoding" => matches!(value, "gzip" | "br" | "zstd"),
         "content-disposition" | "content-language" | "x-robots-tag" => true,
         // A browser enforces this policy in addition to the gateway's. A quote could join the two headers.
@@ -123,15 +123,15 @@ fn check(name: &str, value: &str) -> Result<(), Unsupported> {
             let is_neutral = |directive: &str| matches!(directive, "public" | "private" | "must-revalidate");
             let is_fresh =
                 directives().any(asks) && directives().all(|directive| asks(directive) || is_neutral(directive));
-            return is_fresh.then_some(()).ok_or(Unsupported::Caching);
+            return is_fresh.then_some(()).ok_or(IgnoredRuleReason::Caching);
         }
-        _ => return Err(Unsupported::Header),
+        _ => return Err(IgnoredRuleReason::Header),
     };
-    (is_allowed && value.is_ascii()).then_some(()).ok_or(Unsupported::Value)
+    (is_allowed && value.is_ascii()).then_some(()).ok_or(IgnoredRuleReason::Value)
 }
 
 /// Leaves out the types that carry headers of their own, such as `multipart/x-mixed-replace`, or that a browser installs.
-fn is_ordinary_type(value: &str) -> bool {
+fn is_safe_content_type(value: &str) -> bool {
     let is_token = |text: &str| {
         !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
     };

@@ -1,6 +1,6 @@
 //! The paths of rules, with placeholders as in `/news/:year/*`. Matching never backtracks.
 
-use super::Unsupported;
+use super::IgnoredRuleReason;
 use crate::features::sites::{limits::SITE_RULE_BYTES_MAX, paths};
 
 /// The name for what `*` has matched.
@@ -10,25 +10,25 @@ const SPLAT: &str = "splat";
 pub(super) type Captures<'a> = Vec<(&'a str, &'a str)>;
 
 #[derive(Debug)]
-pub(super) struct Pattern {
+pub(super) struct PathPattern {
     /// The part before a `*`, decoded and without the first slash.
     start: Box<str>,
     /// The part after a `*`, if there is one.
     end: Option<Box<str>>,
 }
 
-impl Pattern {
-    pub(super) fn parse(text: &str) -> Result<Pattern, Unsupported> {
+impl PathPattern {
+    pub(super) fn parse(text: &str) -> Result<PathPattern, IgnoredRuleReason> {
         let path = text.strip_prefix('/').filter(|path| !path.starts_with('/'));
-        let path = path.filter(|path| !path.contains('?')).ok_or(Unsupported::Path)?;
+        let path = path.filter(|path| !path.contains('?')).ok_or(IgnoredRuleReason::Path)?;
         let path = paths::merge_slashes(path.to_owned());
-        let decoded = |part: &str| -> Result<Box<str>, Unsupported> {
-            Ok(paths::composed(&paths::unescape(part).ok_or(Unsupported::Path)?).into())
+        let decoded = |part: &str| -> Result<Box<str>, IgnoredRuleReason> {
+            Ok(paths::normalize_nfc(&paths::percent_decode(part).ok_or(IgnoredRuleReason::Path)?).into())
         };
         match path.split_once('*') {
-            None => Ok(Pattern { start: decoded(path.trim_end_matches('/'))?, end: None }),
-            Some((_, end)) if end.contains('*') || end.contains("/:") => Err(Unsupported::Path),
-            Some((start, end)) => Ok(Pattern { start: decoded(start)?, end: Some(decoded(end)?) }),
+            None => Ok(PathPattern { start: decoded(path.trim_end_matches('/'))?, end: None }),
+            Some((_, end)) if end.contains('*') || end.contains("/:") => Err(IgnoredRuleReason::Path),
+            Some((start, end)) => Ok(PathPattern { start: decoded(start)?, end: Some(decoded(end)?) }),
         }
     }
 

@@ -4,21 +4,21 @@ use super::*;
 
 const FILES: [&str; 5] = ["404.html", "app.js", "docs/index.html", "gone.html", "index.html"];
 
-fn parse(redirects: &str, headers: &str) -> (Rules, Vec<Unsupported>) {
+fn parse(redirects: &str, headers: &str) -> (SiteRules, Vec<IgnoredRuleReason>) {
     let mut ignored = Vec::new();
     let rules =
-        Rules::parse(redirects.as_bytes(), headers.as_bytes(), &mut |rule| ignored.push(rule.reason));
+        SiteRules::parse(redirects.as_bytes(), headers.as_bytes(), &mut |rule| ignored.push(rule.reason));
     (rules, ignored)
 }
 
 /// The status with the file or the location.
 fn answer(redirects: &str, url: &str) -> String {
     let (path, query) = url.split_once('?').map_or((url, None), |(path, query)| (path, Some(query)));
-    let path = paths::decode(path).unwrap();
-    match parse(redirects, "").0.route(&path, query, &|path| FILES.contains(&path).then_some(())) {
-        Route::File { path, status, .. } => format!("{status} {path}"),
-        Route::Redirect { status, location } => format!("{status} {location}"),
-        Route::Nothing => "nothing".to_owned(),
+    let path = paths::decode_request_path(path).unwrap();
+    match parse(redirects, "").0.route_path(&path, query, &|path| FILES.contains(&path).then_some(())) {
+        RoutingDecision::File { path, status, .. } => format!("{status} {path}"),
+        RoutingDecision::Redirect { status, location } => format!("{status} {location}"),
+        RoutingDecision::Nothing => "nothing".to_owned(),
     }
 }
 
@@ -78,7 +78,7 @@ fn a_forced_rule_on_the_final_slash_does_not_loop() {
 fn line_ends_and_encodings_of_editors_are_read() {
     let read = |bytes: &[u8]| {
         let mut ignored = Vec::new();
-        let rules = Rules::parse(bytes, b"", &mut |rule| ignored.push((rule.line, rule.reason)));
+        let rules = SiteRules::parse(bytes, b"", &mut |rule| ignored.push((rule.line, rule.reason)));
         (rules.fixed_targets().collect::<Vec<_>>().join(" "), ignored)
     };
     let text = "\u{feff}# old\r/a /b\r\n/c\r/d /e\n";
@@ -86,9 +86,9 @@ fn line_ends_and_encodings_of_editors_are_read() {
     let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
 
     for bytes in [text.as_bytes(), &little[..], &big[..]] {
-        assert_eq!(read(bytes), ("/b /e".to_owned(), vec![(3, Unsupported::Form)]));
+        assert_eq!(read(bytes), ("/b /e".to_owned(), vec![(3, IgnoredRuleReason::Form)]));
     }
-    assert_eq!(read(&little[2..]), (String::new(), vec![(1, Unsupported::Encoding)]));
+    assert_eq!(read(&little[2..]), (String::new(), vec![(1, IgnoredRuleReason::Encoding)]));
 }
 
 #[test]
@@ -103,12 +103,12 @@ fn repeated_headers_are_joined_or_named() {
     let types =
         "/*\n Content-Type: text/css\n Content-Type: text/html\n/b\n Content-Type: font/ttf";
     let mut ignored = Vec::new();
-    Rules::parse(b"", types.as_bytes(), &mut |rule| ignored.push((rule.line, rule.reason)));
-    assert_eq!(ignored, [(2, Unsupported::Replaced)]);
+    SiteRules::parse(b"", types.as_bytes(), &mut |rule| ignored.push((rule.line, rule.reason)));
+    assert_eq!(ignored, [(2, IgnoredRuleReason::Replaced)]);
     assert_eq!(headers(types, "a", "a"), ["content-type: text/html"]);
 
     let long = format!("/*{}", format!("\n X-Robots-Tag: {}", "a".repeat(3000)).repeat(2));
-    assert_eq!(parse("", &long).1, [Unsupported::LongLine]);
+    assert_eq!(parse("", &long).1, [IgnoredRuleReason::LongLine]);
 }
 
 /// W2 refuses: a redirect to another port, whether the rule or the visitor's path names it.
@@ -116,7 +116,7 @@ fn repeated_headers_are_joined_or_named() {
 fn no_redirect_leads_to_another_port() {
     let targets = ["http://a/", "https://a:9/", "https://a@b/", "https://:splat", "//a", "data:,"];
     for target in targets {
-        assert_eq!(parse(&format!("/* {target}"), "").1, [Unsupported::Target], "{target}");
+        assert_eq!(parse(&format!("/* {target}"), "").1, [IgnoredRuleReason::Target], "{target}");
     }
     assert_eq!(answer("/go/* /:splat", "/go//a:9"), "301 /a:9");
     assert_eq!(answer("/go/* /:splat", "/go/%5Ca:9%0D%0A"), "301 /%5Ca:9%0D%0A");
@@ -125,7 +125,7 @@ fn no_redirect_leads_to_another_port() {
 
 #[test]
 fn rules_that_are_not_supported_are_named() {
-    use Unsupported::*;
+    use IgnoredRuleReason::*;
     let rules = "/a\n/a id=:id /b\n/a /b 302 Language=de\n/a /b 500\n/*/* /b\n/a https://b/ 200";
     assert_eq!(parse(rules, "").1, [Form, Form, Form, Status, Path, Proxy]);
     let text = "/*\nhttps://a/*\n  X-Frame-Options: DENY";
@@ -136,7 +136,7 @@ fn rules_that_are_not_supported_are_named() {
 fn rules_and_their_results_are_bounded() {
     let large = "/a /b\n".repeat(20_000);
     let long = format!("/*\n/{}", "a".repeat(5000));
-    assert_eq!(parse(&large, &long).1, [Unsupported::LargeFile, Unsupported::LongLine]);
+    assert_eq!(parse(&large, &long).1, [IgnoredRuleReason::LargeFile, IgnoredRuleReason::LongLine]);
     assert_eq!(answer(&large, "/a"), "404 404.html");
     let growing = format!("/* /{}", ":splat".repeat(600));
     let path = format!("/{}", "a".repeat(99));
@@ -153,7 +153,7 @@ fn headers_of_a_file_do_not_apply_to_a_fallback() {
     );
     assert_eq!(headers(text, "a/b.br", "404.html"), ["x-frame-options: SAMEORIGIN"]);
     assert_eq!(headers(text, "", "index.html"), ["x-frame-options: DENY"]);
-    assert_ne!(parse("", text).0.tag(Id::ZERO), parse("", "").0.tag(Id::ZERO));
+    assert_ne!(parse("", text).0.entity_tag_hash(Id::ZERO), parse("", "").0.entity_tag_hash(Id::ZERO));
 }
 
 /// W2 refuses: headers that loosen the policy, set cookies, send reports or outlast a vote.
@@ -185,7 +185,7 @@ fn harmful_headers_are_ignored() {
 #[test]
 fn a_file_is_searched_as_it_is_served() {
     let headers = b"/about\n  Content-Type: text/html\n/a.js\n  Content-Encoding: br\n";
-    let rules = Rules::parse(b"", headers, &mut |_| {});
-    let names = ["about", "a.js", "b.png"].map(|path| rules.served_as(path));
+    let rules = SiteRules::parse(b"", headers, &mut |_| {});
+    let names = ["about", "a.js", "b.png"].map(|path| rules.path_with_served_extension(path));
     assert_eq!(names, ["about.html", "a.js.br", "b.png"]);
 }

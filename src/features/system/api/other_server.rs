@@ -32,7 +32,7 @@ impl ServerProgram {
 
 /// The settings with which a program forwards page names to djdns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Forwarding {
+pub(crate) struct ForwarderSettings {
     pub program: ServerProgram,
     /// The file for these settings. `None` if the program has no settings in the usual place, as in a container.
     pub file: Option<String>,
@@ -45,9 +45,9 @@ pub(crate) struct Forwarding {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum OtherServerProblem {
     /// djdns answers these names, and the other server does not.
-    NotForwarded { names: Vec<String>, forwarding: Box<Forwarding> },
+    NotForwarded { names: Vec<String>, forwarding: Box<ForwarderSettings> },
     /// The other server forwards these domains, which have no page. djdns may send their queries back.
-    Outdated { domains: Vec<String>, forwarding: Box<Forwarding> },
+    Outdated { domains: Vec<String>, forwarding: Box<ForwarderSettings> },
     /// The other server at `address` answers page names, but resolv.conf lists `servers`.
     NotAsked { program: ServerProgram, address: IpAddr, servers: String },
     /// The other server passes the gateway's address on to the household. https is enabled for `labels`.

@@ -21,7 +21,7 @@ pub(crate) fn run_as_root(context: &mut CommandContext) -> Result<()> {
         ));
     }
 
-    let words = command_line(context)?;
+    let words = build_root_command_line(context)?;
     let line = joined(words.iter().map(|word| shell_quote(word.display())), " ");
     let refusal =
         |command| ClientError::refused(format!("{}. Run: {command}", ClientError::RootRequired));
@@ -39,7 +39,7 @@ pub(crate) fn run_as_root(context: &mut CommandContext) -> Result<()> {
 }
 
 /// This command, with the paths that root would not find without the user's variables.
-fn command_line(context: &CommandContext) -> Result<Vec<OsString>> {
+fn build_root_command_line(context: &CommandContext) -> Result<Vec<OsString>> {
     let program = env::current_exe().map_err(ClientError::refused)?;
     let mut words: Vec<OsString> =
         [program.into()].into_iter().chain(env::args_os().skip(1)).collect();

@@ -17,11 +17,11 @@ use crate::{
     features::system::{
         api::SystemError,
         client::{
-            service::{DAEMON_LOG, Service},
+            service::{DAEMON_LOG, ServiceKind},
             systemd,
         },
-        daemon::{ERROR_FILE, FILE, write_public},
-        limits::{ROUTES_INTERVAL, SERVICE_START_TIMEOUT},
+        daemon::{ERROR_FILE, SUFFIX_LIST_FILE, write_public},
+        limits::{ROUTES_UPDATE_INTERVAL, SERVICE_START_TIMEOUT},
     },
     os::{platform::Platform, windows_services},
 };
@@ -32,7 +32,7 @@ const PORT_53_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
 /// Runs the daemon. `dir` gets its log, or on Linux the cause of its failure.
 pub(crate) fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'static) -> Result<()> {
     if Platform::CURRENT != Platform::Linux {
-        return run(Service::Daemon, dir.join(DAEMON_LOG), serve);
+        return run_as_service(ServiceKind::Daemon, dir.join(DAEMON_LOG), serve);
     }
     let report = dir.join(ERROR_FILE);
 
@@ -42,7 +42,7 @@ pub(crate) fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send +
 
     // Mostly there is no such file, and the journal has the cause too.
     let _ = fs::remove_file(&report);
-    let list = dir.join(FILE);
+    let list = dir.join(SUFFIX_LIST_FILE);
     std::thread::spawn(move || extend_watchdog(&list));
     serve().inspect_err(|error| drop(write_public(&report, &error.to_string())))
 }
@@ -52,7 +52,7 @@ fn extend_watchdog(list: &Path) {
     let start = clock::tick();
     while !list.exists() && clock::tick().since(start) < SERVICE_START_TIMEOUT {
         notify::ping_watchdog();
-        clock::pause(ROUTES_INTERVAL);
+        clock::pause(ROUTES_UPDATE_INTERVAL);
     }
 }
 
@@ -64,7 +64,7 @@ fn wait_for_data_dir(report: &Path, cause: SystemError) -> Result<()> {
 
     while systemd::missing_data_dir().is_some() {
         notify::ping_watchdog();
-        clock::pause(ROUTES_INTERVAL);
+        clock::pause(ROUTES_UPDATE_INTERVAL);
     }
     Err(ClientError::refused("the data directory is available now, so the service starts again"))
 }
@@ -86,7 +86,7 @@ pub(crate) fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53Conflicts) 
             && TcpListener::bind(address).is_ok()
     };
     let mut candidates = PORT_53_ADDRESSES.map(|ip| SocketAddr::from((ip, 53)));
-    if systemd::first_address() == Some(candidates[1]) {
+    if systemd::initial_dns_address() == Some(candidates[1]) {
         candidates.reverse();
     }
 
@@ -97,8 +97,8 @@ pub(crate) fn add_port_53(dns: &mut Vec<SocketAddr>, port_53: &Port53Conflicts) 
     }
 }
 
-pub(crate) fn run(
-    service: Service,
+pub(crate) fn run_as_service(
+    service: ServiceKind,
     log: PathBuf,
     work: impl FnOnce() -> Result<()> + Send + 'static,
 ) -> Result<()> {

@@ -4,12 +4,12 @@
 //! record as done. Undoing follows the same order, and removes the record last.
 
 use super::{
-    detect::{RESOLV_CONF, Sight, detect},
-    files::Root,
-    managers::plan,
-    plan::{DesiredSetup, Plan},
-    record::{Change, Phase, RECORD, RECORD_DIR, Record},
-    writer::{self, Writer},
+    detect::{RESOLV_CONF, OriginalFiles, detect_resolver_setup},
+    files::FilesystemRoot,
+    managers::plan_for_manager,
+    plan::{DesiredSetup, SetupPlan},
+    record::{RecordedFileChange, ChangePhase, RECORD_FILE, RECORD_DIR, ChangeRecord},
+    writer::{self, ResolvConfWriter},
 };
 use crate::{
     client::{ClientError, Result},
@@ -17,11 +17,11 @@ use crate::{
 };
 
 /// Runs commands and returns a sentence for each that failed.
-pub(crate) type Run<'a> = &'a mut dyn FnMut(&[Vec<String>]) -> Vec<String>;
+pub(crate) type RunCommandsFn<'a> = &'a mut dyn FnMut(&[Vec<String>]) -> Vec<String>;
 
 /// The result of a change.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Done {
+pub(crate) struct ApplyOutcome {
     /// Nothing had to be changed.
     pub already: bool,
     pub notes: Vec<String>,
@@ -33,10 +33,10 @@ pub(crate) struct Done {
 ///
 /// During a pause the files are not those of djdns. So their present state replaces the saved one, for
 /// example when NetworkManager has written a new resolv.conf on another network.
-fn held(root: &Root) -> Result<Option<Record>> {
-    let Some(mut held) = Record::load(root)? else { return Ok(None) };
-    if held.phase == Phase::Paused {
-        let standings = held.standings(root)?.into_iter();
+fn load_record(root: &FilesystemRoot) -> Result<Option<ChangeRecord>> {
+    let Some(mut held) = ChangeRecord::load(root)? else { return Ok(None) };
+    if held.phase == ChangePhase::Paused {
+        let standings = held.file_states(root)?.into_iter();
         let before: Vec<_> = standings
             .map(|(change, now, standing)| match standing {
                 FileState::Edited => now,
@@ -51,14 +51,14 @@ fn held(root: &Root) -> Result<Option<Record>> {
 }
 
 /// Plans the changes for [`enable`], from the machine's state without djdns.
-pub(crate) fn planned(root: &Root, desired: &DesiredSetup) -> Result<(Record, Plan)> {
-    let held = held(root)?;
-    let sight = Sight::new(root, held.as_ref());
-    let found = detect(root, &sight)?;
-    let plan = plan(&found, &sight, desired)?;
-    let mut record = Record {
+pub(crate) fn plan_enable(root: &FilesystemRoot, desired: &DesiredSetup) -> Result<(ChangeRecord, SetupPlan)> {
+    let held = load_record(root)?;
+    let sight = OriginalFiles::new(root, held.as_ref());
+    let found = detect_resolver_setup(root, &sight)?;
+    let plan = plan_for_manager(&found, &sight, desired)?;
+    let mut record = ChangeRecord {
         version: 1,
-        phase: Phase::Enabling,
+        phase: ChangePhase::Enabling,
         manager: found.manager.name().to_owned(),
         desired: desired.clone(),
         paused_until: None,
@@ -67,13 +67,13 @@ pub(crate) fn planned(root: &Root, desired: &DesiredSetup) -> Result<(Record, Pl
         commands: plan.commands.clone(),
     };
     for (path, after) in &plan.files {
-        for directory in root.missing_above(path) {
+        for directory in root.missing_parent_dirs(path) {
             if !record.directories.contains(&directory) {
                 record.directories.push(directory);
             }
         }
         let before = sight.read(path)?;
-        record.changes.push(Change { path: path.clone(), before, after: after.clone() });
+        record.changes.push(RecordedFileChange { path: path.clone(), before, after: after.clone() });
     }
     // The innermost directories first, since they are removed in this order.
     record.directories.sort_by_key(|directory| std::cmp::Reverse(directory.len()));
@@ -84,60 +84,60 @@ pub(crate) fn planned(root: &Root, desired: &DesiredSetup) -> Result<(Record, Pl
 ///
 /// # Errors
 /// When a file was edited since, with the difference; or when a file cannot be read or written.
-pub(crate) fn enable(root: &Root, desired: &DesiredSetup, force: bool, run: Run) -> Result<Done> {
-    let (mut record, plan) = planned(root, desired)?;
-    if let Some(mut held) = held(root)? {
-        refuse_edits(root, &held, force)?;
+pub(crate) fn enable(root: &FilesystemRoot, desired: &DesiredSetup, force: bool, run: RunCommandsFn) -> Result<ApplyOutcome> {
+    let (mut record, plan) = plan_enable(root, desired)?;
+    if let Some(mut held) = load_record(root)? {
+        check_no_edits(root, &held, force)?;
         let same = (held.phase, &held.desired, &held.changes)
-            == (Phase::Enabled, desired, &record.changes);
+            == (ChangePhase::Enabled, desired, &record.changes);
         if same
             && held.paused_until.is_none()
-            && held.edits(root)?.is_empty()
-            && is_in_place(root, &held)?
+            && held.diff_edited_files(root)?.is_empty()
+            && is_applied(root, &held)?
         {
-            return Ok(Done { already: true, notes: plan.notes, failed: Vec::new() });
+            return Ok(ApplyOutcome { already: true, notes: plan.notes, failed: Vec::new() });
         }
-        put_back(root, &mut held)?;
+        restore_files(root, &mut held)?;
     }
     record.save(root)?;
     for change in &record.changes {
-        root.put(&change.path, &change.after)?;
+        root.replace_atomically(&change.path, &change.after)?;
     }
-    let failed = ran(root, &record, run)?;
-    let overwritten = record.edits(root)?;
-    record.phase = Phase::Enabled;
+    let failed = run_recorded_commands(root, &record, run)?;
+    let overwritten = record.diff_edited_files(root)?;
+    record.phase = ChangePhase::Enabled;
     record.save(root)?;
-    Ok(Done { already: false, notes: plan.notes, failed: [failed, overwritten].concat() })
+    Ok(ApplyOutcome { already: false, notes: plan.notes, failed: [failed, overwritten].concat() })
 }
 
 /// Restores the files from before djdns, byte for byte.
 ///
 /// # Errors
 /// As [`enable`].
-pub(crate) fn disable(root: &Root, force: bool, run: Run) -> Result<Done> {
-    let Some(mut held) = held(root)? else {
+pub(crate) fn disable(root: &FilesystemRoot, force: bool, run: RunCommandsFn) -> Result<ApplyOutcome> {
+    let Some(mut held) = load_record(root)? else {
         // An interrupted change can leave a partial record or its empty directory.
-        root.sweep(RECORD)?;
-        root.remove_empty(RECORD_DIR)?;
-        return Ok(Done { already: true, ..Done::default() });
+        root.remove_temp_file(RECORD_FILE)?;
+        root.remove_dir_if_empty(RECORD_DIR)?;
+        return Ok(ApplyOutcome { already: true, ..ApplyOutcome::default() });
     };
-    refuse_edits(root, &held, force)?;
+    check_no_edits(root, &held, force)?;
     held.paused_until = None;
-    put_back(root, &mut held)?;
-    let failed = ran(root, &held, run)?;
-    Record::remove(root)?;
-    root.remove_empty(RECORD_DIR)?;
-    Ok(Done { failed, ..Done::default() })
+    restore_files(root, &mut held)?;
+    let failed = run_recorded_commands(root, &held, run)?;
+    ChangeRecord::remove(root)?;
+    root.remove_dir_if_empty(RECORD_DIR)?;
+    Ok(ApplyOutcome { failed, ..ApplyOutcome::default() })
 }
 
 /// Plans the changes for [`disable`]; `None` if there is nothing to undo.
 ///
 /// # Errors
 /// As [`disable`].
-pub(crate) fn undone(root: &Root, force: bool) -> Result<Option<(Record, Plan)>> {
-    let Some(held) = held(root)? else { return Ok(None) };
-    refuse_edits(root, &held, force)?;
-    let mut plan = Plan { commands: held.commands.clone(), ..Plan::default() };
+pub(crate) fn plan_disable(root: &FilesystemRoot, force: bool) -> Result<Option<(ChangeRecord, SetupPlan)>> {
+    let Some(held) = load_record(root)? else { return Ok(None) };
+    check_no_edits(root, &held, force)?;
+    let mut plan = SetupPlan { commands: held.commands.clone(), ..SetupPlan::default() };
     for change in held.changes.iter().rev() {
         if root.read(&change.path)? != change.before {
             plan.files.push((change.path.clone(), change.before.clone()));
@@ -151,18 +151,18 @@ pub(crate) fn undone(root: &Root, force: bool) -> Result<Option<(Record, Plan)>>
 /// # Errors
 /// As [`enable`]; when the machine does not use djdns; or when the return cannot be scheduled.
 pub(crate) fn pause(
-    root: &Root,
+    root: &FilesystemRoot,
     until: u64,
     force: bool,
-    run: Run,
+    run: RunCommandsFn,
     schedule: &mut dyn FnMut() -> Result<()>,
-) -> Result<Done> {
-    let Some(mut held) = held(root)? else {
+) -> Result<ApplyOutcome> {
+    let Some(mut held) = load_record(root)? else {
         return Err(ClientError::refused(
             "this machine does not use djdns, so there is nothing to pause",
         ));
     };
-    refuse_edits(root, &held, force)?;
+    check_no_edits(root, &held, force)?;
     // From here on `djdns system resume` finds the end of the pause, also after an interruption.
     let before = held.paused_until.replace(until);
     held.save(root)?;
@@ -171,19 +171,19 @@ pub(crate) fn pause(
         held.save(root)?;
         return Err(error);
     }
-    if held.phase == Phase::Paused {
-        return Ok(Done { already: true, ..Done::default() });
+    if held.phase == ChangePhase::Paused {
+        return Ok(ApplyOutcome { already: true, ..ApplyOutcome::default() });
     }
-    put_back(root, &mut held)?;
-    let failed = ran(root, &held, run)?;
-    held.phase = Phase::Paused;
+    restore_files(root, &mut held)?;
+    let failed = run_recorded_commands(root, &held, run)?;
+    held.phase = ChangePhase::Paused;
     held.save(root)?;
-    Ok(Done { failed, ..Done::default() })
+    Ok(ApplyOutcome { failed, ..ApplyOutcome::default() })
 }
 
 /// The next step of `djdns system resume`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Due {
+pub(crate) enum ResumeAction {
     Nothing,
     /// A pause ends at this time, in seconds since 1970 (UTC).
     Later(u64),
@@ -193,25 +193,25 @@ pub(crate) enum Due {
 }
 
 /// Finds the next step in the record.
-pub(crate) fn due(root: &Root, now: u64) -> Result<Due> {
-    let Some(held) = Record::load(root)? else { return Ok(Due::Nothing) };
+pub(crate) fn next_resume_action(root: &FilesystemRoot, now: u64) -> Result<ResumeAction> {
+    let Some(held) = ChangeRecord::load(root)? else { return Ok(ResumeAction::Nothing) };
     Ok(match (held.phase, held.paused_until) {
-        (_, Some(until)) if until > now => Due::Later(until),
-        (_, Some(_)) | (Phase::Enabling, None) => Due::Enable(held.desired),
-        _ if matches!(writer::find(root, &held)?, Writer::Network(_)) => Due::Enable(held.desired),
-        _ => Due::Nothing,
+        (_, Some(until)) if until > now => ResumeAction::Later(until),
+        (_, Some(_)) | (ChangePhase::Enabling, None) => ResumeAction::Enable(held.desired),
+        _ if matches!(writer::detect_writer(root, &held)?, ResolvConfWriter::Network(_)) => ResumeAction::Enable(held.desired),
+        _ => ResumeAction::Nothing,
     })
 }
 
 /// Saves the `/etc/resolv.conf` of a DHCP client as the original, or with `any_writer` the file of any program.
 ///
 /// The next [`enable`] then replaces it, djdns uses its servers, and [`disable`] restores it.
-pub(crate) fn adopt(root: &Root, any_writer: bool) -> Result<()> {
-    let Some(mut held) = Record::load(root)? else { return Ok(()) };
+pub(crate) fn adopt_resolv_conf(root: &FilesystemRoot, any_writer: bool) -> Result<()> {
+    let Some(mut held) = ChangeRecord::load(root)? else { return Ok(()) };
     let present = root.read(RESOLV_CONF)?;
-    let original = match writer::find(root, &held)? {
-        Writer::Network(original) => original,
-        Writer::Other(_) if any_writer => present.clone(),
+    let original = match writer::detect_writer(root, &held)? {
+        ResolvConfWriter::Network(original) => original,
+        ResolvConfWriter::Other(_) if any_writer => present.clone(),
         _ => return Ok(()),
     };
 
@@ -219,7 +219,7 @@ pub(crate) fn adopt(root: &Root, any_writer: bool) -> Result<()> {
         return Ok(());
     };
     // The present file is no edit, so it may be overwritten.
-    if !present.says_as(&original) {
+    if !present.has_same_content(&original) {
         change.after = present;
     }
     change.before = original;
@@ -227,20 +227,20 @@ pub(crate) fn adopt(root: &Root, any_writer: bool) -> Result<()> {
 }
 
 /// The first server of a program that has replaced `/etc/resolv.conf`, and is no DHCP client.
-pub(crate) fn other_writer(root: &Root) -> Result<Option<String>> {
-    let Some(held) = Record::load(root)? else { return Ok(None) };
-    Ok(match writer::find(root, &held)? {
-        Writer::Other(server) => Some(server),
+pub(crate) fn find_foreign_nameserver(root: &FilesystemRoot) -> Result<Option<String>> {
+    let Some(held) = ChangeRecord::load(root)? else { return Ok(None) };
+    Ok(match writer::detect_writer(root, &held)? {
+        ResolvConfWriter::Other(server) => Some(server),
         _ => None,
     })
 }
 
-fn refuse_edits(root: &Root, held: &Record, force: bool) -> Result<()> {
-    refuse_differences(&held.edits(root)?, force)
+fn check_no_edits(root: &FilesystemRoot, held: &ChangeRecord, force: bool) -> Result<()> {
+    fail_on_differences(&held.diff_edited_files(root)?, force)
 }
 
 /// Fails with these lines about edited files, unless there are none or the edits are to be overwritten.
-pub(crate) fn refuse_differences(edits: &[String], force: bool) -> Result<()> {
+pub(crate) fn fail_on_differences(edits: &[String], force: bool) -> Result<()> {
     if edits.is_empty() || force {
         return Ok(());
     }
@@ -251,30 +251,30 @@ pub(crate) fn refuse_differences(edits: &[String], force: bool) -> Result<()> {
     )))
 }
 
-fn is_in_place(root: &Root, record: &Record) -> Result<bool> {
-    let standings = record.standings(root)?;
-    Ok(standings.iter().all(|(change, now, _)| now.says_as(&change.after)))
+fn is_applied(root: &FilesystemRoot, record: &ChangeRecord) -> Result<bool> {
+    let standings = record.file_states(root)?;
+    Ok(standings.iter().all(|(change, now, _)| now.has_same_content(&change.after)))
 }
 
 /// Restores files and directories. The record stays, in the phase `Undoing`.
-fn put_back(root: &Root, held: &mut Record) -> Result<()> {
-    held.phase = Phase::Undoing;
+fn restore_files(root: &FilesystemRoot, held: &mut ChangeRecord) -> Result<()> {
+    held.phase = ChangePhase::Undoing;
     held.save(root)?;
     for change in held.changes.iter().rev() {
-        root.sweep(&change.path)?;
+        root.remove_temp_file(&change.path)?;
         if root.read(&change.path)? != change.before {
-            root.put(&change.path, &change.before)?;
+            root.replace_atomically(&change.path, &change.before)?;
         }
     }
-    remove_directories(root, held)
+    remove_created_directories(root, held)
 }
 
 /// Removes directories that were made for the files of djdns, if they are empty.
-fn remove_directories(root: &Root, held: &Record) -> Result<()> {
-    held.directories.iter().try_for_each(|directory| root.remove_empty(directory))
+fn remove_created_directories(root: &FilesystemRoot, held: &ChangeRecord) -> Result<()> {
+    held.directories.iter().try_for_each(|directory| root.remove_dir_if_empty(directory))
 }
 
-fn ran(root: &Root, record: &Record, run: Run) -> Result<Vec<String>> {
-    root.step().map_err(ClientError::refused)?;
+fn run_recorded_commands(root: &FilesystemRoot, record: &ChangeRecord, run: RunCommandsFn) -> Result<Vec<String>> {
+    root.check_injected_failure().map_err(ClientError::refused)?;
     Ok(run(&record.commands))
 }

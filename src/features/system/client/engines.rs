@@ -1,63 +1,63 @@
 //! Finds the machine's container engines, and reads the nameservers in their settings.
 
-use super::files::Root;
-use crate::{api::upstream::CONTAINER_NAMESERVER, features::system::api::Engine};
+use super::files::FilesystemRoot;
+use crate::{api::upstream::CONTAINER_NAMESERVER, features::system::api::ContainerEngine};
 
 /// An engine as a package installs it.
-pub(crate) struct Installation {
-    pub engine: Engine,
+pub(crate) struct EngineInstallation {
+    pub engine: ContainerEngine,
     programs: &'static [&'static str],
     pub settings: &'static str,
 }
 
-const INSTALLATIONS: [Installation; 3] = [
-    Installation {
-        engine: Engine::Docker,
+const INSTALLATIONS: [EngineInstallation; 3] = [
+    EngineInstallation {
+        engine: ContainerEngine::Docker,
         programs: &["/usr/bin/dockerd", "/usr/sbin/dockerd", "/usr/local/bin/dockerd"],
         settings: "/etc/docker/daemon.json",
     },
-    Installation {
-        engine: Engine::DockerSnap,
+    EngineInstallation {
+        engine: ContainerEngine::DockerSnap,
         programs: &["/snap/bin/docker"],
         settings: "/var/snap/docker/current/config/daemon.json",
     },
-    Installation {
-        engine: Engine::Podman,
+    EngineInstallation {
+        engine: ContainerEngine::Podman,
         programs: &["/usr/bin/podman", "/usr/local/bin/podman"],
         settings: "/etc/containers/containers.conf",
     },
 ];
 
 /// Clients whose engine may be elsewhere: rootless in a home directory, or containerd.
-const CLIENTS: [&str; 4] =
+const CLIENT_PROGRAMS: [&str; 4] =
     ["/usr/bin/docker", "/usr/local/bin/docker", "/usr/bin/nerdctl", "/usr/local/bin/nerdctl"];
 
-impl Installation {
+impl EngineInstallation {
     /// The nameservers that the settings give to all containers. `None` if this user cannot read the settings.
-    pub(crate) fn chosen_servers(&self, root: &Root) -> Option<Vec<String>> {
-        let text = root.read(self.settings).ok().map(|_| root.text(self.settings))?;
+    pub(crate) fn configured_nameservers(&self, root: &FilesystemRoot) -> Option<Vec<String>> {
+        let text = root.read(self.settings).ok().map(|_| root.read_text(self.settings))?;
 
         let servers = match self.engine {
-            Engine::Docker | Engine::DockerSnap => docker_servers(&text),
-            Engine::Podman => podman_servers(&text),
+            ContainerEngine::Docker | ContainerEngine::DockerSnap => parse_docker_nameservers(&text),
+            ContainerEngine::Podman => parse_podman_nameservers(&text),
         };
         Some(servers.unwrap_or_default())
     }
 
     /// Whether the settings give the relay to all containers, as version 0.7 advised.
-    pub(crate) fn names_relay(&self, root: &Root) -> bool {
-        self.chosen_servers(root).unwrap_or_default().contains(&CONTAINER_NAMESERVER.to_string())
+    pub(crate) fn is_configured_for_relay(&self, root: &FilesystemRoot) -> bool {
+        self.configured_nameservers(root).unwrap_or_default().contains(&CONTAINER_NAMESERVER.to_string())
     }
 }
 
-fn docker_servers(text: &str) -> Option<Vec<String>> {
+fn parse_docker_nameservers(text: &str) -> Option<Vec<String>> {
     let settings: serde_json::Value = serde_json::from_str(text).ok()?;
     let servers = settings.get("dns")?.as_array()?;
 
     Some(servers.iter().filter_map(|server| Some(server.as_str()?.to_owned())).collect())
 }
 
-fn podman_servers(text: &str) -> Option<Vec<String>> {
+fn parse_podman_nameservers(text: &str) -> Option<Vec<String>> {
     let settings: toml::Table = toml::from_str(text).ok()?;
     let servers = settings.get("containers")?.get("dns_servers")?.as_array()?;
 
@@ -65,20 +65,20 @@ fn podman_servers(text: &str) -> Option<Vec<String>> {
 }
 
 /// The programs of which any one makes the relay necessary.
-pub(crate) fn programs() -> impl Iterator<Item = &'static str> {
+pub(crate) fn container_programs() -> impl Iterator<Item = &'static str> {
     let engines = INSTALLATIONS.into_iter().flat_map(|installation| installation.programs);
-    engines.copied().chain(CLIENTS)
+    engines.copied().chain(CLIENT_PROGRAMS)
 }
 
-pub(crate) fn is_any_installed(root: &Root) -> bool {
-    programs().any(|program| root.has(program))
+pub(crate) fn is_any_installed(root: &FilesystemRoot) -> bool {
+    container_programs().any(|program| root.exists(program))
 }
 
-pub(crate) fn installed(root: &Root) -> Vec<Installation> {
-    let is_present = |installation: &Installation| installation.programs.iter().any(|program| root.has(program));
+pub(crate) fn find_installed_engines(root: &FilesystemRoot) -> Vec<EngineInstallation> {
+    let is_present = |installation: &EngineInstallation| installation.programs.iter().any(|program| root.exists(program));
     INSTALLATIONS.into_iter().filter(is_present).collect()
 }
 
-pub(crate) fn has_docker(root: &Root) -> bool {
-    installed(root).iter().any(|installation| installation.engine != Engine::Podman)
+pub(crate) fn has_docker(root: &FilesystemRoot) -> bool {
+    find_installed_engines(root).iter().any(|installation| installation.engine != ContainerEngine::Podman)
 }

@@ -14,19 +14,19 @@ mod transition;
 mod trust;
 
 pub(super) use daemon::top_label;
-use ports::{DEFAULT_ADDRESS, Running};
-use transition::{HTTPS_RECORD, HttpsRecord, Machine, Transition};
+use ports::{DEFAULT_ADDRESS, PortSetupState};
+use transition::{HTTPS_RECORD, HttpsRecord, HttpsPlanner, HttpsTransition};
 
 use super::{
     SystemChange, SystemOptions, SystemPlan,
-    apply::Done,
-    files::Root,
-    finish,
+    apply::ApplyOutcome,
+    files::FilesystemRoot,
+    report_outcome,
     firefox::{self, policies::FIREFOX_POLICIES},
     other_server, probe,
-    record::{Phase, RECORD_DIR},
-    runner, service, show,
-    systemd::is_service_behind,
+    record::{ChangePhase, RECORD_DIR},
+    make_command_runner, service, show,
+    systemd::is_service_behind_other_server,
 };
 use crate::{
     client::{Client, ClientError, QuestionKind, Result},
@@ -35,13 +35,13 @@ use crate::{
         gateway::{
             self,
             daemon::https::{
-                authority::{Authority, check_label},
-                settings::{self, Settings, key_file},
+                authority::{LabelAuthority, check_label},
+                settings::{self, HttpsSettings, key_file},
             },
             limits::https::HTTPS_LABELS_MAX,
         },
         system::api::{
-            Advice, ChangedFile, FileState, HttpsStatus, NoRedirect, SystemError, SystemStatus,
+            SystemAdvice, ChangedFile, FileState, HttpsStatus, PortRedirectBlocker, SystemError, SystemStatus,
         },
     },
     os::{platform::Platform, privileges},
@@ -58,21 +58,21 @@ pub struct HttpsOptions {
     pub address: Option<Ipv4Addr>,
 }
 
-/// New keys in PEM, by [`Authority::name`].
-pub(super) type Keys = Vec<(String, Zeroizing<String>)>;
+/// New keys in PEM, by [`LabelAuthority::file_stem`].
+pub(super) type NewPemKeys = Vec<(String, Zeroizing<String>)>;
 
 /// The setup that a command asks for.
-pub(super) struct Wanted {
-    pub settings: Settings,
-    pub keys: Keys,
+pub(super) struct DesiredHttps {
+    pub settings: HttpsSettings,
+    pub keys: NewPemKeys,
     /// Why it would fail on this machine now.
     pub obstacle: Option<String>,
     /// Why the gateway would take ports 80 and 443 from web servers, unless it has these ports already.
-    pub takes_ports: Option<NoRedirect>,
+    pub takes_ports: Option<PortRedirectBlocker>,
 }
 
-impl Wanted {
-    pub(crate) fn without_obstacle(self) -> Result<Wanted> {
+impl DesiredHttps {
+    pub(crate) fn fail_if_blocked(self) -> Result<DesiredHttps> {
         match &self.obstacle {
             Some(why) => Err(ClientError::refused(format!("{why}\nNothing was changed"))),
             None => Ok(self),
@@ -96,26 +96,26 @@ impl Client {
         https: &HttpsOptions,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
-        self.system_https_with(https, options, true)
+        self.enable_https(https, options, true)
     }
 
     /// [`Client::system_https`], which asks no question unless `asks` is set.
-    pub(crate) fn system_https_with(
+    pub(crate) fn enable_https(
         &self,
         https: &HttpsOptions,
         options: &SystemOptions,
         asks: bool,
     ) -> Result<SystemChange> {
-        let labels = labels(&https.labels)?;
+        let labels = to_top_level_labels(&https.labels)?;
         labels.iter().try_for_each(|label| check_label(label)).map_err(ClientError::invalid)?;
         if let Some(machine) = options.writable_machine()? {
             return service::https::enable(self, &machine, https, options);
         }
         let root = options.writable_root()?;
-        let (wanted, transition) = self.enabling(&root, https, options)?;
-        let Wanted { settings, takes_ports, .. } = wanted.without_obstacle()?;
+        let (wanted, transition) = self.plan_https_enable(&root, https, options)?;
+        let DesiredHttps { settings, takes_ports, .. } = wanted.fail_if_blocked()?;
         if let Some(cause) = takes_ports {
-            let warning = Advice::HttpsTakesPorts(cause);
+            let warning = SystemAdvice::HttpsTakesPorts(cause);
             if !asks || !self.may_ask(QuestionKind::Consent) {
                 self.warn(warning);
             } else if !self.ui().confirm(&format!("{warning}\nTake the ports anyway?"))? {
@@ -124,15 +124,15 @@ impl Client {
         }
 
         let has_new_root = transition.plan.files.iter().any(|(path, _)| path.ends_with(".crt"));
-        let mut done = self.apply_https(&root, &settings, transition)?;
+        let mut done = self.apply_https_transition(&root, &settings, transition)?;
         if has_new_root {
-            done.notes.push(Advice::FirefoxNeedsRestart.to_string());
+            done.notes.push(SystemAdvice::FirefoxNeedsRestart.to_string());
         }
         if settings.keeps_addresses {
-            done.notes.push(Advice::HttpsKeepsAddresses.to_string());
+            done.notes.push(SystemAdvice::HttpsKeepsAddresses.to_string());
         }
-        done.notes.extend(root.is_real().then(|| nameserver_advice(&root, &settings)).flatten());
-        finish(self, &done)?;
+        done.notes.extend(root.is_real_machine().then(|| nameserver_advice(&root, &settings)).flatten());
+        report_outcome(self, &done)?;
         let labels = settings.labels();
         let address = settings.address;
         Ok(SystemChange::HttpsEnabled { labels, address, already: done.already })
@@ -147,16 +147,16 @@ impl Client {
         https: &HttpsOptions,
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
-        if let Some(machine) = options.machine()? {
+        if let Some(machine) = options.windows_or_macos_machine()? {
             return service::https::plan_enable(self, &machine, https, options);
         }
         let root = options.root();
-        let (Wanted { obstacle, takes_ports, .. }, mut transition) =
-            self.enabling(&root, https, options)?;
+        let (DesiredHttps { obstacle, takes_ports, .. }, mut transition) =
+            self.plan_https_enable(&root, https, options)?;
         if let Some(cause) = takes_ports.filter(|_| obstacle.is_none()) {
-            transition.plan.note(Advice::HttpsTakesPorts(cause).to_string());
+            transition.plan.add_note(SystemAdvice::HttpsTakesPorts(cause).to_string());
         }
-        Ok(SystemPlan { obstacle, ..shown(&root, with_names(&root, transition)) })
+        Ok(SystemPlan { obstacle, ..to_system_plan(&root, add_firefox_page_entries(&root, transition)) })
     }
 
     /// Removes the roots and keys of these labels, or of all labels if none is given. With the last label the gateway's
@@ -171,7 +171,7 @@ impl Client {
     ) -> Result<SystemChange> {
         let labels = match options.writable_machine()? {
             Some(machine) => {
-                service::https::disable(self, &machine, &self::labels(labels)?, options.force)?
+                service::https::disable(self, &machine, &self::to_top_level_labels(labels)?, options.force)?
             }
             None => self.turn_https_off(&options.writable_root()?, labels, options)?,
         };
@@ -187,22 +187,22 @@ impl Client {
         labels: &[Name],
         options: &SystemOptions,
     ) -> Result<Option<SystemPlan>> {
-        if let Some(machine) = options.machine()? {
-            return service::https::plan_disable(&machine, &self::labels(labels)?, options.force);
+        if let Some(machine) = options.windows_or_macos_machine()? {
+            return service::https::plan_disable(&machine, &self::to_top_level_labels(labels)?, options.force);
         }
         let root = options.root();
-        let planned = disabling(&root, labels, options)?;
-        Ok(planned.map(|(_, transition, _)| shown(&root, with_names(&root, transition))))
+        let planned = plan_https_off(&root, labels, options)?;
+        Ok(planned.map(|(_, transition, _)| to_system_plan(&root, add_firefox_page_entries(&root, transition))))
     }
 
     /// Returns the labels of the running daemon's pages for which https can be enabled and is not enabled yet. The public
     /// demonstration is left out.
     pub fn system_https_candidates(&self, options: &SystemOptions) -> Vec<Name> {
         let root = options.root();
-        let machine = options.machine().ok().flatten();
-        let daemon = || match machine.as_ref().and_then(|machine| machine.record().ok()?) {
-            Some(record) => probe::daemon_at(record.daemon.data_dir.as_ref()),
-            None => root.is_real().then(|| probe::daemon(self))?,
+        let machine = options.windows_or_macos_machine().ok().flatten();
+        let daemon = || match machine.as_ref().and_then(|machine| machine.load_record().ok()?) {
+            Some(record) => probe::query_daemon_in_data_dir(record.daemon.data_dir.as_ref()),
+            None => root.is_real_machine().then(|| probe::query_daemon_status(self))?,
         };
         let Some((status, mut domains)) = daemon() else {
             return Vec::new();
@@ -229,37 +229,37 @@ impl Client {
 
         let gateway = report.address.filter(|_| report.labels.contains(&top_label(&host)));
         let gateway = gateway.filter(|ip| {
-            probe::system_addresses(&host).unwrap_or_default().contains(&(*ip).into())
+            probe::resolve_via_system(&host).unwrap_or_default().contains(&(*ip).into())
         });
         Ok(gateway.map(|_| format!("https://{host}/")))
     }
 
     /// Plans [`Client::system_https`] on Linux.
-    fn enabling(
+    fn plan_https_enable(
         &self,
-        root: &Root,
+        root: &FilesystemRoot,
         https: &HttpsOptions,
         options: &SystemOptions,
-    ) -> Result<(Wanted, Transition)> {
-        let machine = machine(root, options)?;
+    ) -> Result<(DesiredHttps, HttpsTransition)> {
+        let machine = inspect_machine(root, options)?;
         let old = machine.held.as_ref().map(|held| &held.settings);
         let wanted =
-            self.wanted_https(root, https, old, None, &|name| root.has(&key_file(name)))?;
+            self.build_desired_https(root, https, old, None, &|name| root.exists(&key_file(name)))?;
         let keys = wanted.keys.iter().map(|(name, key)| (key_file(name), key.clone())).collect();
-        let transition = machine.plan(wanted.settings.clone(), keys)?;
+        let transition = machine.plan_transition(wanted.settings.clone(), keys)?;
         Ok((wanted, transition))
     }
 
     /// Adds the labels of a command to the `old` settings. `data_dir` is the directory of the service, if there is one.
-    pub(super) fn wanted_https(
+    pub(super) fn build_desired_https(
         &self,
-        root: &Root,
+        root: &FilesystemRoot,
         https: &HttpsOptions,
-        old: Option<&Settings>,
+        old: Option<&HttpsSettings>,
         data_dir: Option<&Path>,
         has_key: &dyn Fn(&str) -> bool,
-    ) -> Result<Wanted> {
-        let labels = labels(&https.labels)?;
+    ) -> Result<DesiredHttps> {
+        let labels = to_top_level_labels(&https.labels)?;
         labels.iter().try_for_each(|label| check_label(label)).map_err(ClientError::invalid)?;
         let old = old.filter(|old| !old.authorities.is_empty());
         if labels.is_empty() && old.is_none() {
@@ -267,7 +267,7 @@ impl Client {
         }
         let address = https.address.or(old.map(|old| old.address)).unwrap_or(DEFAULT_ADDRESS);
         ports::check_address(address)?;
-        let daemon = daemon::find(self, data_dir.or(old.map(|old| &*old.data_dir)), &labels)?;
+        let daemon = daemon::find_daemon(self, data_dir.or(old.map(|old| &*old.data_dir)), &labels)?;
         if let Some(old) =
             old.filter(|old| (&old.data_dir, old.owner) != (&daemon.data_dir, daemon.owner))
         {
@@ -287,11 +287,11 @@ impl Client {
         let now = clock::timestamp();
         let mut keys = Vec::new();
         for label in &labels {
-            let is_usable = |authority: &Authority| !authority.needs_renewal(now) && has_key(&authority.name());
+            let is_usable = |authority: &LabelAuthority| !authority.needs_renewal(now) && has_key(&authority.file_stem());
             if !authorities.iter().any(|authority| authority.label == *label && is_usable(authority)) {
                 let (authority, key) =
-                    Authority::create(label, now).map_err(ClientError::refused)?;
-                keys.push((authority.name(), key));
+                    LabelAuthority::create(label, now).map_err(ClientError::refused)?;
+                keys.push((authority.file_stem(), key));
                 authorities.retain(|authority| authority.label != *label);
                 authorities.push(authority);
             }
@@ -304,19 +304,19 @@ impl Client {
         // Only Linux keeps a server on all addresses and the gateway from sharing a port.
         let is_linux = root.platform() == Platform::Linux;
         let no_redirect = match is_linux {
-            true if daemon.predates_redirect => Some(NoRedirect::OlderDaemon),
-            true => redirect::check(root, address).err(),
+            true if daemon.predates_redirect => Some(PortRedirectBlocker::OlderDaemon),
+            true => redirect::check_nft_supported(root, address).err(),
             false => None,
         };
         let keeps_addresses = match daemon.labels {
-            _ if !is_linux || !root.is_real() => false,
+            _ if !is_linux || !root.is_real_machine() => false,
             // Nothing is forwarded to a stopped daemon.
             None => old.is_some_and(|old| old.keeps_addresses),
             Some(_) => {
-                other_server::shares_answers(root, &daemon.data_dir, is_service_behind(root))
+                other_server::leaks_local_answers(root, &daemon.data_dir, is_service_behind_other_server(root))
             }
         };
-        let settings = Settings {
+        let settings = HttpsSettings {
             address,
             is_redirected: is_linux && no_redirect.is_none(),
             keeps_addresses,
@@ -327,23 +327,23 @@ impl Client {
 
         // The daemon may have the present ports.
         let endpoint = settings.endpoint();
-        let is_to_check = root.is_real() && old.is_none_or(|old| old.endpoint() != endpoint);
+        let is_to_check = root.is_real_machine() && old.is_none_or(|old| old.endpoint() != endpoint);
         let obstacle =
-            is_to_check.then(|| ports::obstacle(endpoint, no_redirect.as_ref())).flatten();
+            is_to_check.then(|| ports::find_blocker(endpoint, no_redirect.as_ref())).flatten();
         let takes_ports =
-            no_redirect.filter(|_| root.is_real() && old.is_none_or(|old| old.is_redirected));
-        Ok(Wanted { settings, keys, obstacle, takes_ports })
+            no_redirect.filter(|_| root.is_real_machine() && old.is_none_or(|old| old.is_redirected));
+        Ok(DesiredHttps { settings, keys, obstacle, takes_ports })
     }
 
     /// Applies a change, and makes the daemon follow it.
-    fn apply_https(
+    fn apply_https_transition(
         &self,
-        root: &Root,
-        settings: &Settings,
-        transition: Transition,
-    ) -> Result<Done> {
-        let mut done = transition.apply(root, &mut runner(self, root))?;
-        if root.is_real() {
+        root: &FilesystemRoot,
+        settings: &HttpsSettings,
+        transition: HttpsTransition,
+    ) -> Result<ApplyOutcome> {
+        let mut done = transition.apply(root, &mut make_command_runner(self, root))?;
+        if root.is_real_machine() {
             reload_daemon(&settings.data_dir, &settings.labels(), &mut done);
         }
         Ok(done)
@@ -352,37 +352,37 @@ impl Client {
     /// Turns https off for these labels, or for all. Returns the labels that were enabled.
     pub(super) fn turn_https_off(
         &self,
-        root: &Root,
+        root: &FilesystemRoot,
         labels: &[Name],
         options: &SystemOptions,
     ) -> Result<Vec<String>> {
-        let Some((settings, transition, removed)) = disabling(root, labels, options)? else {
+        let Some((settings, transition, removed)) = plan_https_off(root, labels, options)? else {
             // An interrupted change can leave a partial record or its empty directory.
-            root.sweep(HTTPS_RECORD)?;
-            return root.remove_empty(RECORD_DIR).map(|()| Vec::new());
+            root.remove_temp_file(HTTPS_RECORD)?;
+            return root.remove_dir_if_empty(RECORD_DIR).map(|()| Vec::new());
         };
-        finish(self, &self.apply_https(root, &settings, transition)?).map(|()| removed)
+        report_outcome(self, &self.apply_https_transition(root, &settings, transition)?).map(|()| removed)
     }
 
     /// Restores the gateway's address and the port helper after a reboot without systemd. `None` if nothing was missing.
     pub(super) fn resume_https(
         &self,
-        root: &Root,
+        root: &FilesystemRoot,
         options: &SystemOptions,
     ) -> Result<Option<SystemChange>> {
-        let Machine { held: Some(held), running, .. } = machine(root, options)? else {
+        let HttpsPlanner { held: Some(held), running, .. } = inspect_machine(root, options)? else {
             return Ok(None);
         };
-        let mut plan = super::plan::Plan::default();
-        if held.phase == Phase::Enabled && !running.systemd {
-            ports::start_commands(held.settings.endpoint(), running, options.program(), &mut plan);
+        let mut plan = super::plan::SetupPlan::default();
+        if held.phase == ChangePhase::Enabled && !running.systemd {
+            ports::plan_start_commands(held.settings.endpoint(), running, options.program(), &mut plan);
         }
         if plan.commands.is_empty() {
             return Ok(None);
         }
-        let failed = runner(self, root)(&plan.commands);
-        daemon::call(&held.settings.data_dir, gateway::calls::reload_https());
-        finish(self, &Done { failed, ..Done::default() })?;
+        let failed = make_command_runner(self, root)(&plan.commands);
+        daemon::call_daemon(&held.settings.data_dir, gateway::calls::reload_https());
+        report_outcome(self, &ApplyOutcome { failed, ..ApplyOutcome::default() })?;
         let labels = held.settings.labels();
         let address = held.settings.address;
         Ok(Some(SystemChange::HttpsEnabled { labels, address, already: false }))
@@ -390,11 +390,11 @@ impl Client {
 }
 
 /// Makes a daemon read the settings, and checks that it then serves the `wanted` labels.
-pub(super) fn reload_daemon(data_dir: &Path, wanted: &[String], done: &mut Done) {
-    match daemon::call(data_dir, gateway::calls::reload_https()) {
+pub(super) fn reload_daemon(data_dir: &Path, wanted: &[String], done: &mut ApplyOutcome) {
+    match daemon::call_daemon(data_dir, gateway::calls::reload_https()) {
         Some(Ok(report)) if report.labels == wanted => done.notes.extend(report.problems),
         Some(Ok(report)) if report.problems.is_empty() => {
-            let dir = settings::dir().unwrap_or_default();
+            let dir = settings::settings_dir().unwrap_or_default();
             let dir = dir.parent().unwrap_or(&dir).display();
             done.failed.push(format!("the daemon cannot read the files in {dir}"));
         }
@@ -410,7 +410,7 @@ pub(super) fn reload_daemon(data_dir: &Path, wanted: &[String], done: &mut Done)
 
 /// Why a daemon does not serve https.
 pub(super) fn daemon_problems(data_dir: &Path) -> Vec<String> {
-    match daemon::call(data_dir, gateway::calls::https()) {
+    match daemon::call_daemon(data_dir, gateway::calls::https()) {
         Some(Ok(report)) => report.problems,
         Some(Err(why)) => vec![why],
         // Other users may not be able to reach the daemon.
@@ -421,14 +421,14 @@ pub(super) fn daemon_problems(data_dir: &Path) -> Vec<String> {
     }
 }
 
-fn machine<'a>(root: &'a Root, options: &'a SystemOptions) -> Result<Machine<'a>> {
+fn inspect_machine<'a>(root: &'a FilesystemRoot, options: &'a SystemOptions) -> Result<HttpsPlanner<'a>> {
     let held = HttpsRecord::load(root)?;
-    let running = Running::of(root, held.as_ref().map(|held| &held.settings));
-    Ok(Machine { root, held, running, program: options.program(), force: options.force })
+    let running = PortSetupState::detect(root, held.as_ref().map(|held| &held.settings));
+    Ok(HttpsPlanner { root, held, running, program: options.program(), force: options.force })
 }
 
 /// The names as top-level labels in lower case.
-fn labels(names: &[Name]) -> Result<Vec<String>> {
+fn to_top_level_labels(names: &[Name]) -> Result<Vec<String>> {
     let label = |name: &Name| {
         let text = name.to_string().trim_end_matches('.').to_ascii_lowercase();
         match name.labels().count() {
@@ -444,63 +444,63 @@ fn labels(names: &[Name]) -> Result<Vec<String>> {
 }
 
 /// Plans [`Client::system_https_off`]. Also returns the labels that it removes.
-fn disabling(
-    root: &Root,
+fn plan_https_off(
+    root: &FilesystemRoot,
     names: &[Name],
     options: &SystemOptions,
-) -> Result<Option<(Settings, Transition, Vec<String>)>> {
-    let machine = machine(root, options)?;
-    let labels = labels(names)?;
+) -> Result<Option<(HttpsSettings, HttpsTransition, Vec<String>)>> {
+    let machine = inspect_machine(root, options)?;
+    let labels = to_top_level_labels(names)?;
     let Some(held) = &machine.held else { return Ok(None) };
     let is_removed = |label: &String| labels.is_empty() || labels.contains(label);
     let removed: Vec<String> = held.settings.labels().into_iter().filter(is_removed).collect();
-    if removed.is_empty() && held.phase == Phase::Enabled {
+    if removed.is_empty() && held.phase == ChangePhase::Enabled {
         return Ok(None);
     }
     let mut settings = held.settings.clone();
     settings.authorities.retain(|authority| !is_removed(&authority.label));
-    Ok(Some((settings.clone(), machine.plan(settings, Vec::new())?, removed)))
+    Ok(Some((settings.clone(), machine.plan_transition(settings, Vec::new())?, removed)))
 }
 
 /// Returns what `system disable` would change for https. The entries for page names leave Firefox's policies too.
-pub(super) fn plan_disable(root: &Root, options: &SystemOptions) -> Result<Option<SystemPlan>> {
-    Ok(disabling(root, &[], options)?.map(|(_, transition, _)| shown(root, transition)))
+pub(super) fn plan_disable(root: &FilesystemRoot, options: &SystemOptions) -> Result<Option<SystemPlan>> {
+    Ok(plan_https_off(root, &[], options)?.map(|(_, transition, _)| to_system_plan(root, transition)))
 }
 
 /// Adds the entries for page names to the planned policies of Firefox, for showing them as they would be written.
-fn with_names(root: &Root, mut transition: Transition) -> Transition {
+fn add_firefox_page_entries(root: &FilesystemRoot, mut transition: HttpsTransition) -> HttpsTransition {
     for (path, thing) in &mut transition.plan.files {
         if path.as_str() == FIREFOX_POLICIES {
-            *thing = firefox::with_names(root, thing.clone());
+            *thing = firefox::add_page_entries(root, thing.clone());
         }
     }
     transition
 }
 
-fn shown(root: &Root, transition: Transition) -> SystemPlan {
-    let Transition { stop, mut plan, .. } = transition;
+fn to_system_plan(root: &FilesystemRoot, transition: HttpsTransition) -> SystemPlan {
+    let HttpsTransition { stop, mut plan, .. } = transition;
     plan.commands.splice(0..0, stop);
-    SystemPlan::of(root, "", &plan)
+    SystemPlan::from_plan(root, "", &plan)
 }
 
 /// Advice if this machine does not send the labels' names to djdns.
-fn nameserver_advice(root: &Root, settings: &Settings) -> Option<String> {
+fn nameserver_advice(root: &FilesystemRoot, settings: &HttpsSettings) -> Option<String> {
     // The names then come through another server, which `status` checks.
-    if is_service_behind(root) {
+    if is_service_behind_other_server(root) {
         return None;
     }
 
-    let status = show::status(root, clock::now()).ok()?;
-    let is_sent = |label: &String| status.sends_label(label);
-    let dns = probe::status_at(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
-    let is_used = status.asks(&dns) == Some(true) && settings.labels().iter().all(is_sent);
-    (!is_used).then(|| Advice::HttpsNeedsNameserver.to_string())
+    let status = show::collect_status(root, clock::now()).ok()?;
+    let is_sent = |label: &String| status.routes_label_to_djdns(label);
+    let dns = probe::status_for_data_dir(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
+    let is_used = status.uses_nameserver_at(&dns) == Some(true) && settings.labels().iter().all(is_sent);
+    (!is_used).then(|| SystemAdvice::HttpsNeedsNameserver.to_string())
 }
 
 /// The https setup, if there is one, with advice.
-pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> {
+pub(super) fn read_https_status(root: &FilesystemRoot) -> Result<Option<(HttpsStatus, Vec<String>)>> {
     let Some(held) = HttpsRecord::load(root)? else { return Ok(None) };
-    let states = held.states(root)?.into_iter();
+    let states = held.file_states(root)?.into_iter();
     let changes: Vec<ChangedFile> = states
         .map(|(change, state, difference)| ChangedFile {
             path: change.path.clone(),
@@ -509,22 +509,22 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
         })
         .collect();
     let labels = held.settings.labels();
-    let Settings { address, data_dir, .. } = &held.settings;
-    let running = Running::of(root, Some(&held.settings));
+    let HttpsSettings { address, data_dir, .. } = &held.settings;
+    let running = PortSetupState::detect(root, Some(&held.settings));
     let mut advice = Vec::new();
-    if held.phase != Phase::Enabled {
-        advice.push(Advice::HttpsInterrupted { labels: labels.clone() }.to_string());
+    if held.phase != ChangePhase::Enabled {
+        advice.push(SystemAdvice::HttpsInterrupted { labels: labels.clone() }.to_string());
     } else if changes.iter().any(|change| change.state == FileState::AsBefore) {
-        advice.push(Advice::HttpsFilesRemoved { labels: labels.clone() }.to_string());
+        advice.push(SystemAdvice::HttpsFilesRemoved { labels: labels.clone() }.to_string());
     } else if !running.helper || running.address != Some(*address) {
-        advice.push(Advice::HttpsPortsMissing { labels: labels.clone() }.to_string());
-    } else if root.is_real() {
+        advice.push(SystemAdvice::HttpsPortsMissing { labels: labels.clone() }.to_string());
+    } else if root.is_real_machine() {
         advice.extend(daemon_problems(data_dir));
         if held.settings.keeps_addresses {
-            advice.push(Advice::HttpsKeepsAddresses.to_string());
+            advice.push(SystemAdvice::HttpsKeepsAddresses.to_string());
         }
         if !held.settings.is_redirected {
-            advice.push(Advice::HttpsHoldsPorts { labels: labels.clone() }.to_string());
+            advice.push(SystemAdvice::HttpsHoldsPorts { labels: labels.clone() }.to_string());
         }
     }
     let address = *address;
@@ -537,8 +537,8 @@ pub(super) fn status(root: &Root) -> Result<Option<(HttpsStatus, Vec<String>)>> 
 mod tests;
 
 /// Adds the https setup and its advice.
-pub(crate) fn add_https(report: &mut SystemStatus, root: &Root) -> Result<()> {
-    if let Some((https, advice)) = status(root)? {
+pub(crate) fn add_https_status(report: &mut SystemStatus, root: &FilesystemRoot) -> Result<()> {
+    if let Some((https, advice)) = read_https_status(root)? {
         report.https = Some(https);
         report.advice.extend(advice);
     }

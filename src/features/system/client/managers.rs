@@ -3,9 +3,9 @@
 //! Each manager has a file of its own with the settings that it understands. Nothing is written here.
 
 use super::{
-    detect::{Governor, RESOLV_CONF, ResolverSetup, Sight},
+    detect::{ResolvConfManager, RESOLV_CONF, ResolverSetup, OriginalFiles},
     network_manager, plain,
-    plan::{DesiredSetup, HEAD, Plan},
+    plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
     resolvconf, resolved,
 };
 use crate::client::{ClientError, Result};
@@ -14,7 +14,7 @@ use crate::client::{ClientError, Result};
 ///
 /// # Errors
 /// When the machine does not support the options, with an alternative.
-pub(crate) fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
+pub(crate) fn plan_for_manager(found: &ResolverSetup, sight: &OriginalFiles, desired: &DesiredSetup) -> Result<SetupPlan> {
     if desired.split && desired.domains.is_empty() {
         return Err(ClientError::refused(
             "the domains of your pages are not known. Start the daemon, or name them with --domain",
@@ -22,17 +22,17 @@ pub(crate) fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup)
     }
     let mut plan = match found.manager {
         // The guard keeps the link, which needs no file.
-        Governor::Resolved if desired.by_link => Ok(Plan::default()),
-        Governor::Resolved => resolved::plan(found, desired),
-        manager if desired.split => Err(no_split(manager)),
-        Governor::NetworkManager => network_manager::plan(found, desired),
-        Governor::Resolvconf => resolvconf::plan_parts(sight, desired),
-        Governor::Openresolv => resolvconf::plan_settings(sight, desired),
-        Governor::Plain => plain::plan(found, desired),
+        ResolvConfManager::Resolved if desired.by_link => Ok(SetupPlan::default()),
+        ResolvConfManager::Resolved => resolved::plan_changes(found, desired),
+        manager if desired.split => Err(split_unsupported_error(manager)),
+        ResolvConfManager::NetworkManager => network_manager::plan_changes(found, desired),
+        ResolvConfManager::Resolvconf => resolvconf::plan_debian_resolvconf(sight, desired),
+        ResolvConfManager::Openresolv => resolvconf::plan_openresolv(sight, desired),
+        ResolvConfManager::Plain => plain::plan_changes(found, desired),
     }?;
     if found.resolved_beside {
         // systemd-resolved would treat the server in resolv.conf as one of several.
-        let mut beside = resolved::plan(found, desired)?;
+        let mut beside = resolved::plan_changes(found, desired)?;
         beside.notes.clear();
         plan.files.append(&mut beside.files);
         plan.commands.append(&mut beside.commands);
@@ -44,28 +44,28 @@ pub(crate) fn plan(found: &ResolverSetup, sight: &Sight, desired: &DesiredSetup)
         )));
     }
     if touches && found.mounted {
-        plan.note(format!(
+        plan.add_note(format!(
             "{RESOLV_CONF} is a mount point, as in containers\n\
                  The next start of the container may restore the old file\n\
                  It is better to set the nameserver in the container engine (`--dns`)"
         ));
     } else if touches && found.container {
-        plan.note("this is a container, and its next start may restore the old resolv.conf");
+        plan.add_note("this is a container, and its next start may restore the old resolv.conf");
     }
-    if found.has_docker && !desired.with_relay && (touches || found.manager == Governor::Openresolv)
+    if found.has_docker && !desired.with_relay && (touches || found.manager == ResolvConfManager::Openresolv)
     {
-        plan.note(
+        plan.add_note(
             "Docker now gives Google's nameservers to containers in its default network\n\
              To choose their servers, set `dns` in /etc/docker/daemon.json",
         );
     }
-    unbound(found, desired, &mut plan);
+    plan_unbound_exemptions(found, desired, &mut plan);
     Ok(plan)
 }
 
-fn no_split(manager: Governor) -> ClientError {
+fn split_unsupported_error(manager: ResolvConfManager) -> ClientError {
     let who = match manager {
-        Governor::Plain => "a plain resolv.conf".to_owned(),
+        ResolvConfManager::Plain => "a plain resolv.conf".to_owned(),
         manager => format!("{} as it is set up here", manager.name()),
     };
     ClientError::refused(format!(
@@ -75,7 +75,7 @@ fn no_split(manager: Governor) -> ClientError {
 }
 
 /// Exempts names of pages from Unbound's validation, since they are not signed by DNSSEC.
-fn unbound(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) {
+fn plan_unbound_exemptions(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut SetupPlan) {
     if !found.unbound || desired.domains.is_empty() {
         return;
     }
@@ -86,10 +86,10 @@ fn unbound(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) {
         .collect();
     if found.unbound_parts {
         let path = "/etc/unbound/unbound.conf.d/djdns.conf";
-        plan.put(path, format!("{HEAD}server:\n{lines}"));
-        plan.run("systemctl try-reload-or-restart unbound");
+        plan.add_file(path, format!("{GENERATED_FILE_HEADER}server:\n{lines}"));
+        plan.add_command("systemctl try-reload-or-restart unbound");
     } else {
-        plan.note(format!(
+        plan.add_note(format!(
             "Unbound rejects page names, because they are not signed by DNSSEC\n\
                  Add this to the `server:` section of unbound.conf:\n{}",
             lines.trim_end()

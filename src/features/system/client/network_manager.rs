@@ -9,21 +9,21 @@
 use super::{
     detect::ResolverSetup,
     plain,
-    plan::{DesiredSetup, HEAD, Plan},
+    plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
 };
 use crate::client::Result;
 
-const DROP_INS: &str = "/etc/NetworkManager/conf.d";
+const DROP_IN_DIR: &str = "/etc/NetworkManager/conf.d";
 
-pub(crate) fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
-    let mut plan = Plan::default();
-    let path = format!("{DROP_INS}/{}", found.network_manager_part);
-    plan.put(&path, format!("{HEAD}[main]\ndns=none\n"));
-    plain::replace(found, desired, &mut plan)?;
+pub(crate) fn plan_changes(found: &ResolverSetup, desired: &DesiredSetup) -> Result<SetupPlan> {
+    let mut plan = SetupPlan::default();
+    let path = format!("{DROP_IN_DIR}/{}", found.network_manager_part);
+    plan.add_file(&path, format!("{GENERATED_FILE_HEADER}[main]\ndns=none\n"));
+    plain::plan_resolv_conf_replacement(found, desired, &mut plan)?;
     // NetworkManager applies the setting only after a reload.
-    plan.run("nmcli general reload");
+    plan.add_command("nmcli general reload");
     if found.network_manager_dns.as_deref() == Some("dnsmasq") {
-        plan.note(
+        plan.add_note(
             "NetworkManager's dnsmasq stops, so queries for VPN names no longer go to the VPN's servers",
         );
     }

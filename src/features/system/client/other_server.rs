@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::{
-    files::Root,
+    files::FilesystemRoot,
     probe::{self, NOERROR},
     service::{check, is_routable, is_same_path},
 };
@@ -17,28 +17,28 @@ use crate::{
     api::report::Status,
     clock,
     features::{
-        gateway::daemon::https::settings::{SETTINGS_FILE, Settings},
+        gateway::daemon::https::settings::{SETTINGS_FILE, HttpsSettings},
         system::{
-            api::other_server::{Forwarding, OtherServerProblem, ServerProgram},
-            daemon::{COMMON_SUFFIX, is_suffix, local_address},
+            api::other_server::{ForwarderSettings, OtherServerProblem, ServerProgram},
+            daemon::{COMMON_SUFFIX, is_valid_suffix, loopback_dns_address},
             limits::ADGUARD_QUERY_INTERVAL,
         },
     },
     os::{interfaces, port_owner, systemd},
 };
 
-const DNSMASQ_MAIN: &str = "/etc/dnsmasq.conf";
-const DNSMASQ_PART: &str = "/etc/dnsmasq.d/djdns.conf";
-const UNBOUND_MAIN: &str = "/etc/unbound/unbound.conf";
+const DNSMASQ_CONFIG: &str = "/etc/dnsmasq.conf";
+const DNSMASQ_DROP_IN: &str = "/etc/dnsmasq.d/djdns.conf";
+const UNBOUND_CONFIG: &str = "/etc/unbound/unbound.conf";
 /// `djdns.conf` in this directory belongs to the changes that `disable` undoes.
-const UNBOUND_PART: &str = "/etc/unbound/unbound.conf.d/djdns-pages.conf";
+const UNBOUND_DROP_IN: &str = "/etc/unbound/unbound.conf.d/djdns-pages.conf";
 const ADGUARD_SETTINGS: &str = "/opt/AdGuardHome/AdGuardHome.yaml";
 
 /// AdGuard Home answers this name itself, without an error. It drops the query for its version.
 const ADGUARD_HEALTH_CHECK: &str = "healthcheck.adguardhome.test";
 
 /// The daemon, as the other server needs it.
-pub(crate) struct Target<'a> {
+pub(crate) struct ForwardingTarget<'a> {
     pub data_dir: &'a Path,
     /// Its loopback address.
     pub address: SocketAddr,
@@ -48,23 +48,23 @@ pub(crate) struct Target<'a> {
     pub domains: Vec<String>,
 }
 
-impl<'a> Target<'a> {
+impl<'a> ForwardingTarget<'a> {
     /// `allowed` has the public domains that the administrator has given to pages.
     pub(crate) fn new(
         data_dir: &'a Path,
         address: SocketAddr,
         suffixes: &[String],
         allowed: &[String],
-    ) -> Target<'a> {
+    ) -> ForwardingTarget<'a> {
         // The other server mostly has the reverse names of the household's own devices.
         let is_reverse = |domain: &str| domain.ends_with(".in-addr.arpa") || domain.ends_with(".ip6.arpa");
         let mut domains = suffixes.to_vec();
-        domains.retain(|domain| is_suffix(domain) && is_routable(domain, allowed) && !is_reverse(domain));
+        domains.retain(|domain| is_valid_suffix(domain) && is_routable(domain, allowed) && !is_reverse(domain));
         domains.retain(|domain| domain != COMMON_SUFFIX);
         domains.sort();
         domains.dedup();
 
-        Target { data_dir, address, listeners: listeners(data_dir), domains }
+        ForwardingTarget { data_dir, address, listeners: daemon_dns_addresses(data_dir), domains }
     }
 }
 
@@ -78,7 +78,7 @@ impl OtherServer {
     /// The server that has displaced djdns from port 53, or else a known server on the machine's LAN address.
     ///
     /// Other addresses do not count. libvirt and container engines have servers there, which serve no household.
-    pub(crate) fn find(root: &Root, target: &Target<'_>) -> Option<OtherServer> {
+    pub(crate) fn find(root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> Option<OtherServer> {
         let is_displaced = target.address.port() != 53;
         let localhost = is_displaced.then_some(Ipv4Addr::LOCALHOST);
 
@@ -88,7 +88,7 @@ impl OtherServer {
                 continue;
             }
 
-            let Some(program) = program_at(root, address) else { continue };
+            let Some(program) = detect_program_at(root, address) else { continue };
             if is_displaced || !matches!(program, ServerProgram::Unknown { .. }) {
                 return Some(OtherServer { address, program });
             }
@@ -97,21 +97,21 @@ impl OtherServer {
     }
 
     /// Whether the user has begun to forward names to djdns. This sends no page name to the server's upstreams.
-    pub(crate) fn is_set_up(&self, root: &Root, target: &Target<'_>) -> bool {
-        !listed_domains(root, &self.forwarding(root, target)).is_empty()
+    pub(crate) fn has_forwarding_set_up(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> bool {
+        !domains_in_settings_file(root, &self.forwarder_settings(root, target)).is_empty()
             || probe::forwards_to_djdns(&self.address.ip().to_string())
     }
 
     /// Whether the program has its settings in the usual place, and so runs in no container.
-    pub(crate) fn has_local_settings(&self, root: &Root) -> bool {
+    pub(crate) fn has_local_settings(&self, root: &FilesystemRoot) -> bool {
         settings_file(root, &self.program).is_some()
     }
 
     /// What is wrong with the way from this server to djdns.
-    pub(crate) fn problem(&self, root: &Root, target: &Target<'_>) -> Option<OtherServerProblem> {
-        let forwarding = Box::new(self.forwarding(root, target));
+    pub(crate) fn diagnose_forwarding(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> Option<OtherServerProblem> {
+        let forwarding = Box::new(self.forwarder_settings(root, target));
 
-        let names = self.missed_names(target);
+        let names = self.find_unresolved_names(target);
         if !names.is_empty() {
             return Some(OtherServerProblem::NotForwarded { names, forwarding });
         }
@@ -121,51 +121,51 @@ impl OtherServer {
             let covers = |page: &String| format!(".{domain}").ends_with(&format!(".{page}"));
             domain.ends_with(".arpa") || forwarding.domains.iter().any(covers)
         };
-        let mut domains = listed_domains(root, &forwarding);
+        let mut domains = domains_in_settings_file(root, &forwarding);
         domains.retain(|domain| !is_answered(domain));
         if !domains.is_empty() {
             return Some(OtherServerProblem::Outdated { domains, forwarding });
         }
 
         // https was set up before the forwarding, or by version 0.7.
-        let https = Settings::load(&root.at(SETTINGS_FILE)).ok()??;
+        let https = HttpsSettings::load(&root.real_path(SETTINGS_FILE)).ok()??;
         let shares_gateway = !https.keeps_addresses
             && is_same_path(&https.data_dir, target.data_dir)
-            && self.looks_like_own_program(root, target)
-            && self.is_set_up(root, target);
+            && self.appears_as_local_client(root, target)
+            && self.has_forwarding_set_up(root, target);
         let program = forwarding.program;
         shares_gateway
             .then(|| OtherServerProblem::SharesGateway { program, labels: https.labels() })
     }
 
     /// Whether this server answers other machines, and asks djdns from a loopback address as this machine's programs do.
-    fn looks_like_own_program(&self, root: &Root, target: &Target<'_>) -> bool {
-        self.forwarding(root, target).to.ip().is_loopback()
+    fn appears_as_local_client(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> bool {
+        self.forwarder_settings(root, target).to.ip().is_loopback()
             && lan_address().is_some_and(|ip| {
-                !target.listeners.contains(&SocketAddr::from((ip, 53))) && has_port_53(ip.into())
+                !target.listeners.contains(&SocketAddr::from((ip, 53))) && is_port_53_bound(ip.into())
             })
     }
 
     /// The lines for djdns that are still in this server's settings.
-    pub(crate) fn leftover(&self, root: &Root, target: &Target<'_>) -> Option<OtherServerProblem> {
-        let forwarding = self.forwarding(root, target);
-        if listed_domains(root, &forwarding).is_empty() {
+    pub(crate) fn find_leftover_settings(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> Option<OtherServerProblem> {
+        let forwarding = self.forwarder_settings(root, target);
+        if domains_in_settings_file(root, &forwarding).is_empty() {
             return None;
         }
         Some(OtherServerProblem::Leftover { program: forwarding.program, file: forwarding.file? })
     }
 
     /// The domains that djdns knows and this server does not. If there is none, a host whose address this server drops.
-    fn missed_names(&self, target: &Target<'_>) -> Vec<String> {
+    fn find_unresolved_names(&self, target: &ForwardingTarget<'_>) -> Vec<String> {
         let mut domains = target.domains.clone();
         domains.retain(|domain| self.program.can_forward(domain));
 
         let mut missed = Vec::new();
         for domain in &domains {
-            if !matches!(probe::ask_soa(target.address, domain), Ok(NOERROR)) {
+            if !matches!(probe::query_soa_rcode(target.address, domain), Ok(NOERROR)) {
                 continue;
             }
-            match self.ask_within_limit(|| probe::ask_soa(self.address, domain).ok()) {
+            match self.query_within_rate_limit(|| probe::query_soa_rcode(self.address, domain).ok()) {
                 Some(NOERROR) => {}
                 Some(_) => missed.push(domain.clone()),
                 // Each further domain could take as long.
@@ -175,16 +175,16 @@ impl OtherServer {
 
         if missed.is_empty() {
             let finds = |name: &str| {
-                let ask = || probe::has_address(self.address, name).then_some(());
-                self.ask_within_limit(ask).is_some()
+                let ask = || probe::returns_a_record(self.address, name).then_some(());
+                self.query_within_rate_limit(ask).is_some()
             };
-            missed.extend(check::missed_by(target.data_dir, target.address, &domains, &[], &finds));
+            missed.extend(check::find_unresolved_name_with(target.data_dir, target.address, &domains, &[], &finds));
         }
         missed
     }
 
     /// Sends one of many queries. AdGuard Home drops the queries above its rate limit, also those of its own machine.
-    fn ask_within_limit<T>(&self, ask: impl Fn() -> Option<T>) -> Option<T> {
+    fn query_within_rate_limit<T>(&self, ask: impl Fn() -> Option<T>) -> Option<T> {
         if self.program != ServerProgram::AdGuardHome {
             return ask();
         }
@@ -194,7 +194,7 @@ impl OtherServer {
         ask().or_else(ask)
     }
 
-    fn forwarding(&self, root: &Root, target: &Target<'_>) -> Forwarding {
+    fn forwarder_settings(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> ForwarderSettings {
         let file = settings_file(root, &self.program);
 
         // A server without local settings probably runs in a container, which has a loopback of its own.
@@ -207,7 +207,7 @@ impl OtherServer {
 
         let mut domains = target.domains.clone();
         domains.push(COMMON_SUFFIX.to_owned());
-        Forwarding {
+        ForwarderSettings {
             program: self.program.clone(),
             file: file.map(str::to_owned),
             to: outside.unwrap_or(target.address),
@@ -217,40 +217,40 @@ impl OtherServer {
 }
 
 /// The problem of a daemon without the service, if another server has its port 53. `served` has the daemon's domains.
-pub(crate) fn in_place_of(root: &Root, daemon: &Status, served: &[String]) -> Option<OtherServerProblem> {
+pub(crate) fn port_53_taken_problem(root: &FilesystemRoot, daemon: &Status, served: &[String]) -> Option<OtherServerProblem> {
     let dns: Vec<SocketAddr> = daemon.dns.iter().filter_map(|address| address.parse().ok()).collect();
     if dns.iter().any(|address| address.port() == 53) {
         return None;
     }
 
     let address = dns.into_iter().find(|address| address.ip().is_loopback())?;
-    let target = Target::new(Path::new(&daemon.data_dir), address, served, &[]);
+    let target = ForwardingTarget::new(Path::new(&daemon.data_dir), address, served, &[]);
     let server = OtherServer::find(root, &target).filter(|server| server.address.ip().is_loopback())?;
-    server.problem(root, &target)
+    server.diagnose_forwarding(root, &target)
 }
 
 /// Whether another server gives the household the answers that the daemon means for this machine's programs.
 ///
 /// With `is_behind` the machine depends on that server, so the user is about to let it forward.
-pub(crate) fn shares_answers(root: &Root, data_dir: &Path, is_behind: bool) -> bool {
-    let Some(address) = local_address(&listeners(data_dir)) else { return false };
-    let target = Target::new(data_dir, address, &[], &[]);
+pub(crate) fn leaks_local_answers(root: &FilesystemRoot, data_dir: &Path, is_behind: bool) -> bool {
+    let Some(address) = loopback_dns_address(&daemon_dns_addresses(data_dir)) else { return false };
+    let target = ForwardingTarget::new(data_dir, address, &[], &[]);
 
     OtherServer::find(root, &target).is_some_and(|server| {
-        server.looks_like_own_program(root, &target)
-            && (is_behind || server.is_set_up(root, &target))
+        server.appears_as_local_client(root, &target)
+            && (is_behind || server.has_forwarding_set_up(root, &target))
     })
 }
 
 /// The addresses for DNS of a running daemon.
-fn listeners(data_dir: &Path) -> Vec<SocketAddr> {
-    let dns = probe::status_at(data_dir).map_or(Vec::new(), |status| status.dns);
+fn daemon_dns_addresses(data_dir: &Path) -> Vec<SocketAddr> {
+    let dns = probe::status_for_data_dir(data_dir).map_or(Vec::new(), |status| status.dns);
     dns.iter().filter_map(|address| address.parse().ok()).collect()
 }
 
 /// Whether a socket receives the queries to port 53 of an address, also if it ignores them. This needs no privileges.
-pub(crate) fn has_port_53(ip: IpAddr) -> bool {
-    let response = probe::ask(SocketAddr::new(ip, 53), "localhost");
+pub(crate) fn is_port_53_bound(ip: IpAddr) -> bool {
+    let response = probe::query_a_rcode(SocketAddr::new(ip, 53), "localhost");
     !response.is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
 }
 
@@ -260,18 +260,18 @@ fn lan_address() -> Option<Ipv4Addr> {
 }
 
 /// The program that has an address. A server that ignores a query is not dead.
-fn program_at(root: &Root, address: SocketAddr) -> Option<ServerProgram> {
+fn detect_program_at(root: &FilesystemRoot, address: SocketAddr) -> Option<ServerProgram> {
     let process = port_owner::of("udp", address).map(|holder| holder.name);
-    let by_process = identify(root, process.clone(), "");
+    let by_process = identify_program(root, process.clone(), "");
     if !matches!(by_process, ServerProgram::Unknown { .. }) {
         return Some(by_process);
     }
 
-    match probe::version(address) {
-        Ok(version) => Some(identify(root, process, &version)),
+    match probe::query_server_version(address) {
+        Ok(version) => Some(identify_program(root, process, &version)),
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => process.and(Some(by_process)),
         // This query comes last, because other servers may forward it to an AdGuard Home elsewhere.
-        Err(_) => match probe::ask(address, ADGUARD_HEALTH_CHECK) {
+        Err(_) => match probe::query_a_rcode(address, ADGUARD_HEALTH_CHECK) {
             Ok(NOERROR) => Some(ServerProgram::AdGuardHome),
             _ => Some(by_process),
         },
@@ -279,11 +279,11 @@ fn program_at(root: &Root, address: SocketAddr) -> Option<ServerProgram> {
 }
 
 /// Recognises a program by its process, or by the version that it reports. Pi-hole contains dnsmasq, and reports both names.
-fn identify(root: &Root, process: Option<String>, version: &str) -> ServerProgram {
+fn identify_program(root: &FilesystemRoot, process: Option<String>, version: &str) -> ServerProgram {
     let names = format!("{} {version}", process.as_deref().unwrap_or_default()).to_lowercase();
 
     if names.contains("pihole") || names.contains("pi-hole") {
-        ServerProgram::PiHole { is_version_6: root.has("/etc/pihole/pihole.toml") }
+        ServerProgram::PiHole { is_version_6: root.exists("/etc/pihole/pihole.toml") }
     } else if names.contains("dnsmasq") {
         ServerProgram::Dnsmasq
     } else if names.contains("unbound") {
@@ -296,9 +296,9 @@ fn identify(root: &Root, process: Option<String>, version: &str) -> ServerProgra
 }
 
 /// The file that the program reads, and that suits the lines for djdns.
-fn settings_file(root: &Root, program: &ServerProgram) -> Option<&'static str> {
+fn settings_file(root: &FilesystemRoot, program: &ServerProgram) -> Option<&'static str> {
     let has_setting = |file: &str, words: &str| {
-        root.text(file).lines().any(|line| !line.trim().starts_with('#') && line.contains(words))
+        root.read_text(file).lines().any(|line| !line.trim().starts_with('#') && line.contains(words))
     };
 
     // The files of an installed but stopped program say nothing about a server in a container.
@@ -314,32 +314,32 @@ fn settings_file(root: &Root, program: &ServerProgram) -> Option<&'static str> {
     }
 
     match program {
-        ServerProgram::PiHole { .. } => root.has("/etc/pihole").then_some(DNSMASQ_PART),
+        ServerProgram::PiHole { .. } => root.exists("/etc/pihole").then_some(DNSMASQ_DROP_IN),
         // Debian names the directory on the command line.
         ServerProgram::Dnsmasq
             if has_setting("/etc/default/dnsmasq", "CONFIG_DIR=/etc/dnsmasq.d")
-                || has_setting(DNSMASQ_MAIN, "conf-dir=/etc/dnsmasq.d") =>
+                || has_setting(DNSMASQ_CONFIG, "conf-dir=/etc/dnsmasq.d") =>
         {
-            Some(DNSMASQ_PART)
+            Some(DNSMASQ_DROP_IN)
         }
-        ServerProgram::Dnsmasq => root.has(DNSMASQ_MAIN).then_some(DNSMASQ_MAIN),
-        ServerProgram::Unbound if has_setting(UNBOUND_MAIN, "unbound.conf.d/") => {
-            Some(UNBOUND_PART)
+        ServerProgram::Dnsmasq => root.exists(DNSMASQ_CONFIG).then_some(DNSMASQ_CONFIG),
+        ServerProgram::Unbound if has_setting(UNBOUND_CONFIG, "unbound.conf.d/") => {
+            Some(UNBOUND_DROP_IN)
         }
-        ServerProgram::Unbound => root.has(UNBOUND_MAIN).then_some(UNBOUND_MAIN),
-        ServerProgram::AdGuardHome => root.has("/opt/AdGuardHome").then_some(ADGUARD_SETTINGS),
+        ServerProgram::Unbound => root.exists(UNBOUND_CONFIG).then_some(UNBOUND_CONFIG),
+        ServerProgram::AdGuardHome => root.exists("/opt/AdGuardHome").then_some(ADGUARD_SETTINGS),
         ServerProgram::Unknown { .. } => None,
     }
 }
 
 /// The domains that the file for djdns forwards to it now.
-fn listed_domains(root: &Root, forwarding: &Forwarding) -> Vec<String> {
-    let text = forwarding.file.as_ref().map_or(String::new(), |file| root.text(file));
-    forwarded_domains(&text, forwarding.to)
+fn domains_in_settings_file(root: &FilesystemRoot, forwarding: &ForwarderSettings) -> Vec<String> {
+    let text = forwarding.file.as_ref().map_or(String::new(), |file| root.read_text(file));
+    parse_forwarded_domains(&text, forwarding.to)
 }
 
 /// The domains that settings of dnsmasq, Unbound or AdGuard Home forward to an address, in the form that djdns prints.
-fn forwarded_domains(settings: &str, to: SocketAddr) -> Vec<String> {
+fn parse_forwarded_domains(settings: &str, to: SocketAddr) -> Vec<String> {
     let of_dnsmasq = format!("/{}#{}", to.ip(), to.port());
     let of_unbound = format!("forward-addr: {}@{}", to.ip(), to.port());
     let of_adguard = format!("/]{to}");
@@ -357,7 +357,7 @@ fn forwarded_domains(settings: &str, to: SocketAddr) -> Vec<String> {
             domains.extend(rule.strip_suffix(of_adguard.as_str()).unwrap_or_default().split('/'));
         }
     }
-    domains.into_iter().filter(|domain| is_suffix(domain)).map(str::to_owned).collect()
+    domains.into_iter().filter(|domain| is_valid_suffix(domain)).map(str::to_owned).collect()
 }
 
 #[cfg(test)]
@@ -370,16 +370,16 @@ mod tests {
                         forward-zone:\n name: \".\"\n forward-addr: 192.0.2.1\n\
                         forward-zone:\n name: \"c.\"\n forward-addr: 127.0.0.1@5300\n\
                         upstream_dns:\n  - '[/d/e/]127.0.0.1:5300'\n  - '[/lan/]192.0.2.1'\n";
-        let domains = forwarded_domains(settings, "127.0.0.1:5300".parse().unwrap());
+        let domains = parse_forwarded_domains(settings, "127.0.0.1:5300".parse().unwrap());
         assert_eq!(domains, ["a", "b", "c", "d", "e"]);
     }
 
     #[test]
     fn a_program_is_known_by_process_or_version() {
         let dir = tempfile::tempdir().unwrap();
-        let root = Root::new(dir.path());
+        let root = FilesystemRoot::new(dir.path());
         let name = |process: Option<&str>, version: &str| {
-            identify(&root, process.map(str::to_owned), version).to_string()
+            identify_program(&root, process.map(str::to_owned), version).to_string()
         };
 
         assert_eq!(name(Some("pihole-FTL"), ""), "Pi-hole");

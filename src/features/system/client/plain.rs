@@ -3,62 +3,62 @@
 use std::net::IpAddr;
 
 use super::{
-    detect::{RESOLV_CONF, ResolverSetup, nameservers},
-    files::Thing,
-    plan::{DesiredSetup, HEAD, Plan},
+    detect::{RESOLV_CONF, ResolverSetup, parse_nameservers},
+    files::PathEntry,
+    plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
 };
 use crate::{
     client::Result,
     config::{resolv_conf::ResolvConf, system_dns::REPLACED},
-    features::system::api::Advice,
+    features::system::api::SystemAdvice,
 };
 
 /// The script of vpnc and OpenConnect restores its copy only over a file with this comment.
-pub(crate) const VPNC_MARK: &str = "#@VPNC_GENERATED@";
+pub(crate) const VPNC_MARKER: &str = "#@VPNC_GENERATED@";
 
 /// Begins the comments that name the replaced servers.
-const WAS: &str = "# was: ";
+const REPLACED_SERVER_PREFIX: &str = "# was: ";
 
 /// Precedes the last line, which adds the pages to the search list. Of several such lines only the last counts.
-const SEARCH_HEAD: &str = "# with --search:";
+const SEARCH_LINE_COMMENT: &str = "# with --search:";
 
-pub(crate) fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
-    let mut plan = Plan::default();
-    replace(found, desired, &mut plan)?;
+pub(crate) fn plan_changes(found: &ResolverSetup, desired: &DesiredSetup) -> Result<SetupPlan> {
+    let mut plan = SetupPlan::default();
+    plan_resolv_conf_replacement(found, desired, &mut plan)?;
     if found.wsl && !found.kept {
-        plan.note(
+        plan.add_note(
             "WSL replaces resolv.conf at every start\n\
                  To keep this file, set `generateResolvConf=false` under \
              `[network]` in /etc/wsl.conf",
         );
     } else if !found.kept {
-        plan.note(Advice::DhcpMayReplace.to_string());
+        plan.add_note(SystemAdvice::DhcpMayReplace.to_string());
     }
     Ok(plan)
 }
 
 /// Adds the new file to a plan, and the old file or link, from which djdns reads the network's servers.
-pub(crate) fn replace(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Result<()> {
+pub(crate) fn plan_resolv_conf_replacement(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut SetupPlan) -> Result<()> {
     match &found.original {
-        Thing::Symlink { .. } => plan.files.push((REPLACED.to_owned(), found.original.clone())),
-        file if file.content().is_empty() => {}
-        file => plan.put(REPLACED, file.content()),
+        PathEntry::Symlink { .. } => plan.files.push((REPLACED.to_owned(), found.original.clone())),
+        file if file.to_text().is_empty() => {}
+        file => plan.add_file(REPLACED, file.to_text()),
     }
-    plan.put(RESOLV_CONF, replacement(&found.text, desired)?);
+    plan.add_file(RESOLV_CONF, build_resolv_conf(&found.text, desired)?);
     Ok(())
 }
 
 /// The resolv.conf that names djdns in place of the original's servers.
-pub(crate) fn replacement(original: &str, desired: &DesiredSetup) -> Result<String> {
-    let mut text = HEAD.to_owned();
-    for address in nameservers(original) {
-        text += &format!("{WAS}nameserver {address}\n");
+pub(crate) fn build_resolv_conf(original: &str, desired: &DesiredSetup) -> Result<String> {
+    let mut text = GENERATED_FILE_HEADER.to_owned();
+    for address in parse_nameservers(original) {
+        text += &format!("{REPLACED_SERVER_PREFIX}nameserver {address}\n");
     }
-    for address in desired.plain_addresses()? {
+    for address in desired.resolv_conf_addresses()? {
         text += &format!("nameserver {address}\n");
     }
 
-    let kept = ["search", "domain", "options", "sortlist", VPNC_MARK];
+    let kept = ["search", "domain", "options", "sortlist", VPNC_MARKER];
     for line in original.lines() {
         if line.split_whitespace().next().is_some_and(|word| kept.contains(&word)) {
             text += &format!("{line}\n");
@@ -69,22 +69,22 @@ pub(crate) fn replacement(original: &str, desired: &DesiredSetup) -> Result<Stri
         let mut search = ResolvConf::parse(original).search;
         search.retain(|domain| domain != "." && !desired.search.contains(domain));
         search.extend(desired.search.iter().cloned());
-        text += &format!("{SEARCH_HEAD}\nsearch {}\n", search.join(" "));
+        text += &format!("{SEARCH_LINE_COMMENT}\nsearch {}\n", search.join(" "));
     }
     Ok(text)
 }
 
-/// Undoes [`replacement`], except for the original's comments. `None` for any other text.
-pub(crate) fn original_of(replacement: &str) -> Option<String> {
+/// Undoes [`build_resolv_conf`], except for the original's comments. `None` for any other text.
+pub(crate) fn recover_original_text(replacement: &str) -> Option<String> {
     let is_local = |server: &&str| server.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-    if !nameservers(replacement).first().is_some_and(is_local) || !replacement.contains(WAS) {
+    if !parse_nameservers(replacement).first().is_some_and(is_local) || !replacement.contains(REPLACED_SERVER_PREFIX) {
         return None;
     }
 
     let mut text = String::new();
-    for line in replacement.strip_prefix(HEAD)?.lines().take_while(|line| *line != SEARCH_HEAD) {
+    for line in replacement.strip_prefix(GENERATED_FILE_HEADER)?.lines().take_while(|line| *line != SEARCH_LINE_COMMENT) {
         if !line.starts_with("nameserver") {
-            text += &format!("{}\n", line.trim_start_matches(WAS));
+            text += &format!("{}\n", line.trim_start_matches(REPLACED_SERVER_PREFIX));
         }
     }
     Some(text)

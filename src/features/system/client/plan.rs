@@ -6,18 +6,18 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::files::Thing;
+use super::files::PathEntry;
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     client::{ClientError, Result},
 };
 
 /// The first line of every file that djdns writes.
-pub(crate) const HEAD: &str =
+pub(crate) const GENERATED_FILE_HEADER: &str =
     "# Written by `djdns system enable`; `djdns system disable` puts back what was here.\n";
 
 /// How the first line of each of these files begins, after its comment sign.
-pub(crate) const MARK: &str = "Written by `djdns system enable`";
+pub(crate) const GENERATED_FILE_MARKER: &str = "Written by `djdns system enable`";
 
 /// The options of `djdns system enable`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ impl DesiredSetup {
     ///
     /// # Errors
     /// When a port is not 53, which `resolv.conf` cannot express.
-    pub(crate) fn plain_addresses(&self) -> Result<Vec<IpAddr>> {
+    pub(crate) fn resolv_conf_addresses(&self) -> Result<Vec<IpAddr>> {
         match self.addresses.iter().find(|address| address.port() != 53) {
             Some(address) => Err(ClientError::refused(format!(
                 "resolv.conf supports only port 53, but djdns is at {address}\n\
@@ -60,30 +60,30 @@ impl DesiredSetup {
 
 /// Planned changes: files to write and commands to run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Plan {
-    pub files: Vec<(String, Thing)>,
+pub(crate) struct SetupPlan {
+    pub files: Vec<(String, PathEntry)>,
     pub commands: Vec<Vec<String>>,
     /// Remarks for the user.
     pub notes: Vec<String>,
 }
 
-impl Plan {
-    pub(crate) fn put(&mut self, path: &str, text: String) {
-        self.files.push((path.to_owned(), Thing::text(text)));
+impl SetupPlan {
+    pub(crate) fn add_file(&mut self, path: &str, text: String) {
+        self.files.push((path.to_owned(), PathEntry::from_text(text)));
     }
 
-    pub(crate) fn run(&mut self, command: &str) {
+    pub(crate) fn add_command(&mut self, command: &str) {
         self.commands.push(command.split(' ').map(str::to_owned).collect());
     }
 
-    pub(crate) fn note(&mut self, note: impl Into<String>) {
+    pub(crate) fn add_note(&mut self, note: impl Into<String>) {
         self.notes.push(note.into());
     }
 }
 
 /// Splits commands into those that can run, and remarks about `systemctl` commands on machines without
 /// systemd.
-pub(crate) fn runnable(commands: &[Vec<String>], managed: bool) -> (Vec<Vec<String>>, Vec<String>) {
+pub(crate) fn partition_runnable_commands(commands: &[Vec<String>], managed: bool) -> (Vec<Vec<String>>, Vec<String>) {
     let (left, run): (Vec<_>, Vec<_>) = commands
         .iter()
         .cloned()

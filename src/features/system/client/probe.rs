@@ -34,16 +34,16 @@ const SERVFAIL: u8 = 2;
 const NXDOMAIN: u8 = 3;
 
 /// Classes (RFC 1035 section 3.2.4).
-const INTERNET: u16 = 1;
-const CHAOS: u16 = 3;
+const CLASS_IN: u16 = 1;
+const CLASS_CHAOS: u16 = 3;
 
 /// Timeout for an answer from this machine (choice: far longer than an answer takes).
-const PATIENCE: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The status of the running daemon, and the top-level domains of its pages.
-pub(crate) fn daemon(client: &Client) -> Option<(Status, Vec<String>)> {
+pub(crate) fn query_daemon_status(client: &Client) -> Option<(Status, Vec<String>)> {
     let mut dirs = callers_data_dir(client).into_iter().chain([SERVICE_DIR.into()]);
-    dirs.find_map(|dir| daemon_at(&dir))
+    dirs.find_map(|dir| query_daemon_in_data_dir(&dir))
 }
 
 /// The data directory that the same command would mean without `sudo`, which removes the user's variables.
@@ -61,12 +61,12 @@ pub(crate) fn callers_data_dir(client: &Client) -> Result<PathBuf> {
 }
 
 /// The status of the daemon of a data directory, if it runs.
-pub(crate) fn status_at(data_dir: &Path) -> Option<Status> {
+pub(crate) fn status_for_data_dir(data_dir: &Path) -> Option<Status> {
     daemon_status(data_dir)?.ok()
 }
 
 /// Whether a daemon with these addresses for DNS gets the queries to an address.
-pub(crate) fn is_among(address: SocketAddr, dns: &[String]) -> bool {
+pub(crate) fn is_listening_on(address: SocketAddr, dns: &[String]) -> bool {
     let reaches = |own: SocketAddr| {
         let is_any = own.ip().is_unspecified() && address.ip().is_loopback();
         own.port() == address.port() && (own.ip() == address.ip() || is_any)
@@ -74,9 +74,9 @@ pub(crate) fn is_among(address: SocketAddr, dns: &[String]) -> bool {
     dns.iter().filter_map(|own| own.parse().ok()).any(reaches)
 }
 
-/// [`daemon`] for one data directory.
-pub(crate) fn daemon_at(data_dir: &Path) -> Option<(Status, Vec<String>)> {
-    let status = status_at(data_dir)?;
+/// [`query_daemon_status`] for one data directory.
+pub(crate) fn query_daemon_in_data_dir(data_dir: &Path) -> Option<(Status, Vec<String>)> {
+    let status = status_for_data_dir(data_dir)?;
     let mut client = Connection::connect(data_dir).ok()??;
     let mut send = |request| client.ask(&request, &mut |_, _, _| {});
     let anchors = status.anchors.iter().map(|anchor| anchor.name.trim_end_matches('.').to_owned());
@@ -100,33 +100,33 @@ pub(crate) fn daemon_at(data_dir: &Path) -> Option<(Status, Vec<String>)> {
 ///
 /// Together they last over twice [`crate::config::watch::EVERY`] (choice): by then djdns knows the
 /// resolvers of a new network.
-const TRIES: u32 = 4;
-const BETWEEN: Duration = Duration::from_secs(2);
+const SERVFAIL_ATTEMPTS: u32 = 4;
+const SERVFAIL_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// Timeout for a lookup by the C library (choice: glibc asks its second server after 5 s).
-const SYSTEM_TIMEOUT: Duration = Duration::from_secs(7);
+const SYSTEM_LOOKUP_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Any name outside the pages; it need not exist (RFC 2606).
-const ELSEWHERE: &str = "example.com";
+const EXTERNAL_TEST_NAME: &str = "example.com";
 
 /// Checks that djdns resolves names at each address that the machine will use.
-pub(crate) fn check(desired: &DesiredSetup) -> Result<()> {
-    desired.addresses.iter().try_for_each(|address| check_one(*address, desired))
+pub(crate) fn check_djdns_resolves(desired: &DesiredSetup) -> Result<()> {
+    desired.addresses.iter().try_for_each(|address| check_resolves_at(*address, desired))
 }
 
-fn check_one(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
+fn check_resolves_at(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
     let name =
-        if desired.split { desired.domains.first().map_or("", |name| name) } else { ELSEWHERE };
+        if desired.split { desired.domains.first().map_or("", |name| name) } else { EXTERNAL_TEST_NAME };
     let mut rcode = SERVFAIL;
-    for tried in 0..TRIES {
+    for tried in 0..SERVFAIL_ATTEMPTS {
         if tried > 0 {
-            clock::pause(BETWEEN);
+            clock::pause(SERVFAIL_RETRY_DELAY);
         }
-        rcode = match ask(address, name) {
+        rcode = match query_a_rcode(address, name) {
             Ok(rcode) => rcode,
             // The server itself responds, so it still waits for its upstream.
-            Err(_) if silence(address).is_none() => SERVFAIL,
-            Err(error) => return Err(SystemError::Silent { address, cause: why(&error) }.into()),
+            Err(_) if diagnose_no_response(address).is_none() => SERVFAIL,
+            Err(error) => return Err(SystemError::Silent { address, cause: describe_query_error(&error) }.into()),
         };
         if rcode != SERVFAIL {
             break;
@@ -147,19 +147,19 @@ fn check_one(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
 ///
 /// # Errors
 /// The error of the C library, if it gets no answer.
-pub(crate) fn by_system(desired: &DesiredSetup) -> Result<(), String> {
+pub(crate) fn check_system_resolver(desired: &DesiredSetup) -> Result<(), String> {
     // systemd-resolved sends a name of one label to no server.
     let name = match desired.domains.first().filter(|_| desired.split) {
         Some(domain) => &format!("djdns-check.{domain}"),
-        None => ELSEWHERE,
+        None => EXTERNAL_TEST_NAME,
     };
     let mut last = String::new();
     // The C library has waited for some seconds each time.
     for tried in 0..2 {
         if tried > 0 {
-            clock::pause(BETWEEN);
+            clock::pause(SERVFAIL_RETRY_DELAY);
         }
-        match look_up_within(name, SYSTEM_TIMEOUT) {
+        match look_up_with_timeout(name, SYSTEM_LOOKUP_TIMEOUT) {
             Ok(_) => return Ok(()),
             Err(error) => last = error,
         }
@@ -168,7 +168,7 @@ pub(crate) fn by_system(desired: &DesiredSetup) -> Result<(), String> {
 }
 
 /// A name without an address is an answer, too (getaddrinfo(3): EAI_AGAIN is none).
-fn look_up(name: &str) -> Result<Vec<IpAddr>, String> {
+fn look_up_via_libc(name: &str) -> Result<Vec<IpAddr>, String> {
     match (name, 0).to_socket_addrs().map_err(|error| error.to_string()) {
         Ok(found) => Ok(found.map(|address| address.ip()).collect()),
         Err(error) if error.contains("emporary failure") || error.contains("Try again") => {
@@ -178,38 +178,38 @@ fn look_up(name: &str) -> Result<Vec<IpAddr>, String> {
     }
 }
 
-/// Does the same as [`look_up`] with a timeout, which getaddrinfo(3) lacks.
-fn look_up_within(name: &str, timeout: Duration) -> Result<Vec<IpAddr>, String> {
+/// Does the same as [`look_up_via_libc`] with a timeout, which getaddrinfo(3) lacks.
+fn look_up_with_timeout(name: &str, timeout: Duration) -> Result<Vec<IpAddr>, String> {
     let (sender, receiver) = mpsc::channel();
     let name = name.to_owned();
-    thread::spawn(move || sender.send(look_up(&name)));
+    thread::spawn(move || sender.send(look_up_via_libc(&name)));
 
     let no_answer = |_| Err(format!("no answer within {} s", timeout.as_secs()));
     receiver.recv_timeout(timeout).unwrap_or_else(no_answer)
 }
 
 /// The addresses that the system's resolver finds for a name. `None` without an answer in time.
-pub(crate) fn system_addresses(name: &str) -> Option<Vec<IpAddr>> {
-    look_up_within(name, 2 * PATIENCE).ok()
+pub(crate) fn resolve_via_system(name: &str) -> Option<Vec<IpAddr>> {
+    look_up_with_timeout(name, 2 * QUERY_TIMEOUT).ok()
 }
 
 /// Whether programs get answers for names outside the pages.
-pub(crate) fn has_other_names() -> bool {
-    system_addresses(ELSEWHERE).is_some()
+pub(crate) fn can_resolve_external_names() -> bool {
+    resolve_via_system(EXTERNAL_TEST_NAME).is_some()
 }
 
 /// Whether a server of resolv.conf passes its queries to djdns. The query has a new name, which only djdns answers.
 pub(crate) fn forwards_to_djdns(server: &str) -> bool {
     let Ok(ip) = server.parse::<IpAddr>() else { return false };
     let name = format!("{:x}.localhost.{COMMON_SUFFIX}", u64::from_be_bytes(random::bytes()));
-    matches!(query((ip, 53).into(), &name, GUARD_PROBE_TIMEOUT), Ok((NOERROR, 1..)))
+    matches!(query_rcode_and_count((ip, 53).into(), &name, GUARD_PROBE_TIMEOUT), Ok((NOERROR, 1..)))
 }
 
 /// The reason for a missing answer, as a clause.
-fn why(error: &std::io::Error) -> String {
+fn describe_query_error(error: &std::io::Error) -> String {
     match error.kind() {
         ErrorKind::WouldBlock | ErrorKind::TimedOut => {
-            format!("no response within {} s", PATIENCE.as_secs())
+            format!("no response within {} s", QUERY_TIMEOUT.as_secs())
         }
         ErrorKind::ConnectionRefused => "no server listens there".to_owned(),
         _ => error.to_string(),
@@ -217,44 +217,44 @@ fn why(error: &std::io::Error) -> String {
 }
 
 /// Why djdns does not answer at an address; `None` if it does, with any response code.
-pub(crate) fn silence(address: SocketAddr) -> Option<String> {
-    ask(address, "localhost").err().map(|error| why(&error))
+pub(crate) fn diagnose_no_response(address: SocketAddr) -> Option<String> {
+    query_a_rcode(address, "localhost").err().map(|error| describe_query_error(&error))
 }
 
 /// Whether a server responds in time, with any response code.
 pub(crate) fn responds_within(address: SocketAddr, timeout: Duration) -> bool {
-    query(address, "localhost", timeout).is_ok()
+    query_rcode_and_count(address, "localhost", timeout).is_ok()
 }
 
 /// Queries the A records of a name and returns the response code.
-pub(crate) fn ask(address: SocketAddr, name: &str) -> std::io::Result<u8> {
-    query(address, name, PATIENCE).map(|(rcode, _)| rcode)
+pub(crate) fn query_a_rcode(address: SocketAddr, name: &str) -> std::io::Result<u8> {
+    query_rcode_and_count(address, name, QUERY_TIMEOUT).map(|(rcode, _)| rcode)
 }
 
 /// Whether a server answers the query for the A records of a name with any record.
-pub(crate) fn has_address(address: SocketAddr, name: &str) -> bool {
-    query(address, name, PATIENCE).is_ok_and(|(rcode, answers)| rcode == NOERROR && answers > 0)
+pub(crate) fn returns_a_record(address: SocketAddr, name: &str) -> bool {
+    query_rcode_and_count(address, name, QUERY_TIMEOUT).is_ok_and(|(rcode, answers)| rcode == NOERROR && answers > 0)
 }
 
 /// Queries the SOA record of a domain and returns the response code. dnsmasq may not forward a single label's query for A records.
-pub(crate) fn ask_soa(address: SocketAddr, domain: &str) -> std::io::Result<u8> {
-    Ok(exchange(address, domain, RecordType::SOA, INTERNET, PATIENCE)?[3] & 0x0f)
+pub(crate) fn query_soa_rcode(address: SocketAddr, domain: &str) -> std::io::Result<u8> {
+    Ok(send_query(address, domain, RecordType::SOA, CLASS_IN, QUERY_TIMEOUT)?[3] & 0x0f)
 }
 
 /// A server's response to the customary query for its version, as text.
-pub(crate) fn version(address: SocketAddr) -> std::io::Result<String> {
-    let response = exchange(address, "version.bind", RecordType::TXT, CHAOS, PATIENCE)?;
+pub(crate) fn query_server_version(address: SocketAddr) -> std::io::Result<String> {
+    let response = send_query(address, "version.bind", RecordType::TXT, CLASS_CHAOS, QUERY_TIMEOUT)?;
     Ok(String::from_utf8_lossy(&response).into_owned())
 }
 
 /// The response code, and the number of answers.
-fn query(address: SocketAddr, name: &str, timeout: Duration) -> std::io::Result<(u8, u16)> {
-    let response = exchange(address, name, RecordType::A, INTERNET, timeout)?;
+fn query_rcode_and_count(address: SocketAddr, name: &str, timeout: Duration) -> std::io::Result<(u8, u16)> {
+    let response = send_query(address, name, RecordType::A, CLASS_IN, timeout)?;
     Ok((response[3] & 0x0f, u16::from_be_bytes([response[6], response[7]])))
 }
 
 /// Sends a query, and returns the response, which has at least a header.
-fn exchange(
+fn send_query(
     address: SocketAddr,
     name: &str,
     rtype: RecordType,
@@ -286,7 +286,7 @@ fn exchange(
 }
 
 /// Runs commands one after the other, and returns a sentence for each that failed.
-pub(crate) fn run(commands: &[Vec<String>]) -> Vec<String> {
+pub(crate) fn run_commands(commands: &[Vec<String>]) -> Vec<String> {
     let failed = commands.iter().filter_map(|command| {
         let line = command.join(" ");
         let program = command.first()?;

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use super::{
-    files::Root,
+    files::FilesystemRoot,
     probe,
-    record::{Phase, Record},
+    record::{ChangePhase, ChangeRecord},
     service, show,
     systemd::{self, ServiceRecord},
 };
@@ -19,36 +19,36 @@ use crate::{
 };
 
 /// The worst problem that concerns the node of this data directory.
-pub(crate) fn find(data_dir: &Path) -> Option<Problem> {
+pub(crate) fn find_worst_problem(data_dir: &Path) -> Option<Problem> {
     if Platform::CURRENT != Platform::Linux {
-        return service::problem(data_dir);
+        return service::diagnose_resolution(data_dir);
     }
 
-    let root = Root::new(Path::new("/"));
+    let root = FilesystemRoot::new(Path::new("/"));
     let problem = match ServiceRecord::load(&root) {
-        Ok(Some(record)) if record.serves(data_dir) => of_service(&root, &record, clock::now())?,
+        Ok(Some(record)) if record.serves_data_dir(data_dir) => diagnose_service(&root, &record, clock::now())?,
         Ok(Some(_)) => return None,
-        Ok(None) => without_service(&root, data_dir)?,
+        Ok(None) => diagnose_without_service(&root, data_dir)?,
         Err(error) => NameserverProblem::NotApplied { cause: error.to_string() },
     };
     Some(InternalProblem::Nameserver(problem).into())
 }
 
 pub(crate) fn is_set_up(data_dir: &Path) -> bool {
-    systemd::record_for(data_dir).is_some()
+    systemd::record_for_data_dir(data_dir).is_some()
 }
 
 /// Why programs on this machine do not get the answer of the service for a name.
-pub(crate) fn for_name(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
-    let root = Root::new(Path::new("/"));
-    let record = systemd::record_for(data_dir)?;
-    let problem = systemd::obstacle_for(&root, &record, &name.to_host(), is_page)?;
+pub(crate) fn diagnose_name(data_dir: &Path, name: &Name, is_page: bool) -> Option<Problem> {
+    let root = FilesystemRoot::new(Path::new("/"));
+    let record = systemd::record_for_data_dir(data_dir)?;
+    let problem = systemd::find_blocker_for_name(&root, &record, &name.to_host(), is_page)?;
     Some(InternalProblem::Nameserver(problem).into())
 }
 
 /// A pause matters less than a failure, and more than a past restart.
-fn of_service(root: &Root, record: &ServiceRecord, now: u64) -> Option<NameserverProblem> {
-    let problem = systemd::problem(root, record, now);
+fn diagnose_service(root: &FilesystemRoot, record: &ServiceRecord, now: u64) -> Option<NameserverProblem> {
+    let problem = systemd::find_worst_problem(root, record, now);
 
     match (problem, record.paused_until) {
         (None | Some(NameserverProblem::Restarted { .. }), Some(until)) if until > now => {
@@ -59,25 +59,25 @@ fn of_service(root: &Root, record: &ServiceRecord, now: u64) -> Option<Nameserve
 }
 
 /// Adds the advice for a machine that was pointed to a daemon for good.
-pub(super) fn add_without_service(client: &Client, status: &mut SystemStatus, root: &Root) {
-    show::add_silence(status, probe::silence);
-    status.advice.extend(systemd::leftover_lines(root).iter().map(ToString::to_string));
+pub(super) fn add_advice_without_service(client: &Client, status: &mut SystemStatus, root: &FilesystemRoot) {
+    show::add_no_response_advice(status, probe::diagnose_no_response);
+    status.advice.extend(systemd::advise_stale_relay_settings(root).iter().map(ToString::to_string));
     if status.points_to_djdns
         && systemd::is_available(root)
-        && systemd::can_convert(client, &status.addresses)
+        && systemd::can_convert_to_service(client, &status.addresses)
     {
         status.advice.push(NameserverProblem::Fragile.to_string());
     }
 }
 
 /// The problem of a machine that was pointed to a daemon for good.
-fn without_service(root: &Root, data_dir: &Path) -> Option<NameserverProblem> {
-    let held = Record::load(root).ok()?.filter(|held| held.phase == Phase::Enabled)?;
+fn diagnose_without_service(root: &FilesystemRoot, data_dir: &Path) -> Option<NameserverProblem> {
+    let held = ChangeRecord::load(root).ok()?.filter(|held| held.phase == ChangePhase::Enabled)?;
     let address = *held.desired.addresses.first().filter(|address| address.ip().is_loopback())?;
-    let own = probe::status_at(data_dir).map(|status| status.dns);
+    let own = probe::status_for_data_dir(data_dir).map(|status| status.dns);
     let has_systemd = systemd::is_available(root);
 
-    if probe::silence(address).is_some() {
+    if probe::diagnose_no_response(address).is_some() {
         let program =
             std::env::current_exe().ok().filter(|_| own.is_some() && address.port() == 53);
         return Some(NameserverProblem::Silent {
@@ -89,5 +89,5 @@ fn without_service(root: &Root, data_dir: &Path) -> Option<NameserverProblem> {
     }
 
     // Another account's daemon may be the nameserver.
-    (has_systemd && probe::is_among(address, &own?)).then_some(NameserverProblem::Fragile)
+    (has_systemd && probe::is_listening_on(address, &own?)).then_some(NameserverProblem::Fragile)
 }

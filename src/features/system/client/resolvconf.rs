@@ -4,43 +4,43 @@
 //! Tested with running versions 1.94 and 3.13.
 
 use super::{
-    detect::Sight,
-    plan::{DesiredSetup, HEAD, Plan},
+    detect::OriginalFiles,
+    plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
 };
 use crate::{api::upstream::CONTAINER_NAMESERVER, client::Result};
 
-const PARTS_HEAD: &str = "/etc/resolvconf/resolv.conf.d/head";
-const PARTS_BASE: &str = "/etc/resolvconf/resolv.conf.d/base";
-const SETTINGS: &str = "/etc/resolvconf.conf";
+const DEBIAN_HEAD_FILE: &str = "/etc/resolvconf/resolv.conf.d/head";
+const DEBIAN_BASE_FILE: &str = "/etc/resolvconf/resolv.conf.d/base";
+const OPENRESOLV_CONFIG: &str = "/etc/resolvconf.conf";
 
 /// The plan for Debian's resolvconf.
 ///
 /// djdns is listed first. The update.d/libc script always appends the servers of the network.
-pub(crate) fn plan_parts(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
-    let mut plan = Plan::default();
+pub(crate) fn plan_debian_resolvconf(sight: &OriginalFiles, desired: &DesiredSetup) -> Result<SetupPlan> {
+    let mut plan = SetupPlan::default();
     let lines: String = desired
-        .plain_addresses()?
+        .resolv_conf_addresses()?
         .iter()
         .map(|address| format!("nameserver {address}\n"))
         .collect();
-    plan.put(PARTS_HEAD, format!("{}{HEAD}{lines}", whole(sight.text(PARTS_HEAD)?)));
+    plan.add_file(DEBIAN_HEAD_FILE, format!("{}{GENERATED_FILE_HEADER}{lines}", with_trailing_newline(sight.read_text(DEBIAN_HEAD_FILE)?)));
     if !desired.search.is_empty() {
         // resolvconf merges this file's search list with the lists of the networks.
         let line = format!("search {}\n", desired.search.join(" "));
-        plan.put(PARTS_BASE, format!("{}{HEAD}{line}", whole(sight.text(PARTS_BASE)?)));
+        plan.add_file(DEBIAN_BASE_FILE, format!("{}{GENERATED_FILE_HEADER}{line}", with_trailing_newline(sight.read_text(DEBIAN_BASE_FILE)?)));
     }
-    plan.run("resolvconf -u");
-    plan.note(
+    plan.add_command("resolvconf -u");
+    plan.add_note(
         "resolvconf also lists the network's nameservers, so programs query them when djdns fails",
     );
     Ok(plan)
 }
 
 /// The plan for openresolv, which lists only local servers if there is one (`resolv_conf_local_only`).
-pub(crate) fn plan_settings(sight: &Sight, desired: &DesiredSetup) -> Result<Plan> {
-    let mut plan = Plan::default();
+pub(crate) fn plan_openresolv(sight: &OriginalFiles, desired: &DesiredSetup) -> Result<SetupPlan> {
+    let mut plan = SetupPlan::default();
     let addresses: Vec<String> =
-        desired.plain_addresses()?.iter().map(ToString::to_string).collect();
+        desired.resolv_conf_addresses()?.iter().map(ToString::to_string).collect();
     // A shell reads the file, so the last value counts.
     let mut lines = format!("name_servers=\"{}\"\n", addresses.join(" "));
     if desired.with_relay {
@@ -52,12 +52,12 @@ pub(crate) fn plan_settings(sight: &Sight, desired: &DesiredSetup) -> Result<Pla
         let search = desired.search.join(" ");
         lines += &format!("search_domains_append=\"$search_domains_append {search}\"\n");
     }
-    plan.put(SETTINGS, format!("{}{HEAD}{lines}", whole(sight.text(SETTINGS)?)));
-    plan.run("resolvconf -u");
+    plan.add_file(OPENRESOLV_CONFIG, format!("{}{GENERATED_FILE_HEADER}{lines}", with_trailing_newline(sight.read_text(OPENRESOLV_CONFIG)?)));
+    plan.add_command("resolvconf -u");
     Ok(plan)
 }
 
 /// The text with a line feed at the end.
-fn whole(text: String) -> String {
+fn with_trailing_newline(text: String) -> String {
     if text.is_empty() || text.ends_with('\n') { text } else { text + "\n" }
 }

@@ -7,19 +7,19 @@ use std::net::SocketAddr;
 
 use super::{
     detect::ResolverSetup,
-    plan::{DesiredSetup, HEAD, Plan},
+    plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
 };
 use crate::client::{ClientError, Result};
 
-const DROP_INS: &str = "/etc/systemd/resolved.conf.d";
-const DELEGATE: &str = "/etc/systemd/dns-delegate.d/djdns.dns-delegate";
-const NEGATIVE: &str = "/etc/dnssec-trust-anchors.d/djdns.negative";
+const DROP_IN_DIR: &str = "/etc/systemd/resolved.conf.d";
+const DELEGATE_FILE: &str = "/etc/systemd/dns-delegate.d/djdns.dns-delegate";
+const NEGATIVE_ANCHORS_FILE: &str = "/etc/dnssec-trust-anchors.d/djdns.negative";
 
 /// The first version of systemd with delegate files.
-const DELEGATES_SINCE: u32 = 258;
+const DELEGATES_VERSION_MIN: u32 = 258;
 
 /// The suffix under which all names of pages resolve, too.
-const SUFFIX: &str = "djdns.alt";
+const COMMON_PAGE_SUFFIX: &str = "djdns.alt";
 
 /// Firefox turns off its default secure DNS if the machine denies this name, which djdns does.
 pub(crate) const BROWSER_CANARY: &str = "use-application-dns.net";
@@ -29,7 +29,7 @@ pub(crate) const BROWSER_CANARY: &str = "use-application-dns.net";
 /// They apply only if none is configured (dnssec-trust-anchors.d(5)), so the file of djdns repeats
 /// them. The list has those of all versions up to 262 (`dns_trust_anchor_add_builtin_negative` of its
 /// source).
-const BUILT_IN: [&str; 33] = [
+const BUILT_IN_NEGATIVE_ANCHORS: [&str; 33] = [
     "alt",
     "home.arpa",
     "10.in-addr.arpa",
@@ -65,25 +65,25 @@ const BUILT_IN: [&str; 33] = [
     "test",
 ];
 
-pub(crate) fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan> {
-    let mut plan = Plan::default();
+pub(crate) fn plan_changes(found: &ResolverSetup, desired: &DesiredSetup) -> Result<SetupPlan> {
+    let mut plan = SetupPlan::default();
     if desired.split {
-        split(found, desired, &mut plan)?;
+        plan_split_dns(found, desired, &mut plan)?;
     } else {
-        whole(found, desired, &mut plan);
+        plan_all_names(found, desired, &mut plan);
     }
     if !desired.domains.is_empty() {
-        plan.put(NEGATIVE, negative(found, desired));
+        plan.add_file(NEGATIVE_ANCHORS_FILE, format_negative_anchors(found, desired));
     }
     if found.uplink {
-        plan.note(
+        plan.add_note(
             "resolv.conf lists the network's nameservers, so programs query them when djdns fails\n\
                  To send all \
              queries through systemd-resolved, run `sudo ln -sf ../run/systemd/resolve/stub-resolv.conf \
              /etc/resolv.conf`",
         );
     }
-    plan.run("systemctl restart systemd-resolved");
+    plan.add_command("systemctl restart systemd-resolved");
     Ok(plan)
 }
 
@@ -94,24 +94,24 @@ pub(crate) fn plan(found: &ResolverSetup, desired: &DesiredSetup) -> Result<Plan
 /// traffic has `~.` as well, and then both are asked. So the domains of pages are listed, too: only the
 /// longest match is asked (systemd-resolved.service(8), "Protocols and Routing"). `DNSOverTLS=no`,
 /// because djdns answers without TLS on localhost.
-fn whole(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) {
+fn plan_all_names(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut SetupPlan) {
     let dnssec = if desired.domains.is_empty() { "DNSSEC=no\n" } else { "" };
-    plan.put(
-        &format!("{DROP_INS}/{}", found.resolved_part),
+    plan.add_file(
+        &format!("{DROP_IN_DIR}/{}", found.resolved_part),
         format!(
-            "{HEAD}[Resolve]\nDNS=\nDNS={}\nDomains=~. {}\nDNSOverTLS=no\n{dnssec}",
-            servers(desired),
-            routes(desired)
+            "{GENERATED_FILE_HEADER}[Resolve]\nDNS=\nDNS={}\nDomains=~. {}\nDNSOverTLS=no\n{dnssec}",
+            format_servers(desired),
+            format_route_domains(desired)
         ),
     );
     if desired.domains.is_empty() {
-        plan.note(
+        plan.add_note(
             "systemd-resolved does not validate DNSSEC now, because the domains of your pages are unknown\n\
                  To keep validation, name them with --domain",
         );
     }
     if found.encrypted {
-        plan.note(
+        plan.add_note(
             "systemd-resolved used DNS over TLS, but djdns queries the same servers without TLS\n\
                  To keep TLS, list them \
              as tls://… in `upstreams` of the configuration",
@@ -122,23 +122,23 @@ fn whole(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) {
 /// Sends only names of pages to djdns.
 ///
 /// Before version 258 the servers of all files are one list, so that those of earlier files would be asked as well.
-fn split(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Result<()> {
-    let servers = servers(desired);
-    let routes = format!("{} ~{BROWSER_CANARY}", routes(desired));
+fn plan_split_dns(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut SetupPlan) -> Result<()> {
+    let servers = format_servers(desired);
+    let routes = format!("{} ~{BROWSER_CANARY}", format_route_domains(desired));
 
-    if has_delegates(found) {
-        plan.put(DELEGATE, format!("{HEAD}[Delegate]\nDNS={servers}\nDomains={routes}\n"));
+    if supports_delegates(found) {
+        plan.add_file(DELEGATE_FILE, format!("{GENERATED_FILE_HEADER}[Delegate]\nDNS={servers}\nDomains={routes}\n"));
     } else if found.strict {
         return Err(ClientError::refused(format!(
             "systemd-resolved requires TLS (`DNSOverTLS=yes`), but djdns does not use TLS at this address\n\
                  Leave out \
-             --split, or use `DNSOverTLS=opportunistic`. systemd {DELEGATES_SINCE} and later can do both"
+             --split, or use `DNSOverTLS=opportunistic`. systemd {DELEGATES_VERSION_MIN} and later can do both"
         )));
     } else {
-        let path = format!("{DROP_INS}/{}", found.resolved_part);
-        plan.put(&path, format!("{HEAD}[Resolve]\nDNS=\nDNS={servers}\nDomains={routes}\n"));
-        plan.note(format!(
-            "systemd before {DELEGATES_SINCE} sends other names to djdns, too, and not only to the network's nameservers\n\
+        let path = format!("{DROP_IN_DIR}/{}", found.resolved_part);
+        plan.add_file(&path, format!("{GENERATED_FILE_HEADER}[Resolve]\nDNS=\nDNS={servers}\nDomains={routes}\n"));
+        plan.add_note(format!(
+            "systemd before {DELEGATES_VERSION_MIN} sends other names to djdns, too, and not only to the network's nameservers\n\
                  Page names go only to djdns"
         ));
     }
@@ -146,24 +146,24 @@ fn split(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Plan) -> Resu
 }
 
 /// Whether systemd-resolved can send only some domains to a server of its own.
-pub(crate) fn has_delegates(found: &ResolverSetup) -> bool {
-    found.systemd.is_some_and(|version| version >= DELEGATES_SINCE)
+pub(crate) fn supports_delegates(found: &ResolverSetup) -> bool {
+    found.systemd.is_some_and(|version| version >= DELEGATES_VERSION_MIN)
 }
 
-fn servers(desired: &DesiredSetup) -> String {
-    desired.addresses.iter().map(server).collect::<Vec<_>>().join(" ")
+fn format_servers(desired: &DesiredSetup) -> String {
+    desired.addresses.iter().map(format_server).collect::<Vec<_>>().join(" ")
 }
 
-/// The domains of pages, and then [`SUFFIX`], which may be among them.
-fn domains(desired: &DesiredSetup) -> Vec<&str> {
+/// The domains of pages, and then [`COMMON_PAGE_SUFFIX`], which may be among them.
+fn routed_domains(desired: &DesiredSetup) -> Vec<&str> {
     let domains = desired.domains.iter().map(String::as_str);
-    domains.filter(|domain| *domain != SUFFIX).chain([SUFFIX]).collect()
+    domains.filter(|domain| *domain != COMMON_PAGE_SUFFIX).chain([COMMON_PAGE_SUFFIX]).collect()
 }
 
 /// The search domains, and then the domains that are only routed, which have a `~`.
-pub(crate) fn route_list(desired: &DesiredSetup) -> Vec<String> {
+pub(crate) fn search_and_route_domains(desired: &DesiredSetup) -> Vec<String> {
     let mut routes = desired.search.clone();
-    for domain in domains(desired) {
+    for domain in routed_domains(desired) {
         if !desired.search.iter().any(|searched| searched == domain) {
             routes.push(format!("~{domain}"));
         }
@@ -171,23 +171,23 @@ pub(crate) fn route_list(desired: &DesiredSetup) -> Vec<String> {
     routes
 }
 
-fn routes(desired: &DesiredSetup) -> String {
-    route_list(desired).join(" ")
+fn format_route_domains(desired: &DesiredSetup) -> String {
+    search_and_route_domains(desired).join(" ")
 }
 
 /// Writes an address as `127.0.0.1` for port 53, or as `127.0.0.1:5300`.
-fn server(address: &SocketAddr) -> String {
+fn format_server(address: &SocketAddr) -> String {
     if address.port() == 53 { address.ip().to_string() } else { address.to_string() }
 }
 
-fn negative(found: &ResolverSetup, desired: &DesiredSetup) -> String {
+fn format_negative_anchors(found: &ResolverSetup, desired: &DesiredSetup) -> String {
     let mut text = format!(
         "; Written by `djdns system enable`: names of pages are signed, but not by DNSSEC.\n{}\n",
-        domains(desired).join("\n")
+        routed_domains(desired).join("\n")
     );
     if !found.other_negative_anchors {
         text += "; What is taken for unsigned as long as there is no such file:\n";
-        text += &BUILT_IN.map(|domain| format!("{domain}\n")).concat();
+        text += &BUILT_IN_NEGATIVE_ANCHORS.map(|domain| format!("{domain}\n")).concat();
     }
     text
 }

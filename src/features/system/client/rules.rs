@@ -13,49 +13,49 @@ use std::{
 };
 
 use crate::{
-    features::system::limits::{NFT_TIMEOUT, RULES_CHECK_INTERVAL},
+    features::system::limits::{NFT_TIMEOUT, NFT_TABLE_CHECK_INTERVAL},
     os::{autostart::unit_command, privileges, process},
 };
 
 /// Where distributions install `nft`. After `su` this directory may be missing from `$PATH`.
-pub(crate) const NFT: &str = "/usr/sbin/nft";
+pub(crate) const NFT_PATH: &str = "/usr/sbin/nft";
 
 /// A table of the family `ip`. Neither field may need quotes in a shell.
 #[derive(Clone, Copy)]
-pub(crate) struct Table {
+pub(crate) struct NftTable {
     pub name: &'static str,
-    /// The file with the result of [`Table::text`].
+    /// The file with the result of [`NftTable::format_file`].
     pub file: &'static str,
 }
 
 /// Why this machine cannot have a table.
-pub(crate) enum Unavailable {
+pub(crate) enum NftUnavailableReason {
     Missing,
     /// With the first line of the error of `nft`.
     Refused(String),
 }
 
-impl Table {
+impl NftTable {
     /// The text of the file, which replaces the whole table in one transaction.
-    pub(crate) fn text(self, chains: &str) -> String {
+    pub(crate) fn format_file(self, chains: &str) -> String {
         let name = self.name;
         // Only a table that exists can be deleted.
         format!("table ip {name}\ndelete table ip {name}\ntable ip {name} {{\n{chains}}}\n")
     }
 
     pub(crate) fn load_command(self) -> Vec<String> {
-        [program(), "-f", self.file].map(str::to_owned).to_vec()
+        [nft_path(), "-f", self.file].map(str::to_owned).to_vec()
     }
 
     /// The command succeeds also if the table is not loaded.
     pub(crate) fn remove_command(self) -> Vec<String> {
         let name = self.name;
-        vec![program().to_owned(), format!("add table ip {name}; delete table ip {name}")]
+        vec![nft_path().to_owned(), format!("add table ip {name}; delete table ip {name}")]
     }
 
     /// Whether the kernel has the table. Always false without CAP_NET_ADMIN.
     pub(crate) fn is_loaded(self) -> bool {
-        nft(&["list", "table", "ip", self.name]).is_ok()
+        run_nft(&["list", "table", "ip", self.name]).is_ok()
     }
 
     pub(crate) fn unit_name(self) -> String {
@@ -63,10 +63,10 @@ impl Table {
     }
 
     /// The unit of the keeper. The table is loaded when the unit has started, and is removed when the unit stops.
-    pub(crate) fn unit(self) -> String {
-        let Table { name, file } = self;
+    pub(crate) fn keeper_unit_text(self) -> String {
+        let NftTable { name, file } = self;
         let load = unit_command(&self.load_command());
-        let keep = unit_command(&["/bin/sh".to_owned(), "-c".to_owned(), self.keeper()]);
+        let keep = unit_command(&["/bin/sh".to_owned(), "-c".to_owned(), self.keeper_script()]);
         let remove = unit_command(&self.remove_command());
 
         format!(
@@ -96,7 +96,7 @@ impl Table {
     /// Starts the keeper on a machine without systemd. It runs until the result is dropped or this process ends.
     pub(crate) fn spawn_keeper(self) -> io::Result<Child> {
         // `read` returns when the pipe closes, and `kill 0` ends the script's own process group.
-        let script = format!("({}) & read -r line; kill 0", self.keeper());
+        let script = format!("({}) & read -r line; kill 0", self.keeper_script());
 
         let mut command = process::detached("/bin/sh");
         command.args(["-c", &script]);
@@ -108,10 +108,10 @@ impl Table {
     ///
     /// It compares whenever a table is added or deleted, and at intervals, which cover single rules and a failed monitor.
     /// The filter `destroy` of the monitor is a syntax error in nft 1.1.
-    fn keeper(self) -> String {
-        let Table { name, file } = self;
-        let nft = program();
-        let seconds = RULES_CHECK_INTERVAL.as_secs();
+    fn keeper_script(self) -> String {
+        let NftTable { name, file } = self;
+        let nft = nft_path();
+        let seconds = NFT_TABLE_CHECK_INTERVAL.as_secs();
 
         format!(
             "{{ {nft} monitor tables & sleep 1; while echo; do sleep {seconds}; done; }} | \
@@ -125,23 +125,23 @@ impl Table {
 }
 
 /// Checks that the kernel would accept the text of a table. Without root it only checks that `nft` is installed.
-pub(crate) fn check(text: &str) -> Result<(), Unavailable> {
-    if !Path::new(NFT).is_file() && !process::is_in_path("nft") {
-        return Err(Unavailable::Missing);
+pub(crate) fn validate_table(text: &str) -> Result<(), NftUnavailableReason> {
+    if !Path::new(NFT_PATH).is_file() && !process::is_in_path("nft") {
+        return Err(NftUnavailableReason::Missing);
     }
     if !privileges::is_root() {
         return Ok(());
     }
 
-    let Err(error) = nft(&["--check", text]) else { return Ok(()) };
+    let Err(error) = run_nft(&["--check", text]) else { return Ok(()) };
     let error = error.to_string();
-    Err(Unavailable::Refused(error.lines().next().unwrap_or_default().to_owned()))
+    Err(NftUnavailableReason::Refused(error.lines().next().unwrap_or_default().to_owned()))
 }
 
-fn program() -> &'static str {
-    if Path::new(NFT).is_file() { NFT } else { "nft" }
+fn nft_path() -> &'static str {
+    if Path::new(NFT_PATH).is_file() { NFT_PATH } else { "nft" }
 }
 
-fn nft(arguments: &[&str]) -> io::Result<String> {
-    process::output_within(Command::new(program()).args(arguments), NFT_TIMEOUT)
+fn run_nft(arguments: &[&str]) -> io::Result<String> {
+    process::output_within(Command::new(nft_path()).args(arguments), NFT_TIMEOUT)
 }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fs, os::unix::fs::symlink, path::Path};
 
 use super::{
-    record::{RECORD, Record},
+    record::{RECORD_FILE, ChangeRecord},
     *,
 };
 use crate::features::system::api::SystemState;
@@ -103,11 +103,11 @@ pub(super) fn picture(dir: &Path) -> BTreeMap<String, String> {
     found
 }
 
-pub(super) fn enable_on(root: &Root, force: bool) -> Result<Done> {
+pub(super) fn enable_on(root: &FilesystemRoot, force: bool) -> Result<ApplyOutcome> {
     apply::enable(root, &desired(false), force, &mut |_| Vec::new())
 }
 
-pub(super) fn disable_on(root: &Root, force: bool) -> Result<Done> {
+pub(super) fn disable_on(root: &FilesystemRoot, force: bool) -> Result<ApplyOutcome> {
     apply::disable(root, force, &mut |_| Vec::new())
 }
 
@@ -116,9 +116,9 @@ pub(super) fn text(dir: &Path, path: &str) -> String {
 }
 
 fn planned(dir: &tempfile::TempDir, desired: &DesiredSetup) -> String {
-    let root = Root::new(dir.path());
-    match apply::planned(&root, desired) {
-        Ok((record, plan)) => SystemPlan::of(&root, &record.manager, &plan).to_string(),
+    let root = FilesystemRoot::new(dir.path());
+    match apply::plan_enable(&root, desired) {
+        Ok((record, plan)) => SystemPlan::from_plan(&root, &record.manager, &plan).to_string(),
         Err(error) => error.to_string(),
     }
 }
@@ -230,7 +230,7 @@ fn the_files_of_djdns_come_last() {
         let shown = planned(&dir, &desired(false));
         assert!(shown.contains(&format!("write {expect}\n")), "{other}: {shown}");
         // The next time its own file is none of the others.
-        let root = Root::new(dir.path());
+        let root = FilesystemRoot::new(dir.path());
         enable_on(&root, false).unwrap();
         assert!(enable_on(&root, false).unwrap().already, "{other}");
     };
@@ -285,7 +285,7 @@ fn containers_get_a_warning_about_the_next_start() {
 fn old_files_are_restored_after_every_interruption() {
     for make in [resolved, network_manager, resolvconf, openresolv, plain] {
         let reference = make();
-        enable_on(&Root::new(reference.path()), false).unwrap();
+        enable_on(&FilesystemRoot::new(reference.path()), false).unwrap();
         let strip = |picture: BTreeMap<String, String>, dir: &Path| -> Vec<(String, String)> {
             let dir = dir.display().to_string();
             picture.into_iter().map(|(path, what)| (path.replace(&dir, ""), what)).collect()
@@ -294,7 +294,7 @@ fn old_files_are_restored_after_every_interruption() {
         let mut finished = false;
         for steps in 0.. {
             let dir = make();
-            let root = Root::new(dir.path());
+            let root = FilesystemRoot::new(dir.path());
             let before = picture(dir.path());
             root.fuse.set(Some(steps));
             finished = enable_on(&root, false).is_ok();
@@ -330,7 +330,7 @@ fn old_files_are_restored_after_every_interruption() {
 #[test]
 fn disable_removes_new_directories() {
     let dir = resolved();
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     let before = picture(dir.path());
     enable_on(&root, false).unwrap();
     disable_on(&root, false).unwrap();
@@ -340,7 +340,7 @@ fn disable_removes_new_directories() {
 #[test]
 fn edited_files_stay_unless_forced() {
     let dir = plain();
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     let before = picture(dir.path());
     enable_on(&root, false).unwrap();
     fs::write(dir.path().join("etc/resolv.conf"), "nameserver 203.0.113.9\n").unwrap();
@@ -353,7 +353,7 @@ fn edited_files_stay_unless_forced() {
     let mut schedule = || panic!("an edited machine is not paused");
     assert!(apply::pause(&root, 9, false, &mut |_| Vec::new(), &mut schedule).is_err());
     assert_eq!(picture(dir.path()), edited);
-    let status = show::status(&root, 0).unwrap();
+    let status = show::collect_status(&root, 0).unwrap();
     assert!(!status.points_to_djdns && status.to_string().contains("edited since"));
     enable_on(&root, true).unwrap();
     assert!(text(dir.path(), "/etc/resolv.conf").contains("nameserver 127.0.0.1\n"));
@@ -366,10 +366,10 @@ fn edited_files_stay_unless_forced() {
 #[test]
 fn status_reports_a_djdns_that_does_not_answer() {
     let dir = plain();
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     let shown = |why: Option<&str>| {
-        let mut status = show::status(&root, 0).unwrap();
-        show::add_silence(&mut status, |_| why.map(str::to_owned));
+        let mut status = show::collect_status(&root, 0).unwrap();
+        show::add_no_response_advice(&mut status, |_| why.map(str::to_owned));
         status.to_string()
     };
     assert!(!shown(Some("no server listens there")).contains("does not answer"));
@@ -384,7 +384,7 @@ fn status_reports_a_djdns_that_does_not_answer() {
 #[test]
 fn enabling_with_other_options_keeps_old_files() {
     let dir = resolved();
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     assert!(!enable_on(&root, false).unwrap().already);
     assert!(enable_on(&root, false).unwrap().already);
     apply::enable(&root, &desired(true), false, &mut |_| Vec::new()).unwrap();
@@ -394,14 +394,14 @@ fn enabling_with_other_options_keeps_old_files() {
             && !drop_in.contains("~."),
         "{drop_in}"
     );
-    let record = Record::load(&root).unwrap().unwrap();
-    assert!(record.changes.iter().all(|change| change.before == Thing::Absent));
+    let record = ChangeRecord::load(&root).unwrap().unwrap();
+    assert!(record.changes.iter().all(|change| change.before == PathEntry::Absent));
 }
 
 #[test]
 fn a_pause_restores_old_files_until_it_ends() {
     let dir = plain();
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     let before = text(dir.path(), "/etc/resolv.conf");
     let mut run = |_: &[Vec<String>]| Vec::new();
     assert!(apply::pause(&root, 600, false, &mut run, &mut || Ok(())).is_err());
@@ -415,23 +415,23 @@ fn a_pause_restores_old_files_until_it_ends() {
     apply::pause(&root, 900, false, &mut run, &mut schedule).unwrap();
     assert_eq!(scheduled, 2);
     assert_eq!(text(dir.path(), "/etc/resolv.conf"), before);
-    let status = show::status(&root, 0).unwrap();
+    let status = show::collect_status(&root, 0).unwrap();
     assert_eq!((status.state, status.paused_until), (SystemState::Paused, Some(900)));
-    assert_eq!(apply::due(&root, 899).unwrap(), Due::Later(900));
-    let overdue = show::status(&root, 900).unwrap().to_string();
+    assert_eq!(apply::next_resume_action(&root, 899).unwrap(), ResumeAction::Later(900));
+    let overdue = show::collect_status(&root, 900).unwrap().to_string();
     assert!(overdue.contains("the pause is over"), "{overdue}");
-    assert_eq!(apply::due(&root, 900).unwrap(), Due::Enable(desired(false)));
+    assert_eq!(apply::next_resume_action(&root, 900).unwrap(), ResumeAction::Enable(desired(false)));
     apply::enable(&root, &desired(false), false, &mut run).unwrap();
-    let status = show::status(&root, 901).unwrap();
+    let status = show::collect_status(&root, 901).unwrap();
     assert!(status.points_to_djdns && status.paused_until.is_none());
-    assert_eq!(apply::due(&root, 901).unwrap(), Due::Nothing);
+    assert_eq!(apply::next_resume_action(&root, 901).unwrap(), ResumeAction::Nothing);
 }
 
 #[test]
 fn an_interrupted_pause_can_be_finished_or_ended() {
     for steps in 0..30 {
         let dir = network_manager();
-        let root = Root::new(dir.path());
+        let root = FilesystemRoot::new(dir.path());
         let before = text(dir.path(), "/etc/resolv.conf");
         enable_on(&root, false).unwrap();
         let mut run = |_: &[Vec<String>]| Vec::new();
@@ -443,14 +443,14 @@ fn an_interrupted_pause_can_be_finished_or_ended() {
             assert_eq!(text(dir.path(), "/etc/resolv.conf"), before);
         }
         enable_on(&root, false).unwrap();
-        assert!(show::status(&root, 0).unwrap().points_to_djdns, "after {steps} steps");
+        assert!(show::collect_status(&root, 0).unwrap().points_to_djdns, "after {steps} steps");
     }
 }
 
 #[test]
 fn a_failed_command_is_reported_and_can_be_undone() {
     let dir = resolved();
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     let before = picture(dir.path());
     let mut fails = |_: &[Vec<String>]| vec!["`systemctl` did not run".to_owned()];
     let done = apply::enable(&root, &desired(false), false, &mut fails).unwrap();
@@ -462,8 +462,8 @@ fn a_failed_command_is_reported_and_can_be_undone() {
 #[test]
 fn a_damaged_record_is_reported_and_stays() {
     let dir = plain();
-    let root = Root::new(dir.path());
-    let at = dir.path().join(RECORD.trim_start_matches('/'));
+    let root = FilesystemRoot::new(dir.path());
+    let at = dir.path().join(RECORD_FILE.trim_start_matches('/'));
     fs::create_dir_all(at.parent().unwrap()).unwrap();
     fs::write(&at, "{").unwrap();
     assert!(enable_on(&root, true).unwrap_err().to_string().contains("is damaged"));
@@ -473,7 +473,7 @@ fn a_damaged_record_is_reported_and_stays() {
 #[test]
 fn files_that_are_not_text_are_restored() {
     let dir = plain();
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     let at = dir.path().join("etc/resolv.conf");
     fs::write(&at, b"nameserver 192.0.2.1\n# \xff\xfe\n").unwrap();
     enable_on(&root, false).unwrap();
@@ -495,10 +495,10 @@ fn a_server_must_answer_before_it_is_used() {
         }
     });
     let here = DesiredSetup { addresses: vec![at], ..desired(false) };
-    probe::check(&here).unwrap();
-    assert!(probe::check(&here).unwrap_err().to_string().contains("--split"));
+    probe::check_djdns_resolves(&here).unwrap();
+    assert!(probe::check_djdns_resolves(&here).unwrap_err().to_string().contains("--split"));
     answering.join().unwrap();
-    assert!(probe::check(&here).unwrap_err().to_string().contains("does not answer"));
+    assert!(probe::check_djdns_resolves(&here).unwrap_err().to_string().contains("does not answer"));
 }
 
 #[test]
@@ -506,8 +506,8 @@ fn without_systemd_no_systemctl_is_called() {
     let command = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<String>>();
     let commands =
         [command("systemctl try-reload-or-restart unbound"), command("nmcli general reload")];
-    assert_eq!(plan::runnable(&commands, true), (commands.to_vec(), Vec::new()));
-    let (run, left) = plan::runnable(&commands, false);
+    assert_eq!(plan::partition_runnable_commands(&commands, true), (commands.to_vec(), Vec::new()));
+    let (run, left) = plan::partition_runnable_commands(&commands, false);
     assert_eq!(run, commands[1..]);
     assert!(left.len() == 1 && left[0].contains("`unbound-control reload`"), "{left:?}");
 }

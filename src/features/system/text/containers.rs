@@ -2,7 +2,7 @@
 
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
-    features::system::api::{Barrier, ContainerNetwork, CutOff, Engine},
+    features::system::api::{RelayBarrier, BlockedContainerNetwork, CutOffNetworks, ContainerEngine},
     text::{
         advice::{Advice, advice},
         plain_text::sanitize,
@@ -10,11 +10,11 @@ use crate::{
     util::plural::{agree, joined},
 };
 
-impl CutOff {
+impl CutOffNetworks {
     pub(super) fn advice(&self) -> Advice {
         let engine = self.engine.name();
         let noun = agree(self.networks.len(), "network", "networks");
-        let networks = joined(self.networks.iter().map(ContainerNetwork::text), ", ");
+        let networks = joined(self.networks.iter().map(BlockedContainerNetwork::describe), ", ");
         let mut advice = advice!(
             "containers in {engine}'s {noun} {networks} may resolve no names";
             "They cannot reach {CONTAINER_NAMESERVER}, the nameserver that they get at their start"
@@ -23,7 +23,7 @@ impl CutOff {
         if let Some(settings) = &self.settings {
             return advice
                 .then(&format!("Remove {CONTAINER_NAMESERVER} from {settings}"))
-                .then(self.engine.restart())
+                .then(self.engine.engine_restart_hint())
                 .then(&format!(
                     "Start a container that needs page names with `--dns {CONTAINER_NAMESERVER}`"
                 ));
@@ -32,7 +32,7 @@ impl CutOff {
         let server = self.server.map_or("ROUTER".to_owned(), |server| server.to_string());
         advice =
             advice.then(&format!("Create them with `--dns {server}`, or with `dns:` in Compose"));
-        if self.networks.iter().any(|network| network.barrier == Barrier::Firewall) {
+        if self.networks.iter().any(|network| network.barrier == RelayBarrier::Firewall) {
             advice =
                 advice.then(&format!("Or let the firewall forward port 53 of {CONTAINER_NAMESERVER}"));
         }
@@ -40,41 +40,41 @@ impl CutOff {
     }
 }
 
-impl ContainerNetwork {
-    fn text(&self) -> String {
+impl BlockedContainerNetwork {
+    fn describe(&self) -> String {
         let barrier = match self.barrier {
-            Barrier::Macvlan => "macvlan",
-            Barrier::Ipvlan => "ipvlan",
-            Barrier::Firewall => "behind a firewall",
+            RelayBarrier::Macvlan => "macvlan",
+            RelayBarrier::Ipvlan => "ipvlan",
+            RelayBarrier::Firewall => "behind a firewall",
         };
         format!("{} ({barrier})", sanitize(&self.name))
     }
 }
 
-impl Engine {
+impl ContainerEngine {
     pub(super) fn name(self) -> &'static str {
         match self {
-            Engine::Docker | Engine::DockerSnap => "Docker",
-            Engine::Podman => "Podman",
+            ContainerEngine::Docker | ContainerEngine::DockerSnap => "Docker",
+            ContainerEngine::Podman => "Podman",
         }
     }
 
-    pub(super) fn restart_containers(self) -> &'static str {
+    pub(super) fn container_restart_command(self) -> &'static str {
         match self {
-            Engine::Docker | Engine::DockerSnap => "docker restart $(docker ps -q)",
-            Engine::Podman => "podman restart --running",
+            ContainerEngine::Docker | ContainerEngine::DockerSnap => "docker restart $(docker ps -q)",
+            ContainerEngine::Podman => "podman restart --running",
         }
     }
 
-    pub(super) fn restart(self) -> &'static str {
+    pub(super) fn engine_restart_hint(self) -> &'static str {
         match self {
-            Engine::Docker => {
+            ContainerEngine::Docker => {
                 "Then run `sudo systemctl restart docker`, which stops the running containers"
             }
-            Engine::DockerSnap => {
+            ContainerEngine::DockerSnap => {
                 "Then run `sudo snap restart docker`, which stops the running containers"
             }
-            Engine::Podman => "Then restart the containers",
+            ContainerEngine::Podman => "Then restart the containers",
         }
     }
 }

@@ -2,9 +2,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::https;
+use super::format_https_command;
 use crate::{
-    features::system::api::other_server::{Forwarding, OtherServerProblem, ServerProgram},
+    features::system::api::other_server::{ForwarderSettings, OtherServerProblem, ServerProgram},
     text::{
         advice::{Advice, advice, display_advice},
         plain_text::sanitize,
@@ -16,10 +16,10 @@ use crate::{
 const UNBOUND_LOCAL_ZONES: [&str; 2] = [".home.arpa", ".test"];
 
 /// Where the web interface of AdGuard Home has its upstreams. It overwrites edits of its file while it runs.
-const ADGUARD_UPSTREAMS: &str = "\"Upstream DNS servers\" in its DNS settings";
+const ADGUARD_UPSTREAMS_MENU_PATH: &str = "\"Upstream DNS servers\" in its DNS settings";
 
 /// The steps for a server that may have a loopback interface of its own.
-const IN_A_CONTAINER: &str = "A container reaches that address only with the host's network. Otherwise first add its network to \
+const CONTAINER_SETUP_HINT: &str = "A container reaches that address only with the host's network. Otherwise first add its network to \
     the setting `allow` of djdns, and this machine's LAN address with a port to `dns`\n\
     After `djdns serve --restart`, `djdns status` prints these steps with that address";
 
@@ -38,7 +38,7 @@ impl Display for ServerProgram {
 
 impl ServerProgram {
     /// The command after which the program uses changed settings.
-    fn restart(&self) -> &'static str {
+    fn restart_command(&self) -> &'static str {
         match self {
             ServerProgram::PiHole { .. } => "`sudo systemctl restart pihole-FTL`",
             ServerProgram::Dnsmasq => "`sudo systemctl restart dnsmasq`",
@@ -57,11 +57,11 @@ impl OtherServerProblem {
         match self {
             OtherServerProblem::NotForwarded { names, forwarding } => advice!(
                 "{} has port 53 on this machine, and its clients do not get all page names", forwarding.program;
-                "For example, it does not find {}\n{}", names.join(", "), forwarding.steps()
+                "For example, it does not find {}\n{}", names.join(", "), forwarding.format_instructions()
             ),
             OtherServerProblem::Outdated { domains, forwarding } => advice!(
                 "{} forwards a domain to djdns that has no page on this machine", forwarding.program;
-                "Queries for {} can go in a circle, and then time out\n{}", domains.join(", "), forwarding.steps()
+                "Queries for {} can go in a circle, and then time out\n{}", domains.join(", "), forwarding.format_instructions()
             ),
             OtherServerProblem::NotAsked { program, address, servers } => advice!(
                 "{program} answers page names, but this machine's own programs do not ask it";
@@ -71,12 +71,12 @@ impl OtherServerProblem {
             OtherServerProblem::SharesGateway { program, labels } => advice!(
                 "{program} gives the household an unreachable address for sites and services";
                 "It passes on the gateway's address, which exists only inside this machine\n\
-                 To let names with an address of their own keep it, run {}", https(labels)
+                 To let names with an address of their own keep it, run {}", format_https_command(labels)
             ),
             OtherServerProblem::Leftover { program, file } => {
                 let place = match program {
-                    ServerProgram::AdGuardHome => ADGUARD_UPSTREAMS.to_owned(),
-                    _ => format!("{file}, and run {}", program.restart()),
+                    ServerProgram::AdGuardHome => ADGUARD_UPSTREAMS_MENU_PATH.to_owned(),
+                    _ => format!("{file}, and run {}", program.restart_command()),
                 };
                 advice!(
                     "{program} still forwards page names to djdns, and they fail while no daemon answers";
@@ -92,21 +92,21 @@ impl OtherServerProblem {
     }
 }
 
-impl Forwarding {
+impl ForwarderSettings {
     /// What the user writes where, and runs afterwards.
-    fn steps(&self) -> String {
-        let steps = self.changes();
+    fn format_instructions(&self) -> String {
+        let steps = self.format_config_changes();
         match self.file.is_none() && self.to.ip().is_loopback() {
-            true => format!("{steps}\n{IN_A_CONTAINER}"),
+            true => format!("{steps}\n{CONTAINER_SETUP_HINT}"),
             false => steps,
         }
     }
 
-    fn changes(&self) -> String {
+    fn format_config_changes(&self) -> String {
         let lines = match &self.program {
             ServerProgram::PiHole { .. } | ServerProgram::Dnsmasq => self.dnsmasq_lines(),
             ServerProgram::Unbound => self.unbound_lines(),
-            ServerProgram::AdGuardHome => return self.adguard_steps(),
+            ServerProgram::AdGuardHome => return self.format_adguard_instructions(),
             ServerProgram::Unknown { process } => {
                 let hint = match process {
                     Some(_) => "",
@@ -129,7 +129,7 @@ impl Forwarding {
                 }
                 _ => "",
             };
-            let restart = self.program.restart();
+            let restart = self.program.restart_command();
             return format!(
                 "Put these lines into {file}, in place of any earlier lines for djdns:\n{lines}\nThen run {switch}{restart}"
             );
@@ -138,13 +138,13 @@ impl Forwarding {
     }
 
     /// AdGuard Home refuses the whole line if it refuses one domain.
-    fn adguard_steps(&self) -> String {
+    fn format_adguard_instructions(&self) -> String {
         let domains = self.domains.iter().map(String::as_str);
         let (accepted, refused): (Vec<&str>, Vec<&str>) =
             domains.partition(|domain| self.program.can_forward(domain));
 
         let mut steps = format!(
-            "Add this line to {ADGUARD_UPSTREAMS}, in place of any earlier line for djdns, and apply it:\n    [/{}/]{}",
+            "Add this line to {ADGUARD_UPSTREAMS_MENU_PATH}, in place of any earlier line for djdns, and apply it:\n    [/{}/]{}",
             accepted.join("/"),
             self.to
         );
@@ -191,13 +191,13 @@ mod tests {
     use super::*;
 
     fn steps(program: ServerProgram, file: Option<&str>) -> String {
-        let forwarding = Forwarding {
+        let forwarding = ForwarderSettings {
             program,
             file: file.map(str::to_owned),
             to: "127.0.0.1:5300".parse().unwrap(),
             domains: vec!["ourclub".to_owned(), "attic.home.arpa".to_owned()],
         };
-        forwarding.steps()
+        forwarding.format_instructions()
     }
 
     #[test]
@@ -220,7 +220,7 @@ mod tests {
 
         let unknown = steps(ServerProgram::Unknown { process: None }, None);
         for steps in [adguard(None), unknown, steps(ServerProgram::Dnsmasq, None)] {
-            assert!(steps.ends_with(IN_A_CONTAINER), "{steps}");
+            assert!(steps.ends_with(CONTAINER_SETUP_HINT), "{steps}");
         }
     }
 
@@ -229,9 +229,9 @@ mod tests {
         let domains = ["a_b", "a_b.club", "club-", "our-club"].map(str::to_owned).to_vec();
         let to = "127.0.0.1:5300".parse().unwrap();
         let forwarding =
-            Forwarding { program: ServerProgram::AdGuardHome, file: None, to, domains };
+            ForwarderSettings { program: ServerProgram::AdGuardHome, file: None, to, domains };
 
-        let steps = forwarding.steps();
+        let steps = forwarding.format_instructions();
         assert!(steps.contains("[/a_b.club/our-club/]"), "{steps}");
         assert!(steps.contains("leaves out a_b, club-:"), "{steps}");
         assert!(ServerProgram::Dnsmasq.can_forward("a_b"));

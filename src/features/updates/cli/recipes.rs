@@ -12,10 +12,10 @@ use crate::{
 };
 
 /// The TSIG algorithm that the recipes give to clients.
-pub(crate) const ALGORITHM: &str = "hmac-sha256";
+pub(crate) const TSIG_ALGORITHM: &str = "hmac-sha256";
 
 /// Where clients reach the daemon.
-pub(crate) struct Places {
+pub(crate) struct DaemonEndpoints {
     pub dns: SocketAddr,
     /// `None` if HTTP is off.
     pub http: Option<SocketAddr>,
@@ -27,7 +27,7 @@ pub(crate) struct Places {
 }
 
 /// The lines for one client.
-pub(crate) struct Recipe {
+pub(crate) struct ClientRecipe {
     /// Its key in JSON.
     pub client: &'static str,
     pub heading: String,
@@ -35,16 +35,16 @@ pub(crate) struct Recipe {
 }
 
 /// The recipes of all clients that can work with the secret's name and types.
-pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
+pub(crate) fn build_recipes(new: &NewSecret, places: &DaemonEndpoints) -> Vec<ClientRecipe> {
     let NewSecret { grant, secret, .. } = new;
     let id = &grant.id;
     let name = &grant.name;
     let zone = &grant.zone;
     let allows = |rtype: RecordType| grant.types.is_empty() || grant.types.contains(&rtype);
-    let dns = reachable(places.dns);
+    let dns = address_for_this_machine(places.dns);
     let ip = dns.ip();
     let port = dns.port();
-    let recipe = |client, heading: &str, lines| Recipe { client, heading: heading.into(), lines };
+    let recipe = |client, heading: &str, lines| ClientRecipe { client, heading: heading.into(), lines };
     let examples = [
         (RecordType::A, "192.0.2.1"),
         (RecordType::AAAA, "2001:db8::1"),
@@ -60,12 +60,12 @@ pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
         "nsupdate",
         "nsupdate: replace the example record",
         format!(
-            "nsupdate <<'EOF'\nserver {ip} {port}\nkey {ALGORITHM}:{id} {secret}\nzone {zone}\n{change}\nsend\nEOF\n"
+            "nsupdate <<'EOF'\nserver {ip} {port}\nkey {TSIG_ALGORITHM}:{id} {secret}\nzone {zone}\n{change}\nsend\nEOF\n"
         ),
     )];
     let families = [RecordType::A, RecordType::AAAA].map(allows);
     if families.contains(&true) {
-        recipes.extend(dyndns(new, places, families));
+        recipes.extend(build_dyndns_recipes(new, places, families));
     }
     if allows(RecordType::TXT) {
         // lego's own check needs a public address for the zone's nameserver, which is localhost.
@@ -75,7 +75,7 @@ pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
                 "lego: set these variables, and pass --dns rfc2136 --dns.resolvers {dns} --dns.disable-cp"
             ),
             format!(
-                "export RFC2136_NAMESERVER='{dns}' RFC2136_TSIG_ALGORITHM={ALGORITHM}.\n\
+                "export RFC2136_NAMESERVER='{dns}' RFC2136_TSIG_ALGORITHM={TSIG_ALGORITHM}.\n\
                  export RFC2136_TSIG_KEY={id} RFC2136_TSIG_SECRET={secret}\n"
             ),
         ));
@@ -85,7 +85,7 @@ pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
             format!(
                 "dns_rfc2136_server = {ip}\ndns_rfc2136_port = {port}\ndns_rfc2136_name = {id}\n\
                  dns_rfc2136_secret = {secret}\ndns_rfc2136_algorithm = {}\n",
-                ALGORITHM.to_ascii_uppercase()
+                TSIG_ALGORITHM.to_ascii_uppercase()
             ),
         ));
     }
@@ -95,7 +95,7 @@ pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
             "octoDNS: an entry of `providers`",
             format!(
                 "  djdns:\n    class: octodns_bind.Rfc2136Provider\n    host: '{ip}'\n    port: {port}\n    \
-                 key_name: {id}\n    key_secret: '{secret}'\n    key_algorithm: {ALGORITHM}\n"
+                 key_name: {id}\n    key_secret: '{secret}'\n    key_algorithm: {TSIG_ALGORITHM}\n"
             ),
         ));
     }
@@ -103,15 +103,15 @@ pub(crate) fn all(new: &NewSecret, places: &Places) -> Vec<Recipe> {
 }
 
 /// The recipes for ddclient and a router, which set IPv4 addresses, IPv6 addresses or both.
-fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Recipe; 3] {
+fn build_dyndns_recipes(new: &NewSecret, places: &DaemonEndpoints, [has_v4, has_v6]: [bool; 2]) -> [ClientRecipe; 3] {
     let id = &new.grant.id;
     let secret = &new.secret;
-    let host = host(&new.grant.name);
+    let host = format_host(&new.grant.name);
     // The default is an address.
     let default = HttpListen::default().address().unwrap_or((Ipv4Addr::LOCALHOST, 0).into());
     let http = places.http.unwrap_or(default);
     let port = http.port();
-    let ddclient = Recipe {
+    let ddclient = ClientRecipe {
         client: "ddclient",
         heading: match places.http {
             Some(_) => "ddclient: /etc/ddclient.conf".to_owned(),
@@ -121,7 +121,7 @@ fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Rec
         },
         lines: format!(
             "protocol=dyndns2\nserver={}\nssl=no\n{}\nlogin={id}\npassword={secret}\n{host}\n",
-            reachable(http),
+            address_for_this_machine(http),
             if has_v4 { "use=web" } else { "use=web\nweb=ipify-ipv6" }
         ),
     };
@@ -136,7 +136,7 @@ fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Rec
     let addresses = [has_v4.then_some("<ipaddr>"), has_v6.then_some("<ip6addr>")];
     let addresses = addresses.into_iter().flatten().collect::<Vec<_>>().join(",");
     let file = places.config.as_ref().map(|file| file.display().to_string());
-    let settings = Recipe {
+    let settings = ClientRecipe {
         client: "router_config",
         heading: format!(
             "For a router, set these at the top of {}, and restart djdns",
@@ -144,7 +144,7 @@ fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Rec
         ),
         lines: format!("http = \"{listener}\"\nallow = [\"{router}/32\"]\n"),
     };
-    let form = Recipe {
+    let form = ClientRecipe {
         client: "router",
         heading: "The router: choose a custom or dyndns2 provider. <…> are the placeholders of a FRITZ!Box".to_owned(),
         lines: format!(
@@ -156,7 +156,7 @@ fn dyndns(new: &NewSecret, places: &Places, [has_v4, has_v6]: [bool; 2]) -> [Rec
 }
 
 /// The address at which this machine reaches a listener.
-pub(crate) fn reachable(listener: SocketAddr) -> SocketAddr {
+pub(crate) fn address_for_this_machine(listener: SocketAddr) -> SocketAddr {
     match listener.ip() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) => (Ipv4Addr::LOCALHOST, listener.port()).into(),
         IpAddr::V6(Ipv6Addr::UNSPECIFIED) => (Ipv6Addr::LOCALHOST, listener.port()).into(),
@@ -165,7 +165,7 @@ pub(crate) fn reachable(listener: SocketAddr) -> SocketAddr {
 }
 
 /// A name without its final dot.
-pub(crate) fn host(name: &Name) -> String {
+pub(crate) fn format_host(name: &Name) -> String {
     let text = name.to_string();
     text.strip_suffix('.').filter(|host| !host.is_empty()).unwrap_or(&text).to_owned()
 }

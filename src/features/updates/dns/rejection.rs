@@ -12,24 +12,24 @@ use crate::{
         Answer, Rcode,
         answer::{EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED},
     },
-    features::updates::{Rejection, UpdateRefusal},
+    features::updates::{UpdateRejection, UpdateRefusal},
 };
 
-impl Rejection {
+impl UpdateRejection {
     /// The response code (RFC 2136 section 2.2, RFC 8945 section 5.2) with the reason.
-    pub(crate) fn answer(&self) -> Answer<'static> {
+    pub(crate) fn to_answer(&self) -> Answer<'static> {
         let rcode = match self {
-            Rejection::NotAllowed | Rejection::Unsigned | Rejection::TransferKey => Rcode::REFUSED,
-            Rejection::Malformed => Rcode::FORMERR,
-            Rejection::EdnsVersion => Rcode::BADVERS,
-            Rejection::Class
-            | Rejection::UnknownKey(_)
-            | Rejection::Algorithm(_)
-            | Rejection::WrongSecret(_)
-            | Rejection::Clock(_)
-            | Rejection::TruncatedMac
-            | Rejection::Replayed => Rcode::NOTAUTH,
-            Rejection::Update(refusal) => Rcode(refusal.rcode()),
+            UpdateRejection::NotAllowed | UpdateRejection::Unsigned | UpdateRejection::TransferKey => Rcode::REFUSED,
+            UpdateRejection::Malformed => Rcode::FORMERR,
+            UpdateRejection::EdnsVersion => Rcode::BADVERS,
+            UpdateRejection::Class
+            | UpdateRejection::UnknownKey(_)
+            | UpdateRejection::Algorithm(_)
+            | UpdateRejection::WrongSecret(_)
+            | UpdateRejection::Clock(_)
+            | UpdateRejection::TruncatedMac
+            | UpdateRejection::Replayed => Rcode::NOTAUTH,
+            UpdateRejection::Update(refusal) => Rcode(refusal.rcode()),
         };
         let code = match rcode {
             Rcode::REFUSED => EDE_PROHIBITED,
@@ -40,18 +40,18 @@ impl Rejection {
     }
 
     /// Whether a prerequisite failed, which clients expect now and then.
-    pub(super) fn is_prerequisite(&self) -> bool {
+    pub(super) fn is_prerequisite_failure(&self) -> bool {
         use UpdateRefusal::{NameInUse, NameMissing, SetInUse, SetMissing};
         matches!(
             self,
-            Rejection::Update(NameMissing(_) | NameInUse(_) | SetMissing(..) | SetInUse(..))
+            UpdateRejection::Update(NameMissing(_) | NameInUse(_) | SetMissing(..) | SetInUse(..))
         )
     }
 
     /// A number that is equal for rejections that differ only in their details.
-    pub(super) fn kind(&self) -> usize {
+    pub(super) fn kind_index(&self) -> usize {
         let refusal = match self {
-            Rejection::Update(refusal) => Some(discriminant(refusal)),
+            UpdateRejection::Update(refusal) => Some(discriminant(refusal)),
             _ => None,
         };
         let hasher = BuildHasherDefault::<DefaultHasher>::default();

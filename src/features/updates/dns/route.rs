@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use hickory_server::server::Request;
 use tokio::task::spawn_blocking;
 
-use super::{Holder, Rejection, UpdateService, read, replays::Origin};
+use super::{AuthenticatedClient, UpdateRejection, UpdateService, parse_update, replays::SenderAddress};
 use crate::{
     dns::{
         Answer, Client, Query, Source,
@@ -20,36 +20,36 @@ use crate::{
             tsig::{Malformed, Signed, ResponseSigner},
         },
     },
-    features::updates::{Update, Updates},
+    features::updates::{DnsUpdate, UpdateBackend},
     page::name::Name,
 };
 
 /// An update with a valid signature.
 struct SignedUpdate {
     updates: Arc<UpdateService>,
-    holder: Holder,
-    update: Update,
-    source: Origin,
+    holder: AuthenticatedClient,
+    update: DnsUpdate,
+    source: SenderAddress,
 }
 
 /// A transfer with a credential, which waits for the current state of its page.
 struct SignedTransfer {
     updates: Arc<UpdateService>,
-    holder: Holder,
+    holder: AuthenticatedClient,
     transfers: Transfers,
     running: RunningTransfer,
 }
 
 /// A query of a credential for one of its names, which waits for the name's unsealed records.
 struct SignedQuery {
-    updates: Arc<dyn Updates>,
+    updates: Arc<dyn UpdateBackend>,
     reader: Arc<QueryingCredential>,
     name: Name,
 }
 
 impl UpdateService {
     /// Verifies the signature of a message, and notes in `exchange` how the response is signed.
-    pub(crate) fn route(
+    pub(crate) fn verify_and_route(
         self: &Arc<Self>,
         taken: TsigParseResult,
         parsed: ParsedMessage<'_>,
@@ -58,13 +58,13 @@ impl UpdateService {
         let ParsedMessage { query, is_allowed, .. } = parsed;
         let verified = match taken {
             Ok(None) if !query.is_update() => return MessageRoute::Query,
-            Ok(None) => Err(Box::new((Rejection::Unsigned, ResponseSigner::None))),
-            Err(Malformed) => Err(Box::new((Rejection::Malformed, ResponseSigner::None))),
-            Ok(Some(signed)) => self.verify(signed),
+            Ok(None) => Err(Box::new((UpdateRejection::Unsigned, ResponseSigner::None))),
+            Err(Malformed) => Err(Box::new((UpdateRejection::Malformed, ResponseSigner::None))),
+            Ok(Some(signed)) => self.verify_signature(signed),
         };
         let routed = match verified {
             Ok(holder) => {
-                exchange.signing = ResponseSigner::Signer(holder.signer());
+                exchange.signing = ResponseSigner::Signer(holder.response_signer());
                 self.route_verified(holder, parsed, exchange)
             }
             // It is refused like any query from that address, and learns nothing about keys.
@@ -82,17 +82,17 @@ impl UpdateService {
 
     fn route_verified(
         self: &Arc<Self>,
-        holder: Holder,
+        holder: AuthenticatedClient,
         ParsedMessage { request, query, via, is_allowed, transfers }: ParsedMessage<'_>,
         exchange: &mut RequestContext,
-    ) -> Result<MessageRoute, Rejection> {
+    ) -> Result<MessageRoute, UpdateRejection> {
         if !is_allowed {
-            return Err(Rejection::NotAllowed);
+            return Err(UpdateRejection::NotAllowed);
         }
         let updates = self.clone();
         if query.is_update() {
             let port = if let TransportKind::Datagram(port) = via { Some(port) } else { None };
-            let update = read(query, request)?;
+            let update = parse_update(query, request)?;
             let source = (exchange.client.address, port);
             let job = SignedUpdate { updates, holder, update, source };
             return Ok(MessageRoute::Wait(PendingWork::Job(Box::new(job))));
@@ -127,16 +127,16 @@ impl UpdateService {
 
 /// The answer to an update that is signed with the transfer key.
 pub(crate) fn refuse_transfer_key(query: &Query<'_>, request: Option<&Request>) -> Answer<'static> {
-    transfer_key_rejection(query, request).answer()
+    transfer_key_rejection(query, request).to_answer()
 }
 
-fn transfer_key_rejection(query: &Query<'_>, request: Option<&Request>) -> Rejection {
-    read(query, request).err().unwrap_or(Rejection::TransferKey)
+fn transfer_key_rejection(query: &Query<'_>, request: Option<&Request>) -> UpdateRejection {
+    parse_update(query, request).err().unwrap_or(UpdateRejection::TransferKey)
 }
 
 impl SignedMessageHandler for Arc<UpdateService> {
     fn knows_key(&self, signed: &Signed) -> bool {
-        self.knows(signed)
+        self.has_credential_for(signed)
     }
 
     fn signing_time(&self) -> u64 {
@@ -144,7 +144,7 @@ impl SignedMessageHandler for Arc<UpdateService> {
     }
 
     fn handle(&self, taken: TsigParseResult, parsed: ParsedMessage<'_>, exchange: &mut RequestContext) -> MessageRoute {
-        self.route(taken, parsed, exchange)
+        self.verify_and_route(taken, parsed, exchange)
     }
 
     fn refuse_update(&self, parsed: ParsedMessage<'_>, client: Client) -> Answer<'static> {
@@ -157,11 +157,11 @@ impl SignedMessageJob for SignedUpdate {
     fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult> {
         let SignedUpdate { updates, holder, update, source } = *self;
         Box::pin(async move {
-            let (answer, signing) = match updates.apply(&holder, update, source).await {
+            let (answer, signing) = match updates.apply_unless_replayed(&holder, update, source).await {
                 Ok(()) => (Answer { source: Source::Page, ..Answer::default() }, None),
                 Err(rejection) => (
                     updates.reject(query, client, &rejection),
-                    matches!(rejection, Rejection::Replayed).then(|| holder.bad_time()),
+                    matches!(rejection, UpdateRejection::Replayed).then(|| holder.bad_time_signing()),
                 ),
             };
             JobResult::Answer(Box::new(answer), signing)
@@ -173,7 +173,7 @@ impl SignedMessageJob for SignedQuery {
     fn run<'q>(self: Box<Self>, _: &'q Query<'_>, _: Client) -> BoxFuture<'q, JobResult> {
         let SignedQuery { updates, reader, name } = *self;
         let read = move || {
-            reader.unsealed.get_or_init(|| updates.unsealed(&reader.credential, &name));
+            reader.unsealed.get_or_init(|| updates.unsealed_entries(&reader.credential, &name));
         };
         Box::pin(async move {
             // Without these records the answer has shorter TTLs.
@@ -187,9 +187,9 @@ impl SignedMessageJob for SignedTransfer {
     fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult> {
         let SignedTransfer { updates, holder, transfers, running } = *self;
         Box::pin(async move {
-            match updates.current(holder.credential.clone(), query).await {
+            match updates.page_for_transfer(holder.credential.clone(), query).await {
                 Ok(page) => {
-                    let signer = holder.signer();
+                    let signer = holder.response_signer();
                     let credential = holder.credential;
                     let transfer =
                         transfers.start_for_credential(query, &page, credential, signer, running);

@@ -3,23 +3,23 @@
 use futures_util::FutureExt;
 
 use super::*;
-use crate::{features::updates::Applying, page::Page};
+use crate::{features::updates::UpdateFuture, page::Page};
 
 /// Has one credential, and accepts every update.
-struct OneName(Arc<Credential>);
+struct SingleCredentialBackend(Arc<Credential>);
 
-impl Updates for OneName {
-    fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
+impl UpdateBackend for SingleCredentialBackend {
+    fn find_credential(&self, id: &Name) -> Option<Arc<Credential>> {
         (*id == self.0.id).then(|| self.0.clone())
     }
 
-    fn apply(&self, _: Arc<Credential>, update: Update) -> Applying {
+    fn apply(&self, _: Arc<Credential>, update: DnsUpdate) -> UpdateFuture {
         assert!((1..=DYNDNS_HOSTS_MAX).contains(&update.prerequisites.len()));
         assert!(update.changes.len() <= 2 * DYNDNS_HOSTS_MAX * DYNDNS_ADDRESSES_MAX);
-        Box::pin(async { Ok(Outcome::Changed) })
+        Box::pin(async { Ok(UpdateOutcome::Changed) })
     }
 
-    fn current(&self, _: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
+    fn page_with_unsealed_changes(&self, _: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
         Err(UpdateRefusal::NoSuchZone(zone.clone()))
     }
 }
@@ -42,7 +42,7 @@ pub(crate) fn run(bytes: &[u8]) {
         types: Vec::new(),
         created: 0,
     };
-    let dyndns = Dyndns::new(Arc::new(OneName(Arc::new(credential))), || 0);
+    let dyndns = DyndnsHandler::new(Arc::new(SingleCredentialBackend(Arc::new(credential))), || 0);
     let response = dyndns.handle_request(&request, IpAddr::from([192, 0, 2, 7])).now_or_never();
     if response.expect("nothing waits").status() == StatusCode::OK {
         let encoded = login.trim_ascii().rsplit(u8::is_ascii_whitespace).next().unwrap_or_default();

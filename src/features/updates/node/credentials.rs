@@ -28,7 +28,7 @@ use crate::{
 
 /// A credential as the file has it.
 #[derive(Serialize, Deserialize)]
-struct Row {
+struct StoredCredential {
     id: Name,
     secret: Rdata,
     page: Id,
@@ -38,21 +38,21 @@ struct Row {
     created: u64,
 }
 
-type ById = BTreeMap<Name, Arc<Credential>>;
+type CredentialsById = BTreeMap<Name, Arc<Credential>>;
 
 /// The credentials of a node. Listeners read them without a lock.
 #[derive(Default)]
-pub(crate) struct Cached {
+pub(crate) struct CredentialCache {
     /// `None` before the file is read.
-    all: ArcSwapOption<ById>,
+    all: ArcSwapOption<CredentialsById>,
     /// Held while the file is read or replaced.
     file: Mutex<()>,
 }
 
 impl Node {
     /// The credential with this id, once [`Node::credentials`] has read the file.
-    pub(crate) fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
-        let found = self.features.get_or_default::<Cached>().all.load().as_ref()?.get(id).cloned();
+    pub(crate) fn find_credential(&self, id: &Name) -> Option<Arc<Credential>> {
+        let found = self.features.get_or_default::<CredentialCache>().all.load().as_ref()?.get(id).cloned();
         found.filter(|credential| self.name_key(&credential.page).is_some())
     }
 
@@ -61,7 +61,7 @@ impl Node {
     /// # Errors
     /// If a file is damaged or cannot be read.
     pub(crate) fn credentials(&self) -> Result<Vec<Arc<Credential>>, Failure> {
-        let _file = lock(&self.features.get_or_default::<Cached>().file);
+        let _file = lock(&self.features.get_or_default::<CredentialCache>().file);
         Ok(self.valid_credentials()?.into_values().collect())
     }
 
@@ -91,7 +91,7 @@ impl Node {
                 "a secret can list at most {CREDENTIAL_TYPES_MAX} types\nLeave out --types to allow all types"
             )));
         }
-        let _file = lock(&self.features.get_or_default::<Cached>().file);
+        let _file = lock(&self.features.get_or_default::<CredentialCache>().file);
         let mut all = self.valid_credentials()?;
         if all.len() >= CREDENTIALS_MAX {
             return Err(SecretError::TooMany.into());
@@ -112,21 +112,21 @@ impl Node {
     /// # Errors
     /// If there is no such credential, or the file cannot be written. The credential is then revoked in memory.
     pub(crate) fn revoke_credential(&self, id: &str) -> Result<Arc<Credential>, Failure> {
-        let _file = lock(&self.features.get_or_default::<Cached>().file);
+        let _file = lock(&self.features.get_or_default::<CredentialCache>().file);
         let mut all = self.valid_credentials()?;
         let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
             return Err(SecretError::Unknown { id: id.to_owned() }.into());
         };
-        let stored = self.save_restrictive_change(UPDATE_SECRETS, &encode(&all));
-        self.features.get_or_default::<Cached>().all.store(Some(Arc::new(all)));
+        let stored = self.save_restrictive_change(UPDATE_SECRETS, &encode_credentials(&all));
+        self.features.get_or_default::<CredentialCache>().all.store(Some(Arc::new(all)));
         stored.map(|()| revoked)
     }
 
     /// The credentials whose pages have a name key. The caller holds the file's lock.
-    fn valid_credentials(&self) -> Result<ById, Failure> {
-        let cached = &self.features.get_or_default::<Cached>().all;
+    fn valid_credentials(&self) -> Result<CredentialsById, Failure> {
+        let cached = &self.features.get_or_default::<CredentialCache>().all;
         let mut all = match cached.load_full() {
-            Some(all) => ById::clone(&all),
+            Some(all) => CredentialsById::clone(&all),
             None => {
                 let all = self.read_credentials()?;
                 cached.store(Some(Arc::new(all.clone())));
@@ -140,14 +140,14 @@ impl Node {
         Ok(all)
     }
 
-    fn read_credentials(&self) -> Result<ById, Failure> {
+    fn read_credentials(&self) -> Result<CredentialsById, Failure> {
         let damaged = || Failure::from(SecretError::FileDamaged);
         let bytes = self.store.load_secret(UPDATE_SECRETS).map_err(Failure::refused)?;
         if bytes.is_empty() {
-            return Ok(ById::new());
+            return Ok(CredentialsById::new());
         }
-        let rows: Vec<Row> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
-        let entry = |Row { id, secret, page, zone, name, types, created }| {
+        let rows: Vec<StoredCredential> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
+        let entry = |StoredCredential { id, secret, page, zone, name, types, created }| {
             let secret = Zeroizing::new(secret.0.into_vec());
             let credential = Credential { id, secret, page, zone, name, types, created };
             (credential.id.clone(), Arc::new(credential))
@@ -155,18 +155,18 @@ impl Node {
         Ok(rows.into_iter().map(entry).collect_tree())
     }
 
-    fn replace_credentials(&self, all: ById) -> Result<(), Failure> {
-        self.store.save(UPDATE_SECRETS, &encode(&all)).map_err(sentence)?;
-        self.features.get_or_default::<Cached>().all.store(Some(Arc::new(all)));
+    fn replace_credentials(&self, all: CredentialsById) -> Result<(), Failure> {
+        self.store.save(UPDATE_SECRETS, &encode_credentials(&all)).map_err(sentence)?;
+        self.features.get_or_default::<CredentialCache>().all.store(Some(Arc::new(all)));
         Ok(())
     }
 }
 
-fn encode(all: &ById) -> Zeroizing<Vec<u8>> {
+fn encode_credentials(all: &CredentialsById) -> Zeroizing<Vec<u8>> {
     let row = |credential: &Arc<Credential>| {
         let Credential { id, secret, page, zone, name, types, created } =
             Credential::clone(credential);
-        Row { id, secret: Rdata(secret.as_slice().into()), page, zone, name, types, created }
+        StoredCredential { id, secret: Rdata(secret.as_slice().into()), page, zone, name, types, created }
     };
-    Zeroizing::new(codec::encode(&all.values().map(row).collect::<Vec<Row>>()))
+    Zeroizing::new(codec::encode(&all.values().map(row).collect::<Vec<StoredCredential>>()))
 }

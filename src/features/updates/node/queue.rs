@@ -9,11 +9,11 @@ use tokio::sync::{
     oneshot,
 };
 
-use super::{Applied, Job};
+use super::{UpdateResult, UpdateJob};
 use crate::{
     api::problem::{Problem, ProblemKind},
     features::updates::{
-        Applying, Update, UpdateRefusal, Updates, limits::UPDATES_WAITING_MAX,
+        UpdateFuture, DnsUpdate, UpdateRefusal, UpdateBackend, limits::UPDATES_WAITING_MAX,
         store::UPDATE_SECRETS,
     },
     id::Id,
@@ -29,12 +29,12 @@ use crate::{
 };
 
 /// A job with its page, and the channel for its result.
-type Queued = (Id, Job, oneshot::Sender<Applied>);
+type QueuedUpdate = (Id, UpdateJob, oneshot::Sender<UpdateResult>);
 
 /// Takes the updates of all listeners. Its task ends when it is dropped.
 pub(crate) struct UpdateQueue {
     node: Arc<Node>,
-    sender: Sender<Queued>,
+    sender: Sender<QueuedUpdate>,
     /// Whether the node was restored without its secrets, which another backup may have.
     were_secrets_left_out: bool,
 }
@@ -53,30 +53,30 @@ impl UpdateQueue {
         let left_out = node.restored_machine_setup().unwrap_or_default().left_out;
         let were_secrets_left_out = left_out.iter().any(|name| name == UPDATE_SECRETS.name);
         let (sender, receiver) = mpsc::channel(UPDATES_WAITING_MAX);
-        runtime.spawn(run(node.clone(), receiver));
+        runtime.spawn(run_writer_loop(node.clone(), receiver));
         Arc::new(UpdateQueue { node: node.clone(), sender, were_secrets_left_out })
     }
 }
 
-async fn run(node: Arc<Node>, mut receiver: Receiver<Queued>) {
+async fn run_writer_loop(node: Arc<Node>, mut receiver: Receiver<QueuedUpdate>) {
     let mut waiting = Vec::new();
     while receiver.recv_many(&mut waiting, UPDATES_WAITING_MAX).await > 0 {
         let node = node.clone();
         let group = std::mem::take(&mut waiting);
-        let _ = spawn_blocking(move || commit(&node, group)).await;
+        let _ = spawn_blocking(move || commit_updates(&node, group)).await;
     }
 }
 
 /// Writes the updates, page by page, and sends their results.
-fn commit(node: &Node, mut waiting: Vec<Queued>) {
+fn commit_updates(node: &Node, mut waiting: Vec<QueuedUpdate>) {
     while let Some(&(page, ..)) = waiting.first() {
         let group = waiting.extract_if(.., |(id, ..)| *id == page);
-        let (jobs, senders): (Vec<Job>, Vec<_>) =
+        let (jobs, senders): (Vec<UpdateJob>, Vec<_>) =
             group.map(|(_, job, sender)| (job, sender)).unzip();
         let mut done = 0;
         let mut senders = senders.into_iter();
         while done < jobs.len() {
-            let results = node.commit_update(&page, &jobs[done..]);
+            let results = node.commit_update_batch(&page, &jobs[done..]);
             done += results.len();
             for (result, sender) in results.into_iter().zip(&mut senders) {
                 // The client may be gone.
@@ -90,9 +90,9 @@ fn are_secrets_lost(node: &Node) -> bool {
     node.store.is_file_lost(UPDATE_SECRETS) || node.store.is_file_lost(files::NAME_KEYS)
 }
 
-impl Updates for UpdateQueue {
-    fn credential(&self, id: &Name) -> Option<Arc<Credential>> {
-        self.node.credential(id)
+impl UpdateBackend for UpdateQueue {
+    fn find_credential(&self, id: &Name) -> Option<Arc<Credential>> {
+        self.node.find_credential(id)
     }
 
     fn record_time_error(&self, error: Option<String>) {
@@ -100,24 +100,24 @@ impl Updates for UpdateQueue {
         self.node.record_task_result("update times", failure);
     }
 
-    fn is_unavailable(&self) -> bool {
+    fn are_credentials_lost(&self) -> bool {
         are_secrets_lost(&self.node)
             || self.were_secrets_left_out && !self.node.store.has_file(UPDATE_SECRETS)
     }
 
-    fn apply(&self, credential: Arc<Credential>, update: Update) -> Applying {
+    fn apply(&self, credential: Arc<Credential>, update: DnsUpdate) -> UpdateFuture {
         let (sender, result) = oneshot::channel();
         let page = credential.page;
         // A full queue drops the sender, which ends the wait.
-        let _ = self.sender.try_send((page, Job { update, credential: Some(credential) }, sender));
+        let _ = self.sender.try_send((page, UpdateJob { update, credential: Some(credential) }, sender));
         Box::pin(async move { result.await.unwrap_or(Err(UpdateRefusal::Busy)) })
     }
 
-    fn unsealed(&self, credential: &Credential, name: &Name) -> Vec<(Owner, RecordSets)> {
+    fn unsealed_entries(&self, credential: &Credential, name: &Name) -> Vec<(Owner, RecordSets)> {
         self.node.unsealed_entries(&credential.page, name).unwrap_or_default()
     }
 
-    fn current(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
+    fn page_with_unsealed_changes(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
         self.node.current_update_page(credential, zone)
     }
 }

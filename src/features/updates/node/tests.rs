@@ -40,7 +40,7 @@ fn open(disk: &FakeDisk) -> Arc<Node> {
 }
 
 /// Reads records as `NAME CLASS TYPE [TTL DATA]`, separated by `;`. Those after `?` are prerequisites.
-fn message(text: &str) -> Result<Update, UpdateRefusal> {
+fn message(text: &str) -> Result<DnsUpdate, UpdateRefusal> {
     let zone = name("home");
     let record = |line: &str| {
         let words: Vec<&str> = line.trim_start_matches(['?', ' ']).splitn(5, ' ').collect();
@@ -58,7 +58,7 @@ fn message(text: &str) -> Result<Update, UpdateRefusal> {
     let (prerequisites, changes): (Vec<&str>, Vec<&str>) =
         text.split(';').partition(|line| line.trim().starts_with('?'));
     let read = |lines: Vec<&str>| lines.into_iter().map(record).collect();
-    Update::read(zone.clone(), read(prerequisites), read(changes))
+    DnsUpdate::from_sections(zone.clone(), read(prerequisites), read(changes))
 }
 
 impl Home {
@@ -73,12 +73,12 @@ impl Home {
         Home { node, disk, key, credential }
     }
 
-    fn commit(&self, credential: &Arc<Credential>, messages: &[&str]) -> Vec<Applied> {
-        let job = |text: &&str| Job {
+    fn commit(&self, credential: &Arc<Credential>, messages: &[&str]) -> Vec<UpdateResult> {
+        let job = |text: &&str| UpdateJob {
             update: message(text).unwrap(),
             credential: Some(credential.clone()),
         };
-        self.node.commit_update(&self.key.page(), &messages.iter().map(job).collect::<Vec<_>>())
+        self.node.commit_update_batch(&self.key.page(), &messages.iter().map(job).collect::<Vec<_>>())
     }
 
     /// The response code of one message.
@@ -158,7 +158,7 @@ fn a_refused_update_writes_nothing() {
     }
     let same = "?a.b.home IN A 0 192.0.2.2; ?a.b.home IN A 0 192.0.2.1; ?b.home NONE ANY; \
                 a.b.home ANY A; a.b.home IN A 60 192.0.2.2; a.b.home IN A 60 192.0.2.1";
-    assert_eq!(home.commit(&home.credential, &[same]), [Ok(Outcome::Unchanged)]);
+    assert_eq!(home.commit(&home.credential, &[same]), [Ok(UpdateOutcome::Unchanged)]);
     assert_eq!((home.log_bytes(), home.sets("first").as_str()), (before, ""));
 }
 
@@ -174,14 +174,14 @@ fn a_credential_changes_only_its_grant() {
     let outside =
         UpdateRefusal::OutsideGrant { name: name("xnas.home"), granted: nas.name.clone() };
     let text = Err(UpdateRefusal::TypeNotGranted(RecordType::TXT));
-    let expect = [Err(outside), text.clone(), text, Ok(Outcome::Changed)];
+    let expect = [Err(outside), text.clone(), text, Ok(UpdateOutcome::Changed)];
     assert_eq!(home.commit(&nas, &messages), expect);
     assert!(home.node.current_update_page(&nas, home.key.name()).is_err());
     home.node.revoke_credential(&nas.id.to_string()).unwrap();
     assert_eq!(home.commit(&nas, &[inside]), [Err(UpdateRefusal::Revoked)]);
     home.node.remove_name_key(&home.key.page()).unwrap();
     assert_eq!(
-        (home.node.credential(&home.credential.id), home.node.credentials().unwrap()),
+        (home.node.find_credential(&home.credential.id), home.node.credentials().unwrap()),
         (None, vec![])
     );
 }
@@ -194,7 +194,7 @@ fn a_group_is_one_write_and_keeps_its_order() {
     let before = writes();
     let results = home.commit(&home.credential, &[take, take, "b.home IN A 60 192.0.2.1"]);
     let in_use = Err(UpdateRefusal::NameInUse(name("lock.home")));
-    assert_eq!(results, [Ok(Outcome::Changed), in_use, Ok(Outcome::Changed)]);
+    assert_eq!(results, [Ok(UpdateOutcome::Changed), in_use, Ok(UpdateOutcome::Changed)]);
     assert_eq!((writes(), home.page().batches().count()), (before + 1, 1));
     let current = home.node.current_update_page(&home.credential, home.key.name()).unwrap();
     assert_eq!((current.entry_count(), home.page().page().entry_count()), (2, 0));
@@ -233,11 +233,11 @@ fn a_full_chain_is_sealed_early() {
 fn a_zone_above_the_page_stands_for_the_page() {
     let home = Home::new();
     let send = |text: &str| {
-        let update = Update { zone: Name::root(), ..message(text).unwrap() };
-        let job = Job { update, credential: Some(home.credential.clone()) };
-        home.node.commit_update(&home.key.page(), &[job]).remove(0)
+        let update = DnsUpdate { zone: Name::root(), ..message(text).unwrap() };
+        let job = UpdateJob { update, credential: Some(home.credential.clone()) };
+        home.node.commit_update_batch(&home.key.page(), &[job]).remove(0)
     };
-    assert_eq!(send("nas.home IN A 3600 192.0.2.1"), Ok(Outcome::Changed));
+    assert_eq!(send("nas.home IN A 3600 192.0.2.1"), Ok(UpdateOutcome::Changed));
     let refusal = UpdateRefusal::OutsideGrant { name: name("club"), granted: name("home") };
     assert_eq!(send("nas.home ANY A; club IN A 60 192.0.2.1"), Err(refusal));
     let unsealed = home.node.unsealed_entries(&home.key.page(), &name("nas.home")).unwrap();

@@ -12,6 +12,6 @@ pub(crate) type BodyError = Box<dyn Error + Send + Sync>;
 pub(crate) type Body = UnsyncBoxBody<Bytes, BodyError>;
 
 /// A body that is complete in memory.
-pub(crate) fn full(bytes: impl Into<Bytes>) -> Body {
+pub(crate) fn from_bytes(bytes: impl Into<Bytes>) -> Body {
     Full::new(bytes.into()).map_err(|never| match never {}).boxed_unsync()
 }

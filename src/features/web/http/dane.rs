@@ -17,37 +17,37 @@ use rustls::{
     server::ParsedCertificate,
 };
 
-use crate::features::web::origin::{Tlsa, Usage};
+use crate::features::web::origin::{Tlsa, TlsaUsage};
 
 /// The error for a chain in which no record names a certificate.
-pub(crate) const NO_MATCH: CertificateError = CertificateError::ApplicationVerificationFailure;
+pub(crate) const NO_TLSA_MATCH_ERROR: CertificateError = CertificateError::ApplicationVerificationFailure;
 
 /// The TLS settings for a server with these records. `base` is the name that has them.
 pub(crate) fn client_config(
     records: &[Tlsa],
     base: ServerName<'static>,
 ) -> Result<Arc<ClientConfig>, Error> {
-    config(Some(records.to_vec()), base)
+    build_client_config(Some(records.to_vec()), base)
 }
 
 /// The TLS settings for a caller that checks the certificate itself, before it sends anything. The handshake only proves that
 /// the server has the certificate's key.
 pub(crate) fn config_for_any_key(name: ServerName<'static>) -> Result<Arc<ClientConfig>, Error> {
-    config(None, name)
+    build_client_config(None, name)
 }
 
 /// The SubjectPublicKeyInfo of a certificate.
-pub(crate) fn key_of(certificate: &[u8]) -> Option<&[u8]> {
-    Fields::of(certificate).map(|fields| fields.key)
+pub(crate) fn extract_public_key_info(certificate: &[u8]) -> Option<&[u8]> {
+    CertificateFields::from_der(certificate).map(|fields| fields.key)
 }
 
-fn config(
+fn build_client_config(
     records: Option<Vec<Tlsa>>,
     base: ServerName<'static>,
 ) -> Result<Arc<ClientConfig>, Error> {
     let provider = Arc::new(ring::default_provider());
     let algorithms = provider.signature_verification_algorithms;
-    let verifier = Verifier { records, base, algorithms };
+    let verifier = DaneVerifier { records, base, algorithms };
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .dangerous()
@@ -60,38 +60,38 @@ fn config(
 }
 
 #[derive(Debug)]
-struct Verifier {
+struct DaneVerifier {
     /// `None` accepts every certificate.
     records: Option<Vec<Tlsa>>,
     base: ServerName<'static>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl Verifier {
-    fn with_usage(&self, usage: Usage) -> impl Iterator<Item = &Tlsa> {
+impl DaneVerifier {
+    fn records_with_usage(&self, usage: TlsaUsage) -> impl Iterator<Item = &Tlsa> {
         self.records.iter().flatten().filter(move |record| record.usage() == Some(usage))
     }
 
-    fn names(&self, usage: Usage, certificate: &[u8]) -> bool {
-        Fields::of(certificate).is_some_and(|fields| {
-            self.with_usage(usage).any(|record| record.matches(certificate, fields.key))
+    fn matches_certificate(&self, usage: TlsaUsage, certificate: &[u8]) -> bool {
+        CertificateFields::from_der(certificate).is_some_and(|fields| {
+            self.records_with_usage(usage).any(|record| record.matches(certificate, fields.key))
         })
     }
 
     /// The issuers that DANE-TA records name. The server need not send one that a record holds in full (RFC 7671
     /// section 5.2.2).
-    fn anchors(&self, leaf: &CertificateDer<'_>, issuers: &[CertificateDer<'_>]) -> RootCertStore {
+    fn trust_anchors(&self, leaf: &CertificateDer<'_>, issuers: &[CertificateDer<'_>]) -> RootCertStore {
         let mut anchors = RootCertStore::empty();
         let sent = issuers.iter().map(|issuer| &issuer[..]);
-        let named = sent.filter(|issuer| self.names(Usage::TrustAnchor, issuer));
-        let whole = self.with_usage(Usage::TrustAnchor).filter_map(Tlsa::certificate);
+        let named = sent.filter(|issuer| self.matches_certificate(TlsaUsage::TrustAnchor, issuer));
+        let whole = self.records_with_usage(TlsaUsage::TrustAnchor).filter_map(Tlsa::full_certificate);
         for certificate in named.chain(whole) {
             // A certificate that cannot be parsed is no anchor.
             let _ = anchors.add(CertificateDer::from(certificate));
         }
         // A bare key has no name, so it is tried under the issuer name of each certificate.
-        for key in self.with_usage(Usage::TrustAnchor).filter_map(Tlsa::key).filter_map(element) {
-            for fields in issuers.iter().chain([leaf]).filter_map(|sent| Fields::of(sent)) {
+        for key in self.records_with_usage(TlsaUsage::TrustAnchor).filter_map(Tlsa::full_public_key_info).filter_map(parse_der_element) {
+            for fields in issuers.iter().chain([leaf]).filter_map(|sent| CertificateFields::from_der(sent)) {
                 anchors.roots.push(TrustAnchor {
                     subject: fields.issuer.to_vec().into(),
                     subject_public_key_info: key.content.to_vec().into(),
@@ -103,7 +103,7 @@ impl Verifier {
     }
 }
 
-impl ServerCertVerifier for Verifier {
+impl ServerCertVerifier for DaneVerifier {
     fn verify_server_cert(
         &self,
         leaf: &CertificateDer<'_>,
@@ -113,12 +113,12 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         // The record alone binds the key to the name, so names and dates are ignored (RFC 7671 section 5.1).
-        if self.records.is_none() || self.names(Usage::EndEntity, leaf) {
+        if self.records.is_none() || self.matches_certificate(TlsaUsage::EndEntity, leaf) {
             return Ok(ServerCertVerified::assertion());
         }
-        let anchors = self.anchors(leaf, issuers);
+        let anchors = self.trust_anchors(leaf, issuers);
         if anchors.is_empty() {
-            return Err(NO_MATCH.into());
+            return Err(NO_TLSA_MATCH_ERROR.into());
         }
         let leaf = ParsedCertificate::try_from(leaf)?;
         let algorithms = self.algorithms.all;
@@ -143,7 +143,7 @@ impl ServerCertVerifier for Verifier {
         leaf: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let key = Fields::of(leaf).ok_or(CertificateError::BadEncoding)?.key;
+        let key = CertificateFields::from_der(leaf).ok_or(CertificateError::BadEncoding)?.key;
         let key = SubjectPublicKeyInfoDer::from(key);
         verify_tls13_signature_with_raw_key(message, &key, signature, &self.algorithms)
     }
@@ -155,32 +155,32 @@ impl ServerCertVerifier for Verifier {
 
 /// Two fields of a certificate (RFC 5280 section 4.1). rustls does not give out the issuer, and does not read the
 /// certificates of version 1 that many recipes for `openssl` make.
-struct Fields<'c> {
+struct CertificateFields<'c> {
     /// The issuer's name, without its tag and length.
     issuer: &'c [u8],
     /// The whole SubjectPublicKeyInfo.
     key: &'c [u8],
 }
 
-impl<'c> Fields<'c> {
-    fn of(certificate: &'c [u8]) -> Option<Fields<'c>> {
+impl<'c> CertificateFields<'c> {
+    fn from_der(certificate: &'c [u8]) -> Option<CertificateFields<'c>> {
         const VERSION_TAG: u8 = 0xa0;
-        let signed = element(element(certificate)?.content)?.content;
-        let all = std::iter::successors(element(signed), |field| element(field.rest));
+        let signed = parse_der_element(parse_der_element(certificate)?.content)?.content;
+        let all = std::iter::successors(parse_der_element(signed), |field| parse_der_element(field.rest));
         // After the version: serial number, algorithm, issuer, validity, subject, key.
         let mut fields = all.skip(usize::from(signed.first() == Some(&VERSION_TAG)));
-        Some(Fields { issuer: fields.nth(2)?.content, key: fields.nth(2)?.whole })
+        Some(CertificateFields { issuer: fields.nth(2)?.content, key: fields.nth(2)?.whole })
     }
 }
 
 /// A DER element at the start of some bytes.
-struct Element<'d> {
+struct DerElement<'d> {
     whole: &'d [u8],
     content: &'d [u8],
     rest: &'d [u8],
 }
 
-fn element(bytes: &[u8]) -> Option<Element<'_>> {
+fn parse_der_element(bytes: &[u8]) -> Option<DerElement<'_>> {
     let (head, length) = match *bytes {
         [_, length @ 0..=0x7f, ..] => (2, u16::from(length)),
         [_, 0x81, length, ..] => (3, u16::from(length)),
@@ -188,7 +188,7 @@ fn element(bytes: &[u8]) -> Option<Element<'_>> {
         _ => return None,
     };
     let (whole, rest) = bytes.split_at_checked(head + usize::from(length))?;
-    Some(Element { whole, content: &whole[head..], rest })
+    Some(DerElement { whole, content: &whole[head..], rest })
 }
 
 #[cfg(test)]
@@ -228,14 +228,14 @@ mod tests {
             1 => Sha256::digest(selected).to_vec(),
             _ => Sha512::digest(selected).to_vec(),
         };
-        Tlsa::read(&[&[usage, selector, matching][..], &data].concat()).unwrap()
+        Tlsa::from_rdata(&[&[usage, selector, matching][..], &data].concat()).unwrap()
     }
 
     /// Checks a chain in the year 2026.
     fn accepts(record: Tlsa, chain: &[&Certificate]) -> bool {
         let base = ServerName::try_from(NAME).unwrap();
         let algorithms = ring::default_provider().signature_verification_algorithms;
-        let verifier = Verifier { records: Some(vec![record]), base: base.clone(), algorithms };
+        let verifier = DaneVerifier { records: Some(vec![record]), base: base.clone(), algorithms };
         let issuers: Vec<Certificate> = chain[1..].iter().map(|&issuer| issuer.clone()).collect();
         let now = UnixTime::since_unix_epoch(Duration::from_secs(1_780_000_000));
         verifier.verify_server_cert(chain[0], &issuers, &base, &[], now).is_ok()
@@ -281,7 +281,7 @@ mod tests {
         fn any_bytes_are_read_without_a_panic(
             bytes in prop::collection::vec(prop_oneof![0u8..9, 0x80u8..0x84, any::<u8>()], 0..60),
         ) {
-            prop_assert!(Fields::of(&bytes).is_none_or(|fields| fields.key.len() < bytes.len()));
+            prop_assert!(CertificateFields::from_der(&bytes).is_none_or(|fields| fields.key.len() < bytes.len()));
         }
     }
 }

@@ -19,7 +19,7 @@ const HOP_BY_HOP: [&str; 9] = [
 ];
 
 /// Beginnings of the headers in which a proxy describes its client or the original request. Servers trust them.
-const FROM_PROXIES: [&str; 13] = [
+const PROXY_HEADER_PREFIXES: [&str; 13] = [
     "cf-connecting-ip",
     "client-ip",
     "forwarded",
@@ -36,7 +36,7 @@ const FROM_PROXIES: [&str; 13] = [
 ];
 
 /// Beginnings of the headers in which djdns and other proxies name a user.
-const IDENTITIES: [&str; 7] = [
+const IDENTITY_HEADER_PREFIXES: [&str; 7] = [
     "cf-access-",
     "djdns-",
     "tailscale-",
@@ -54,25 +54,25 @@ const AUTHENTIK_CSRF: &str = "x-authentik-csrf";
 pub(crate) const FORWARDED_MEMBER: &str = "x-forwarded-member";
 
 /// Removes the headers that an application may read as a proxy's statement about the visitor.
-pub(crate) fn remove_claims(headers: &mut HeaderMap) {
-    let claims: Vec<HeaderName> = headers.keys().filter(|name| is_claim(name)).cloned().collect();
+pub(crate) fn remove_proxy_claims(headers: &mut HeaderMap) {
+    let claims: Vec<HeaderName> = headers.keys().filter(|name| is_proxy_claim(name)).cloned().collect();
     for name in claims {
         headers.remove(name);
     }
 }
 
-fn is_claim(name: &HeaderName) -> bool {
+fn is_proxy_claim(name: &HeaderName) -> bool {
     // CGI, PHP and their heirs turn `-`, `.` and other signs into `_`.
     let name = name.as_str().replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
     name != AUTHENTIK_CSRF
-        && FROM_PROXIES.iter().chain(&IDENTITIES).any(|beginning| name.starts_with(beginning))
+        && PROXY_HEADER_PREFIXES.iter().chain(&IDENTITY_HEADER_PREFIXES).any(|beginning| name.starts_with(beginning))
 }
 
-pub(crate) fn text<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
+pub(crate) fn get_str<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     str::from_utf8(headers.get(name)?.as_bytes()).ok()
 }
 
-pub(crate) fn set(headers: &mut HeaderMap, name: &'static str, value: &str) {
+pub(crate) fn set_header(headers: &mut HeaderMap, name: &'static str, value: &str) {
     match HeaderValue::from_str(value) {
         Ok(value) => headers.insert(name, value),
         Err(_) => headers.remove(name),
@@ -80,20 +80,20 @@ pub(crate) fn set(headers: &mut HeaderMap, name: &'static str, value: &str) {
 }
 
 /// The items of a header that is a list.
-pub(crate) fn items(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
+pub(crate) fn list_items(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
     let values = headers.get_all(name).into_iter();
     values.flat_map(|value| value.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii)
 }
 
 /// Whether a head is part of a WebSocket handshake. Other upgrades, such as `h2c`, would carry requests past the gateway.
 pub(crate) fn is_websocket(headers: &HeaderMap) -> bool {
-    items(headers, header::CONNECTION).any(|item| item.eq_ignore_ascii_case(b"upgrade"))
-        && items(headers, header::UPGRADE).any(|item| item.eq_ignore_ascii_case(b"websocket"))
+    list_items(headers, header::CONNECTION).any(|item| item.eq_ignore_ascii_case(b"upgrade"))
+        && list_items(headers, header::UPGRADE).any(|item| item.eq_ignore_ascii_case(b"websocket"))
 }
 
 /// Whether a body has a transfer coding that hyper does not undo.
-pub(crate) fn has_other_coding(headers: &HeaderMap) -> bool {
-    items(headers, header::TRANSFER_ENCODING).any(|item| !item.eq_ignore_ascii_case(b"chunked"))
+pub(crate) fn has_unsupported_transfer_coding(headers: &HeaderMap) -> bool {
+    list_items(headers, header::TRANSFER_ENCODING).any(|item| !item.eq_ignore_ascii_case(b"chunked"))
 }
 
 pub(crate) fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
@@ -101,7 +101,7 @@ pub(crate) fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
         headers.remove(header::CONTENT_LENGTH);
     }
     let named =
-        items(headers, header::CONNECTION).filter_map(|name| HeaderName::from_bytes(name).ok());
+        list_items(headers, header::CONNECTION).filter_map(|name| HeaderName::from_bytes(name).ok());
     for name in named.collect::<Vec<_>>() {
         headers.remove(name);
     }
@@ -109,7 +109,7 @@ pub(crate) fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
         headers.remove(name);
     }
     if is_websocket {
-        set(headers, "connection", "Upgrade");
-        set(headers, "upgrade", "websocket");
+        set_header(headers, "connection", "Upgrade");
+        set_header(headers, "upgrade", "websocket");
     }
 }

@@ -1,6 +1,6 @@
 //! The certificate authority of one top-level label: a root, an intermediate, and leaves on demand (W3).
 //!
-//! The root's key exists only inside [`Authority::create`]. Both certificates carry the name constraints, because Java
+//! The root's key exists only inside [`LabelAuthority::create`]. Both certificates carry the name constraints, because Java
 //! ignores the constraints of a root.
 
 use std::{
@@ -28,8 +28,8 @@ use zeroize::Zeroizing;
 use crate::{
     daemon::certificate::{matches_key, encode_pem},
     features::gateway::limits::https::{
-        HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFE, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
-        HTTPS_ROOT_LIFE, HTTPS_ROOT_RENEWAL,
+        HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFETIME, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
+        HTTPS_ROOT_LIFETIME, HTTPS_ROOT_RENEWAL_WINDOW,
     },
     page::{
         icann,
@@ -64,7 +64,7 @@ pub(crate) fn check_label(label: &str) -> Result<(), String> {
 
 /// The public part of a label's authority.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Authority {
+pub(crate) struct LabelAuthority {
     pub label: String,
     /// Distinguishes it from earlier authorities of the label, whose roots stay in Firefox profiles.
     pub id: String,
@@ -75,23 +75,23 @@ pub(crate) struct Authority {
     pub intermediate: String,
 }
 
-impl Authority {
+impl LabelAuthority {
     /// Creates an authority. Also returns the intermediate's key, in PEM.
-    pub(crate) fn create(label: &str, now: Timestamp) -> Result<(Authority, Zeroizing<String>), String> {
+    pub(crate) fn create(label: &str, now: Timestamp) -> Result<(LabelAuthority, Zeroizing<String>), String> {
         check_label(label)?;
         let create = || {
             let root_key = KeyPair::generate()?;
             let key = KeyPair::generate()?;
-            let mut authority = Authority {
+            let mut authority = LabelAuthority {
                 label: label.to_owned(),
                 id: HEXLOWER.encode(&Sha256::digest(root_key.public_key_raw())[..4]),
-                expires: now + HTTPS_ROOT_LIFE,
+                expires: now + HTTPS_ROOT_LIFETIME,
                 root: String::new(),
                 intermediate: String::new(),
             };
-            let root = authority.params("root", 1);
+            let root = authority.certificate_params("root", 1);
             authority.root = BASE64.encode(root.self_signed(&root_key)?.der());
-            let mut intermediate = authority.params("intermediate", 0);
+            let mut intermediate = authority.certificate_params("intermediate", 0);
             intermediate.use_authority_key_identifier_extension = true;
             let intermediate = intermediate.signed_by(&key, &Issuer::new(root, root_key))?;
             authority.intermediate = BASE64.encode(intermediate.der());
@@ -101,32 +101,32 @@ impl Authority {
     }
 
     /// How its files are named. The name has the id, so that a key is never taken for another certificate's.
-    pub(crate) fn name(&self) -> String {
+    pub(crate) fn file_stem(&self) -> String {
         format!("{}-{}", self.label, self.id)
     }
 
     /// The root in PEM.
     pub(crate) fn root_pem(&self) -> String {
-        encode_pem("CERTIFICATE", &der(&self.root))
+        encode_pem("CERTIFICATE", &decode_certificate(&self.root))
     }
 
     /// Whether it expires soon, or is not valid yet because the clock was wrong when it was made.
     pub(crate) fn needs_renewal(&self, now: Timestamp) -> bool {
-        now < self.begins() || now + HTTPS_ROOT_RENEWAL > self.expires
+        now < self.valid_from() || now + HTTPS_ROOT_RENEWAL_WINDOW > self.expires
     }
 
-    fn begins(&self) -> Timestamp {
-        self.expires - (HTTPS_ROOT_LIFE + HTTPS_ROOT_BACKDATING)
+    fn valid_from(&self) -> Timestamp {
+        self.expires - (HTTPS_ROOT_LIFETIME + HTTPS_ROOT_BACKDATING)
     }
 
     /// The contents of the root or the intermediate. `depth` is the number of authorities allowed below it.
-    fn params(&self, role: &str, depth: u8) -> CertificateParams {
+    fn certificate_params(&self, role: &str, depth: u8) -> CertificateParams {
         let mut params = CertificateParams::default();
         // A common name has at most 64 characters (RFC 5280 appendix A.1).
         let name = format!("djdns {role} for {:.32} {}", self.label, self.id);
-        params.distinguished_name = subject();
+        params.distinguished_name = subject_name();
         params.distinguished_name.push(DnType::CommonName, name);
-        set_validity(&mut params, self.begins(), self.expires);
+        set_validity(&mut params, self.valid_from(), self.expires);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(depth));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
@@ -141,11 +141,11 @@ impl Authority {
     }
 }
 
-fn der(base64: &str) -> CertificateDer<'static> {
+fn decode_certificate(base64: &str) -> CertificateDer<'static> {
     BASE64.decode(base64.as_bytes()).unwrap_or_default().into()
 }
 
-fn subject() -> DistinguishedName {
+fn subject_name() -> DistinguishedName {
     let mut name = DistinguishedName::new();
     name.push(DnType::OrganizationName, "djdns");
     name
@@ -157,54 +157,54 @@ fn set_validity(params: &mut CertificateParams, begins: Timestamp, ends: Timesta
 }
 
 /// An intermediate with its key, and the leaves that it has signed.
-pub(crate) struct Signer {
-    pub authority: Authority,
+pub(crate) struct LeafSigner {
+    pub authority: LabelAuthority,
     issuer: Issuer<'static, KeyPair>,
     /// By host name, each with the time at which it was made.
     leaves: Mutex<LruCache<String, (Timestamp, Arc<CertifiedKey>)>>,
 }
 
-impl Signer {
+impl LeafSigner {
     /// `None` if `key_pem` is not the key of the intermediate.
-    pub(crate) fn new(authority: Authority, key_pem: &[u8]) -> Option<Signer> {
+    pub(crate) fn new(authority: LabelAuthority, key_pem: &[u8]) -> Option<LeafSigner> {
         let key = KeyPair::try_from(&PrivateKeyDer::from_pem_slice(key_pem).ok()?).ok()?;
-        matches_key(&der(&authority.intermediate), &key).then_some(())?;
-        let issuer = Issuer::new(authority.params("intermediate", 0), key);
+        matches_key(&decode_certificate(&authority.intermediate), &key).then_some(())?;
+        let issuer = Issuer::new(authority.certificate_params("intermediate", 0), key);
         let leaves = Mutex::new(LruCache::new(NonZeroUsize::new(HTTPS_LEAVES_MAX)?));
-        Some(Signer { authority, issuer, leaves })
+        Some(LeafSigner { authority, issuer, leaves })
     }
 
     /// Whether a host name in lower case is the label or is below it.
-    pub(crate) fn covers(&self, host: &str) -> bool {
+    pub(crate) fn covers_host(&self, host: &str) -> bool {
         host.rsplit('.').next() == Some(&self.authority.label)
     }
 
     /// The certificate chain and key for a host name that the caller has checked.
-    pub(crate) fn leaf(&self, host: &str, now: Timestamp) -> Option<Arc<CertifiedKey>> {
+    pub(crate) fn get_or_sign_leaf(&self, host: &str, now: Timestamp) -> Option<Arc<CertifiedKey>> {
         let mut leaves = lock(&self.leaves);
         if let Some((made, leaf)) = leaves.get(host)
-            && (*made..*made + HTTPS_LEAF_LIFE / 2).contains(&now)
+            && (*made..*made + HTTPS_LEAF_LIFETIME / 2).contains(&now)
         {
             return Some(leaf.clone());
         }
-        let leaf = Arc::new(self.sign(host, now)?);
+        let leaf = Arc::new(self.sign_leaf(host, now)?);
         leaves.put(host.to_owned(), (now, leaf.clone()));
         Some(leaf)
     }
 
-    fn sign(&self, host: &str, now: Timestamp) -> Option<CertifiedKey> {
+    fn sign_leaf(&self, host: &str, now: Timestamp) -> Option<CertifiedKey> {
         // The serial number is derived from the key, so each leaf has a key of its own.
         let key = KeyPair::generate().ok()?;
         let mut params = CertificateParams::new([host.to_owned()]).ok()?;
-        params.distinguished_name = subject();
+        params.distinguished_name = subject_name();
         let begins = now - HTTPS_LEAF_BACKDATING;
-        set_validity(&mut params, begins, now + HTTPS_LEAF_LIFE);
+        set_validity(&mut params, begins, now + HTTPS_LEAF_LIFETIME);
         params.is_ca = IsCa::ExplicitNoCa;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         params.use_authority_key_identifier_extension = true;
         let leaf = params.signed_by(&key, &self.issuer).ok()?;
-        let chain = vec![leaf.der().clone(), der(&self.authority.intermediate)];
+        let chain = vec![leaf.der().clone(), decode_certificate(&self.authority.intermediate)];
         let key = any_ecdsa_type(&PrivateKeyDer::Pkcs8(key.serialize_der().into())).ok()?;
         Some(CertifiedKey::new(chain, key))
     }
@@ -225,14 +225,14 @@ mod tests {
     const NOW: u64 = 1_800_000_000;
     const DAY: u64 = 86_400;
 
-    fn signer() -> Signer {
-        let (authority, key) = Authority::create("ourclub", Timestamp(NOW)).unwrap();
-        Signer::new(authority, key.as_bytes()).unwrap()
+    fn signer() -> LeafSigner {
+        let (authority, key) = LabelAuthority::create("ourclub", Timestamp(NOW)).unwrap();
+        LeafSigner::new(authority, key.as_bytes()).unwrap()
     }
 
     /// Verifies a leaf made at [`NOW`], as a client does at `time`.
-    fn verify(signer: &Signer, host: &str, time: u64, roots: &RootCertStore) -> Result<(), String> {
-        let leaf = signer.leaf(host, Timestamp(NOW)).unwrap();
+    fn verify(signer: &LeafSigner, host: &str, time: u64, roots: &RootCertStore) -> Result<(), String> {
+        let leaf = signer.get_or_sign_leaf(host, Timestamp(NOW)).unwrap();
         let parsed = ParsedCertificate::try_from(&leaf.cert[0]).unwrap();
         let time = UnixTime::since_unix_epoch(Duration::from_secs(time));
         let algorithms = ring::default_provider().signature_verification_algorithms.all;
@@ -241,9 +241,9 @@ mod tests {
             .map_err(|error| format!("{error:?}"))
     }
 
-    fn roots(signer: &Signer) -> RootCertStore {
+    fn roots(signer: &LeafSigner) -> RootCertStore {
         let mut roots = RootCertStore::empty();
-        roots.add(der(&signer.authority.root)).unwrap();
+        roots.add(decode_certificate(&signer.authority.root)).unwrap();
         roots
     }
 
@@ -253,7 +253,7 @@ mod tests {
         let signer = signer();
         let roots = roots(&signer);
         for host in ["ourclub", "www.ourclub", "a.b.ourclub"] {
-            assert!(signer.covers(host));
+            assert!(signer.covers_host(host));
             assert_eq!(verify(&signer, host, NOW + DAY, &roots), Ok(()), "{host}");
         }
         let late = verify(&signer, "www.ourclub", NOW + DAY + 1, &roots).unwrap_err();
@@ -267,7 +267,7 @@ mod tests {
         let mut unconstrained = roots(&signer);
         assert!(unconstrained.roots[0].name_constraints.take().is_some());
         for host in ["bank.example", "www.notourclub", "ourclub.com", "192.0.2.1", "2001:db8::1"] {
-            assert!(!signer.covers(host));
+            assert!(!signer.covers_host(host));
             let why = verify(&signer, host, NOW, &unconstrained).unwrap_err();
             assert!(why.contains("NameConstraintViolation"), "{host}: {why}");
         }
@@ -277,7 +277,7 @@ mod tests {
     #[test]
     fn some_labels_get_no_root() {
         for label in ["com", "xn--p1ai", "arpa", "localhost", "lan", "", "a.b", "*", "53", "0x1f"] {
-            assert!(Authority::create(label, Timestamp(NOW)).is_err(), "{label}");
+            assert!(LabelAuthority::create(label, Timestamp(NOW)).is_err(), "{label}");
         }
         for label in ["ct", "our-club", "4x4", "xn--mller-kva"] {
             assert_eq!(check_label(label), Ok(()));
@@ -287,7 +287,7 @@ mod tests {
     #[test]
     fn a_leaf_is_replaced_before_it_expires() {
         let signer = signer();
-        let leaf = |now| signer.leaf("www.ourclub", Timestamp(now)).unwrap();
+        let leaf = |now| signer.get_or_sign_leaf("www.ourclub", Timestamp(now)).unwrap();
         let first = leaf(NOW);
         assert!(Arc::ptr_eq(&first, &leaf(NOW + DAY / 2 - 1)));
         let second = leaf(NOW + DAY / 2);
@@ -298,7 +298,7 @@ mod tests {
 
     #[test]
     fn the_key_of_another_authority_is_refused() {
-        let (_, key) = Authority::create("ourclub", Timestamp(NOW)).unwrap();
-        assert!(Signer::new(signer().authority, key.as_bytes()).is_none());
+        let (_, key) = LabelAuthority::create("ourclub", Timestamp(NOW)).unwrap();
+        assert!(LeafSigner::new(signer().authority, key.as_bytes()).is_none());
     }
 }

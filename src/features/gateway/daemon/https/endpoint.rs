@@ -19,35 +19,35 @@ const REDIRECTED_PORTS: [u16; 2] = [28, 30];
 
 /// The gateway's address and ports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Endpoint {
+pub(crate) struct GatewayEndpoint {
     pub address: Ipv4Addr,
     pub is_redirected: bool,
 }
 
-impl Endpoint {
+impl GatewayEndpoint {
     /// Where browsers connect for http and for https.
-    pub(crate) fn destinations(self) -> [SocketAddr; 2] {
+    pub(crate) fn browser_addresses(self) -> [SocketAddr; 2] {
         WEB_PORTS.map(|port| (self.address, port).into())
     }
 
     /// Where the gateway listens for http and for https.
-    pub(crate) fn listeners(self) -> [SocketAddr; 2] {
+    pub(crate) fn listen_addresses(self) -> [SocketAddr; 2] {
         let ports = if self.is_redirected { REDIRECTED_PORTS } else { WEB_PORTS };
         ports.map(|port| (self.address, port).into())
     }
 
     /// The address to which the client of an accepted connection has connected. It identifies the client's socket, and so
     /// its account. `None` if the client has bypassed the rule, because another account's socket could then have the same ends.
-    pub(crate) fn destination_of(self, stream: &TcpStream) -> Option<SocketAddr> {
+    pub(crate) fn original_destination(self, stream: &TcpStream) -> Option<SocketAddr> {
         if !self.is_redirected {
             return stream.local_addr().ok();
         }
-        port_helper::original_destination(stream).filter(|to| self.destinations().contains(to))
+        port_helper::original_destination(stream).filter(|to| self.browser_addresses().contains(to))
     }
 
     /// Connects as a browser does. Returns the first destination that does not lead to the gateway's listener.
-    pub(crate) fn unreachable(self) -> Option<SocketAddr> {
-        for (destination, listener) in self.destinations().into_iter().zip(self.listeners()) {
+    pub(crate) fn find_unreachable_address(self) -> Option<SocketAddr> {
+        for (destination, listener) in self.browser_addresses().into_iter().zip(self.listen_addresses()) {
             // A web server on all addresses accepts the connection if the rule is missing.
             let arrives = |client: net::TcpStream| {
                 client.local_addr().is_ok_and(|from| tcp_owner::has_socket(listener, from))

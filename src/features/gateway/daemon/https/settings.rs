@@ -11,14 +11,14 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{authority::Authority, endpoint::Endpoint};
+use super::{authority::LabelAuthority, endpoint::GatewayEndpoint};
 use crate::{config::file, limits::TEXT_FILE_BYTES_MAX, os::platform::Platform};
 
 /// The directory of the files on Linux, and its name in the folder of the service on Windows and macOS.
 const LINUX_DIR: &str = "/var/lib/djdns-system/https";
 pub(crate) const DIR_NAME: &str = "https";
 
-/// The file of the [`Settings`]: its name, and its path on Linux.
+/// The file of the [`HttpsSettings`]: its name, and its path on Linux.
 pub(crate) const SETTINGS_NAME: &str = "gateway.json";
 pub(crate) const SETTINGS_FILE: &str = "/var/lib/djdns-system/https/gateway.json";
 
@@ -29,14 +29,14 @@ pub(crate) const HELPER_SOCKET: &str = match Platform::CURRENT {
 };
 
 /// The directory of the files on this machine.
-pub(crate) fn dir() -> io::Result<PathBuf> {
+pub(crate) fn settings_dir() -> io::Result<PathBuf> {
     let home = Platform::CURRENT.service_home()?;
     Ok(home.map_or(LINUX_DIR.into(), |home| Path::new(&home).join(DIR_NAME)))
 }
 
 /// The gateway of this machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Settings {
+pub(crate) struct HttpsSettings {
     pub address: Ipv4Addr,
     /// Whether an nftables rule leads ports 80 and 443 of the address to other ports, so that a web server can have them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -49,12 +49,12 @@ pub(crate) struct Settings {
     /// The ids of that daemon's user and group.
     pub owner: (u32, u32),
     /// One for each label, sorted by label.
-    pub authorities: Vec<Authority>,
+    pub authorities: Vec<LabelAuthority>,
 }
 
-impl Settings {
+impl HttpsSettings {
     /// Reads the settings. `None` if https is not set up.
-    pub(crate) fn load(path: &Path) -> io::Result<Option<Settings>> {
+    pub(crate) fn load(path: &Path) -> io::Result<Option<HttpsSettings>> {
         match file::read(path, TEXT_FILE_BYTES_MAX) {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -62,8 +62,8 @@ impl Settings {
         }
     }
 
-    pub(crate) fn endpoint(&self) -> Endpoint {
-        Endpoint { address: self.address, is_redirected: self.is_redirected }
+    pub(crate) fn endpoint(&self) -> GatewayEndpoint {
+        GatewayEndpoint { address: self.address, is_redirected: self.is_redirected }
     }
 
     pub(crate) fn labels(&self) -> Vec<String> {
@@ -71,7 +71,7 @@ impl Settings {
     }
 }
 
-/// The file of an intermediate's key on Linux, by [`Authority::name`].
+/// The file of an intermediate's key on Linux, by [`LabelAuthority::file_stem`].
 pub(crate) fn key_file(name: &str) -> String {
     format!("{LINUX_DIR}/{name}.key")
 }

@@ -5,11 +5,11 @@ use tokio::time::timeout;
 
 use crate::features::{
     gateway::{
-        daemon::{passes::Passes, target},
-        limits::passes::{START_CHECK_TIMEOUT, START_CHECKS_MAX},
+        daemon::{passes::PassService, service_target},
+        limits::passes::{START_PAGE_CHECK_TIMEOUT, START_PAGE_CHECKS_MAX},
     },
-    services::{self, Caller, ServiceError},
-    web::{Destination, WebName},
+    services::{self, CallerKind, ServiceError},
+    web::{WebDestination, WebName},
 };
 
 /// Whether a member can open a service at this gateway.
@@ -24,10 +24,10 @@ pub(super) enum Availability {
 }
 
 /// The availability of each service, in the same order. No request reaches an application.
-pub(super) async fn check(passes: &Passes, listed: &[WebName]) -> Vec<Availability> {
+pub(super) async fn check_services(passes: &PassService, listed: &[WebName]) -> Vec<Availability> {
     let mut checks = Vec::new();
-    for service in listed.iter().take(START_CHECKS_MAX) {
-        checks.push(Box::pin(check_one(passes, service)));
+    for service in listed.iter().take(START_PAGE_CHECKS_MAX) {
+        checks.push(Box::pin(check_service(passes, service)));
     }
 
     let mut results = join_all(checks).await;
@@ -35,13 +35,13 @@ pub(super) async fn check(passes: &Passes, listed: &[WebName]) -> Vec<Availabili
     results
 }
 
-async fn check_one(passes: &Passes, service: &WebName) -> Availability {
-    let Destination::Service(record) = &service.destination else { return Availability::Open };
-    let caller = Caller::Gateway { has_pass: true };
-    let shared = target(record, service);
-    let request = services::daemon::allowed_origins(&passes.node, &passes.daemon, shared, caller);
+async fn check_service(passes: &PassService, service: &WebName) -> Availability {
+    let WebDestination::Service(record) = &service.destination else { return Availability::Open };
+    let caller = CallerKind::Gateway { has_pass: true };
+    let shared = service_target(record, service);
+    let request = services::daemon::fetch_allowed_origins(&passes.node, &passes.daemon, shared, caller);
 
-    match timeout(START_CHECK_TIMEOUT, request).await {
+    match timeout(START_PAGE_CHECK_TIMEOUT, request).await {
         Ok(Ok(_) | Err(ServiceError::Busy)) => Availability::Open,
         Ok(Err(ServiceError::NoGateway | ServiceError::OldNode | ServiceError::InvalidKey)) => {
             Availability::Closed

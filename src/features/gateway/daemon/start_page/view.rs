@@ -13,14 +13,14 @@ use super::services::Availability;
 use crate::{
     features::{
         gateway::{
-            handlers::votes::Waiting,
-            http::{Body, paragraph},
+            handlers::votes::PendingVotes,
+            http::{Body, render_paragraph},
             notice::PassNotice,
             pass::{Pass, PassRefusal},
             public::PublicSettings,
         },
         music::http::subsonic::USER,
-        web::{WebName, http::body::full},
+        web::{WebName, http::body::from_bytes},
     },
     id::Id,
     key::PublicKey,
@@ -38,13 +38,13 @@ pub(super) const SIGN_OUT_PATH: &str = "/sign-out";
 const SCRIPT: &str = include_str!("pass.js");
 
 /// What one visitor sees.
-pub(super) struct Overview {
+pub(super) struct StartPageData {
     pub sites: Vec<WebName>,
-    pub member: Result<Member, PassRefusal>,
+    pub member: Result<MemberSection, PassRefusal>,
 }
 
 /// What a pass adds.
-pub(super) struct Member {
+pub(super) struct MemberSection {
     pub key: PublicKey,
     pub expires: Timestamp,
     pub services: Vec<WebName>,
@@ -53,35 +53,35 @@ pub(super) struct Member {
     /// `None` if the pages have no music.
     pub password: Option<String>,
     /// `None` if the votes cannot be read.
-    pub waiting: Option<Waiting>,
+    pub waiting: Option<PendingVotes>,
 }
 
-pub(super) fn start_page(settings: &PublicSettings, overview: &Overview) -> Response<Body> {
+pub(super) fn render_start_page(settings: &PublicSettings, overview: &StartPageData) -> Response<Body> {
     let domain = &settings.domain;
     let member = overview.member.as_ref().ok();
     let content = html! {
         h1 { (domain.to_host()) }
-        @if let Some(member) = member { (greeting(member)) }
+        @if let Some(member) = member { (render_greeting(member)) }
         h2 { "Sites" }
         @if overview.sites.is_empty() {
             p .card .dim { "The club has no site yet." }
         } @else {
-            ul .card .links { @for site in &overview.sites { li { (link(settings, site)) } } }
+            ul .card .links { @for site in &overview.sites { li { (render_link(settings, site)) } } }
         }
         @match &overview.member {
             Ok(member) => {
-                @if !member.services.is_empty() { (services(settings, member)) }
-                (votes(member))
-                @if let Some(password) = &member.password { (music(domain, password)) }
-                (sign_out())
+                @if !member.services.is_empty() { (render_services(settings, member)) }
+                (render_pending_votes(member))
+                @if let Some(password) = &member.password { (render_player_login(domain, password)) }
+                (render_sign_out_button())
             }
             Err(refusal) => {
                 h2 { "For members" }
                 div .card {
                     @if *refusal == PassRefusal::Absent {
                         p { "With a pass, this page also shows the club's services, music and votes." }
-                    } @else { div .warning { (paragraph(&refusal.to_string())) } }
-                    (paragraph(&PassNotice::HowToGet(domain).to_string()))
+                    } @else { div .warning { (render_paragraph(&refusal.to_string())) } }
+                    (render_paragraph(&PassNotice::HowToGet(domain).to_string()))
                     noscript { p { "Taking a pass from a code needs JavaScript." } }
                 }
             }
@@ -89,23 +89,23 @@ pub(super) fn start_page(settings: &PublicSettings, overview: &Overview) -> Resp
         form #take method="post" action=(PASS_PATH) hidden { input type="hidden" name="pass"; }
         script { (PreEscaped(SCRIPT)) }
     };
-    page(StatusCode::OK, &domain.to_host(), &content)
+    render_page(StatusCode::OK, &domain.to_host(), &content)
 }
 
-fn link(settings: &PublicSettings, found: &WebName) -> Markup {
-    html! { a href=(settings.url(&found.name)) { (found.name.to_host()) } }
+fn render_link(settings: &PublicSettings, found: &WebName) -> Markup {
+    html! { a href=(settings.url_for_name(&found.name)) { (found.name.to_host()) } }
 }
 
-fn services(settings: &PublicSettings, member: &Member) -> Markup {
+fn render_services(settings: &PublicSettings, member: &MemberSection) -> Markup {
     html! {
         h2 { "Services" }
         ul .card .links {
             @for (service, availability) in member.services.iter().zip(&member.availability) {
                 li {
                     @match availability {
-                        Availability::Open => (link(settings, service)),
+                        Availability::Open => (render_link(settings, service)),
                         Availability::Offline => {
-                            (link(settings, service))
+                            (render_link(settings, service))
                             p .dim { "Its computer does not respond now." }
                         }
                         Availability::Closed => {
@@ -119,7 +119,7 @@ fn services(settings: &PublicSettings, member: &Member) -> Markup {
     }
 }
 
-fn sign_out() -> Markup {
+fn render_sign_out_button() -> Markup {
     html! {
         h2 { "This browser" }
         form .card method="post" action=(SIGN_OUT_PATH) {
@@ -129,7 +129,7 @@ fn sign_out() -> Markup {
     }
 }
 
-fn greeting(member: &Member) -> Markup {
+fn render_greeting(member: &MemberSection) -> Markup {
     let name = member.waiting.as_ref().map(|waiting| waiting.people.person(&member.key));
     let count = member.waiting.as_ref().map_or(0, |waiting| waiting.votes.len() + waiting.more);
     html! {
@@ -140,8 +140,8 @@ fn greeting(member: &Member) -> Markup {
     }
 }
 
-fn votes(member: &Member) -> Markup {
-    let list = |waiting: &Waiting| {
+fn render_pending_votes(member: &MemberSection) -> Markup {
+    let list = |waiting: &PendingVotes| {
         let own = member.key.to_string();
         let mut reader = waiting.people.reader();
         reader.own = Some(&own);
@@ -158,7 +158,7 @@ fn votes(member: &Member) -> Markup {
                 }
                 @if waiting.more > 0 { li .dim { "and " (waiting.more) " more" } }
             }
-            div .dim .note { (paragraph(&PassNotice::WhereToVote.to_string())) }
+            div .dim .note { (render_paragraph(&PassNotice::WhereToVote.to_string())) }
         }
     };
     html! {
@@ -171,7 +171,7 @@ fn votes(member: &Member) -> Markup {
     }
 }
 
-fn music(domain: &Name, password: &str) -> Markup {
+fn render_player_login(domain: &Name, password: &str) -> Markup {
     html! {
         h2 { "Music" }
         div .card {
@@ -186,13 +186,13 @@ fn music(domain: &Name, password: &str) -> Markup {
 }
 
 /// The page for a link whose pass is refused.
-pub(super) fn refused(domain: &Name, refusal: PassRefusal) -> Response<Body> {
+pub(super) fn render_pass_refusal(domain: &Name, refusal: PassRefusal) -> Response<Body> {
     let text = format!("{refusal}\n{}", PassNotice::HowToGet(domain));
-    failure(StatusCode::FORBIDDEN, "This pass does not work", &text)
+    render_error_page(StatusCode::FORBIDDEN, "This pass does not work", &text)
 }
 
 /// Asks before a pass replaces another member's pass.
-pub(super) fn confirmation(pass: &Pass) -> Response<Body> {
+pub(super) fn render_replace_pass_prompt(pass: &Pass) -> Response<Body> {
     let title = "Use another member's pass?";
     let content = html! {
         h1 { (title) }
@@ -204,21 +204,21 @@ pub(super) fn confirmation(pass: &Pass) -> Response<Body> {
         }
         p { a href="/" { "Keep my pass" } }
     };
-    page(StatusCode::CONFLICT, title, &content)
+    render_page(StatusCode::CONFLICT, title, &content)
 }
 
 /// Each line of `text` is a paragraph, with commands in backticks.
-pub(super) fn failure(status: StatusCode, title: &str, text: &str) -> Response<Body> {
+pub(super) fn render_error_page(status: StatusCode, title: &str, text: &str) -> Response<Body> {
     let content = html! {
         h1 { (title) }
-        div .card { @for line in text.lines() { (paragraph(line)) } }
+        div .card { @for line in text.lines() { (render_paragraph(line)) } }
         p { a href="/" { "Go to the start page" } }
     };
-    page(status, title, &content)
+    render_page(status, title, &content)
 }
 
-fn page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
-    static POLICY: LazyLock<String> = LazyLock::new(|| {
+fn render_page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
+    static CSP: LazyLock<String> = LazyLock::new(|| {
         let hash = BASE64.encode(Id::hash(&[SCRIPT.as_bytes()]).as_bytes());
         format!(
             "default-src 'none'; script-src 'sha256-{hash}'; style-src 'unsafe-inline'; form-action 'self'; \
@@ -237,12 +237,12 @@ fn page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
             body { main { (content) } }
         }
     };
-    let mut response = Response::new(full(page.into_string()));
+    let mut response = Response::new(from_bytes(page.into_string()));
     *response.status_mut() = status;
     for (name, value) in [
         ("content-type", "text/html; charset=utf-8"),
         ("x-content-type-options", "nosniff"),
-        ("content-security-policy", POLICY.as_str()),
+        ("content-security-policy", CSP.as_str()),
         ("cross-origin-opener-policy", "same-origin"),
         ("cross-origin-resource-policy", "same-origin"),
         ("origin-agent-cluster", "?1"),

@@ -11,11 +11,11 @@ use hyper::{
 };
 use tokio::time::timeout;
 
-use super::{Route, headers::Addresses, preflight};
+use super::{ProxyRoute, headers::RequestAddresses, preflight};
 use crate::{
     features::{
-        gateway::limits::origins::PROXY_ORIGINS_PATIENCE,
-        web::{Destination, Lookup, http::body::Body},
+        gateway::limits::origins::PROXY_ORIGINS_TIMEOUT,
+        web::{WebDestination, WebLookupResult, http::body::Body},
     },
     page::name::Name,
 };
@@ -24,10 +24,10 @@ use crate::{
 #[derive(Clone)]
 pub(crate) struct AllowedOrigins(pub Vec<String>);
 
-impl Route<'_> {
+impl ProxyRoute<'_> {
     /// Whether another origin has caused a request, and the service allows that origin.
-    pub(crate) async fn is_allowed(&self, uri: &Uri, headers: &HeaderMap) -> bool {
-        let initiator = initiator(&self.addresses(uri, headers), headers);
+    pub(crate) async fn is_allowed_cross_origin(&self, uri: &Uri, headers: &HeaderMap) -> bool {
+        let initiator = cross_origin_initiator(&self.request_addresses(uri, headers), headers);
         let Some(name) = initiator.filter(|name| self.is_on_same_page(name)) else { return false };
         let allowed = self.allowed_names().await;
         // A visit to a login returns by redirects, and the browser still names the page at which it began.
@@ -41,35 +41,35 @@ impl Route<'_> {
         uri: &Uri,
         headers: &HeaderMap,
     ) -> Option<Response<Body>> {
-        let Destination::Service(record) = &self.name.destination else { return None };
+        let WebDestination::Service(record) = &self.name.destination else { return None };
         if !self.visitor.lacks_pass() || !preflight::is_preflight(method, headers) {
             return None;
         }
 
-        let initiator = initiator(&self.addresses(uri, headers), headers);
+        let initiator = cross_origin_initiator(&self.request_addresses(uri, headers), headers);
         let name = initiator.filter(|name| self.is_on_same_page(name))?;
-        let allowed = self.backend.origins_for_passes(record, self.name).await;
+        let allowed = self.backend.allowed_origins_for_members(record, self.name).await;
         if !allowed.contains(&name) {
             return None;
         }
-        Some(preflight::permit(headers))
+        Some(preflight::build_allow_response(headers))
     }
 
     /// Waits for the response to a window, and prepares it for the names that the service allows.
     pub(super) async fn with_allowed_origins(
         &self,
-        addresses: &Addresses,
+        addresses: &RequestAddresses,
         mut responding: impl Future<Output = Response<Body>> + Unpin,
     ) -> Response<Body> {
         let mut asking = pin!(self.allowed_names());
         let (mut response, names) = tokio::select! {
             names = &mut asking => (responding.await, names),
             response = &mut responding => {
-                (response, timeout(PROXY_ORIGINS_PATIENCE, asking).await.unwrap_or_default())
+                (response, timeout(PROXY_ORIGINS_TIMEOUT, asking).await.unwrap_or_default())
             }
         };
         if !names.is_empty() {
-            reveal_origin(response.headers_mut());
+            adjust_referrer_policy(response.headers_mut());
             let origins = names.iter().map(|name| addresses.visitor_origin(&name.to_host()));
             response.extensions_mut().insert(AllowedOrigins(origins.collect()));
         }
@@ -77,7 +77,7 @@ impl Route<'_> {
     }
 
     async fn allowed_names(&self) -> Vec<Name> {
-        let Destination::Service(record) = &self.name.destination else { return Vec::new() };
+        let WebDestination::Service(record) = &self.name.destination else { return Vec::new() };
         let mut names = self.backend.allowed_origins(record, self.name, self.visitor).await;
         // The names become part of a header, so each has to be a host.
         names.retain(|name| {
@@ -88,19 +88,19 @@ impl Route<'_> {
 
     /// A vote may have given the name to another page, or have made it an alias of a stranger's site.
     fn is_on_same_page(&self, name: &Name) -> bool {
-        matches!(self.backend.look_up(name), Lookup::Found(it) if it.page == self.name.page && it.name == *name)
+        matches!(self.backend.look_up_name(name), WebLookupResult::Found(it) if it.page == self.name.page && it.name == *name)
     }
 }
 
 /// Whether a response becomes a document or a worker, whose requests follow the headers of that response.
-pub(super) fn makes_requests(headers: &HeaderMap) -> bool {
+pub(super) fn is_document_or_worker(headers: &HeaderMap) -> bool {
     let kinds = ["document", "frame", "iframe", "sharedworker", "worker"];
     headers.get("sec-fetch-dest").is_some_and(|kind| kinds.iter().any(|expected| kind == expected))
 }
 
 /// The name whose page has caused a request to a service, unless the browser vouches that it is the service's own request.
 /// That page has to be open under the same address of the gateway.
-fn initiator(addresses: &Addresses, headers: &HeaderMap) -> Option<Name> {
+fn cross_origin_initiator(addresses: &RequestAddresses, headers: &HeaderMap) -> Option<Name> {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let is_secure = addresses.scheme == "https" || addresses.is_below_localhost();
     let own = addresses.visitor_origin(&addresses.host);
@@ -118,7 +118,7 @@ fn initiator(addresses: &Addresses, headers: &HeaderMap) -> Option<Name> {
 }
 
 /// Makes the browser name this service's origin to other origins. Its paths stay as secret as the application wants them.
-fn reveal_origin(headers: &mut HeaderMap) {
+fn adjust_referrer_policy(headers: &mut HeaderMap) {
     let policy = match headers.get(header::REFERRER_POLICY).map(HeaderValue::as_bytes) {
         None | Some(b"same-origin") => "strict-origin-when-cross-origin",
         Some(b"no-referrer") => "strict-origin",
@@ -138,12 +138,12 @@ mod tests {
         let suffix = ".localhost:1".to_owned();
         let client = Ipv6Addr::UNSPECIFIED;
         let addresses =
-            Addresses { scheme: "http", host, suffix, is_service: true, client, member: None };
+            RequestAddresses { scheme: "http", host, suffix, is_service: true, client, member: None };
         let mut headers = HeaderMap::new();
         for (name, value) in fields {
             headers.insert(*name, HeaderValue::from_static(value));
         }
-        initiator(&addresses, &headers).map(|name| name.to_host())
+        cross_origin_initiator(&addresses, &headers).map(|name| name.to_host())
     }
 
     /// W5 refuses: an origin at another port or scheme, and a hidden origin whatever the referrer is.

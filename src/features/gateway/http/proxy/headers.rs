@@ -13,17 +13,17 @@ use hyper::{
 
 use crate::{
     features::web::http::headers::{
-        FORWARDED_MEMBER, items, remove_claims, remove_hop_by_hop, set, text,
+        FORWARDED_MEMBER, list_items, remove_proxy_claims, remove_hop_by_hop, set_header, get_str,
     },
     key::PublicKey,
 };
 
 /// Response headers that outlive the records of a name, or that reach other names.
-const LASTING: [&str; 5] =
+const PERSISTENT_HEADERS: [&str; 5] =
     ["alt-svc", "clear-site-data", "expect-ct", "public-key-pins", "strict-transport-security"];
 
 /// The address of one request, as the visitor and as the server know it.
-pub(super) struct Addresses {
+pub(super) struct RequestAddresses {
     /// `http` or `https`.
     pub scheme: &'static str,
     /// The name in the visitor's address, without a final dot.
@@ -37,7 +37,7 @@ pub(super) struct Addresses {
     pub member: Option<PublicKey>,
 }
 
-impl Addresses {
+impl RequestAddresses {
     /// The visitor's origin, with another name in it.
     pub(crate) fn visitor_origin(&self, host: &str) -> String {
         format!("{}://{host}{}", self.scheme, self.suffix)
@@ -55,7 +55,7 @@ impl Addresses {
         remove_hop_by_hop(headers, is_websocket);
         // The gateway has answered it.
         headers.remove(header::EXPECT);
-        remove_claims(headers);
+        remove_proxy_claims(headers);
         let (scheme, host, client) = match self.is_service {
             true => (
                 self.scheme,
@@ -64,23 +64,23 @@ impl Addresses {
             ),
             false => ("https", self.host.clone(), "unknown".to_owned()),
         };
-        set(headers, "host", &host);
-        set(headers, "forwarded", &format!("for={client};host=\"{host}\";proto={scheme}"));
+        set_header(headers, "host", &host);
+        set_header(headers, "forwarded", &format!("for={client};host=\"{host}\";proto={scheme}"));
         if self.is_service {
-            set(headers, "x-forwarded-for", &self.client.to_string());
-            set(headers, "x-forwarded-host", &host);
-            set(headers, "x-forwarded-proto", scheme);
+            set_header(headers, "x-forwarded-for", &self.client.to_string());
+            set_header(headers, "x-forwarded-host", &host);
+            set_header(headers, "x-forwarded-proto", scheme);
             if let Some(member) = self.member {
-                set(headers, FORWARDED_MEMBER, &member.to_string());
+                set_header(headers, FORWARDED_MEMBER, &member.to_string());
             }
             return;
         }
         let own = self.visitor_origin(&self.host);
         for name in ["origin", "referer", "destination"] {
-            let rest = text(headers, name).and_then(|url| url.strip_prefix(own.as_str()));
+            let rest = get_str(headers, name).and_then(|url| url.strip_prefix(own.as_str()));
             if let Some(rest) = rest.filter(|rest| rest.is_empty() || rest.starts_with('/')) {
                 let url = format!("https://{host}{rest}");
-                set(headers, name, &url);
+                set_header(headers, name, &url);
             }
         }
     }
@@ -90,40 +90,40 @@ impl Addresses {
         head.version = Version::HTTP_11;
         let headers = &mut head.headers;
         remove_hop_by_hop(headers, head.status == StatusCode::SWITCHING_PROTOCOLS);
-        for name in LASTING {
+        for name in PERSISTENT_HEADERS {
             headers.remove(name);
         }
         // Clients of HTTP/2 refuse a repeated length, and the length of a body that cannot exist.
-        let length = items(headers, header::CONTENT_LENGTH).next().map(HeaderValue::from_bytes);
+        let length = list_items(headers, header::CONTENT_LENGTH).next().map(HeaderValue::from_bytes);
         headers.remove(header::CONTENT_LENGTH);
         if let Some(Ok(length)) = length.filter(|_| head.status != StatusCode::NO_CONTENT) {
             headers.insert(header::CONTENT_LENGTH, length);
         }
         let cookies = headers.get_all(header::SET_COOKIE).iter();
-        let cookies: Vec<HeaderValue> = cookies.filter_map(without_domain).collect();
+        let cookies: Vec<HeaderValue> = cookies.filter_map(strip_cookie_domain).collect();
         headers.remove(header::SET_COOKIE);
         for cookie in cookies {
             headers.append(header::SET_COOKIE, cookie);
         }
         for name in ["location", "content-location"] {
             if let Some(url) =
-                text(headers, name).and_then(|url| self.for_visitor(url, is_web_name))
+                get_str(headers, name).and_then(|url| self.rewrite_url_for_visitor(url, is_web_name))
             {
-                set(headers, name, &url);
+                set_header(headers, name, &url);
             }
         }
         // Such as `5; url=https://www.ourclub/next`.
-        let refresh = text(headers, "refresh").and_then(|refresh| refresh.split_once('='));
+        let refresh = get_str(headers, "refresh").and_then(|refresh| refresh.split_once('='));
         if let Some((delay, url)) = refresh
-            && let Some(url) = self.for_visitor(url, is_web_name)
+            && let Some(url) = self.rewrite_url_for_visitor(url, is_web_name)
         {
             let refresh = format!("{delay}={url}");
-            set(headers, "refresh", &refresh);
+            set_header(headers, "refresh", &refresh);
         }
     }
 
     /// The URL by which the visitor reaches what the server means. `None` if it can stay.
-    fn for_visitor(&self, url: &str, is_web_name: &dyn Fn(&str) -> bool) -> Option<String> {
+    fn rewrite_url_for_visitor(&self, url: &str, is_web_name: &dyn Fn(&str) -> bool) -> Option<String> {
         let (scheme, rest) = url.split_once("//")?;
         let scheme = scheme.to_ascii_lowercase();
         let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
@@ -142,24 +142,24 @@ impl Addresses {
             false if is_own && scheme == "https:" => return None,
             _ if is_own => &self.host,
             // nginx replaces the port in `Host` by the port on which it listens.
-            _ if self.is_service && scheme == "http:" && self.is_own_at_any_port(host) => {
+            _ if self.is_service && scheme == "http:" && self.is_own_origin_ignoring_port(host) => {
                 &self.host
             }
             // A service means its own machine, unless it hands an OAuth code to the visitor's program (RFC 8252 section 7.3).
-            _ if self.is_service && is_loopback(host) && !has_code(path) => &self.host,
+            _ if self.is_service && is_loopback(host) && !has_oauth_code(path) => &self.host,
             true if is_web_name(host) => host,
             _ => return None,
         };
         Some(format!("{}{path}", self.visitor_origin(target)))
     }
 
-    fn is_own_at_any_port(&self, authority: &str) -> bool {
-        let rest = without_port(authority).strip_prefix(self.host.as_str());
-        rest == Some(without_port(&self.suffix))
+    fn is_own_origin_ignoring_port(&self, authority: &str) -> bool {
+        let rest = strip_port(authority).strip_prefix(self.host.as_str());
+        rest == Some(strip_port(&self.suffix))
     }
 }
 
-fn without_port(authority: &str) -> &str {
+fn strip_port(authority: &str) -> &str {
     authority.split_once(':').map_or(authority, |(host, _)| host)
 }
 
@@ -169,20 +169,20 @@ fn is_loopback(authority: &str) -> bool {
     hosts.iter().any(|host| authority.strip_prefix(host).is_some_and(port))
 }
 
-fn has_code(path: &str) -> bool {
+fn has_oauth_code(path: &str) -> bool {
     path.contains("?code=") || path.contains("&code=")
 }
 
 /// Whether a request has a header that reverse proxies add. Caddy, Traefik and Apache add such a header by default.
 pub(crate) fn is_proxied(headers: &HeaderMap) -> bool {
-    const ADDED: [&str; 5] =
+    const PROXY_HEADERS: [&str; 5] =
         ["forwarded", "x-real-ip", "cf-connecting-ip", "true-client-ip", "via"];
     let mut names = headers.keys().map(HeaderName::as_str);
-    names.any(|name| ADDED.contains(&name) || name.starts_with("x-forwarded-"))
+    names.any(|name| PROXY_HEADERS.contains(&name) || name.starts_with("x-forwarded-"))
 }
 
 /// A cookie for its own host alone. With a `Domain`, names that belong to other people would get it too.
-fn without_domain(cookie: &HeaderValue) -> Option<HeaderValue> {
+fn strip_cookie_domain(cookie: &HeaderValue) -> Option<HeaderValue> {
     let is_domain = |attribute: &[u8]| {
         let name = attribute.split(|byte| *byte == b'=').next().unwrap_or_default();
         name.trim_ascii().eq_ignore_ascii_case(b"domain")
@@ -196,16 +196,16 @@ fn without_domain(cookie: &HeaderValue) -> Option<HeaderValue> {
 mod tests {
     use super::*;
 
-    fn addresses(scheme: &'static str, suffix: &str, is_service: bool) -> Addresses {
+    fn addresses(scheme: &'static str, suffix: &str, is_service: bool) -> RequestAddresses {
         let host = "www.club".to_owned();
         let client = Ipv6Addr::UNSPECIFIED;
-        Addresses { scheme, host, suffix: suffix.to_owned(), is_service, client, member: None }
+        RequestAddresses { scheme, host, suffix: suffix.to_owned(), is_service, client, member: None }
     }
 
     #[test]
     fn redirects_stay_reachable() {
-        let check = |addresses: &Addresses, url: &str, expect: Option<&str>| {
-            let rewritten = addresses.for_visitor(url, &|host| host == "shop.club");
+        let check = |addresses: &RequestAddresses, url: &str, expect: Option<&str>| {
+            let rewritten = addresses.rewrite_url_for_visitor(url, &|host| host == "shop.club");
             assert_eq!(rewritten.as_deref(), expect, "{url}");
         };
         let local = addresses("http", ".localhost:8055", true);
@@ -238,7 +238,7 @@ mod tests {
             ("a=1;\tdOMAIN =.club;domain=x;Secure", "a=1;Secure"),
             ("domain=1; Path=/domain=", "domain=1; Path=/domain="),
         ] {
-            assert_eq!(without_domain(&HeaderValue::from_static(cookie)).unwrap(), expect);
+            assert_eq!(strip_cookie_domain(&HeaderValue::from_static(cookie)).unwrap(), expect);
         }
     }
 }

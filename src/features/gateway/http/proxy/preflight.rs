@@ -10,7 +10,7 @@ use hyper::{
 
 use crate::features::{
     gateway::limits::passes::PREFLIGHT_CACHE_TIME,
-    web::http::body::{Body, full},
+    web::http::body::{Body, from_bytes},
 };
 
 pub(super) fn is_preflight(method: &Method, headers: &HeaderMap) -> bool {
@@ -20,8 +20,8 @@ pub(super) fn is_preflight(method: &Method, headers: &HeaderMap) -> bool {
 }
 
 /// Permits what a preflight with these headers asks for.
-pub(super) fn permit(request: &HeaderMap) -> Response<Body> {
-    let mut response = Response::new(full(""));
+pub(super) fn build_allow_response(request: &HeaderMap) -> Response<Body> {
+    let mut response = Response::new(from_bytes(""));
     *response.status_mut() = StatusCode::NO_CONTENT;
     let headers = response.headers_mut();
 

@@ -12,18 +12,18 @@ use tokio::{
 use crate::{
     features::gateway::{
         http::visitor::Visitor,
-        limits::{WEB_VISITOR_CHECK, origins::PROXY_TUNNEL_BUFFER_BYTES},
+        limits::{WEB_VISITOR_CHECK_INTERVAL, origins::PROXY_TUNNEL_BUFFER_BYTES},
     },
     http::upstream::BackendConnection,
 };
 
 /// Runs a WebSocket whose handshake has succeeded.
-pub(super) async fn join(ends: [OnUpgrade; 2], upstream: BackendConnection, visitor: Visitor) {
+pub(super) async fn run_websocket_tunnel(ends: [OnUpgrade; 2], upstream: BackendConnection, visitor: Visitor) {
     let [near, far] = ends;
     let carrying = async move {
         let (near, far) = tokio::try_join!(near, far).map_err(io::Error::other)?;
         drop(upstream);
-        carry(TokioIo::new(near), TokioIo::new(far)).await
+        copy_both_directions(TokioIo::new(near), TokioIo::new(far)).await
     };
     tokio::select! {
         carried = Box::pin(carrying) => {
@@ -31,29 +31,29 @@ pub(super) async fn join(ends: [OnUpgrade; 2], upstream: BackendConnection, visi
                 tracing::debug!(%error, "a WebSocket ended with an error");
             }
         }
-        () = visitor.until_gone() => {}
+        () = visitor.wait_until_disconnected() => {}
     }
 }
 
-async fn carry(
+async fn copy_both_directions(
     visitor: impl AsyncRead + AsyncWrite,
     server: impl AsyncRead + AsyncWrite,
 ) -> io::Result<()> {
     let (from_visitor, to_visitor) = split(visitor);
     let (from_server, to_server) = split(server);
-    let mut upload = pin!(copy(from_visitor, to_server));
-    let mut download = pin!(copy(from_server, to_visitor));
+    let mut upload = pin!(copy_one_direction(from_visitor, to_server));
+    let mut download = pin!(copy_one_direction(from_server, to_visitor));
     // WebSocket has no half-close, so the other direction only gets the time to say goodbye.
     tokio::select! {
-        ended = &mut upload => ended.and(timeout(WEB_VISITOR_CHECK, download).await?),
-        ended = &mut download => ended.and(timeout(WEB_VISITOR_CHECK, upload).await?),
+        ended = &mut upload => ended.and(timeout(WEB_VISITOR_CHECK_INTERVAL, download).await?),
+        ended = &mut download => ended.and(timeout(WEB_VISITOR_CHECK_INTERVAL, upload).await?),
     }
 }
 
-async fn copy(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
+async fn copy_one_direction(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
     let mut buffer = vec![0; PROXY_TUNNEL_BUFFER_BYTES];
     loop {
-        let read = timeout(WEB_VISITOR_CHECK, from.read(&mut buffer)).await;
+        let read = timeout(WEB_VISITOR_CHECK_INTERVAL, from.read(&mut buffer)).await;
         match read {
             Ok(Ok(0)) => return to.shutdown().await,
             Ok(count) => to.write_all(&buffer[..count?]).await?,
@@ -75,6 +75,6 @@ mod tests {
         let (near, visitor) = duplex(16);
         let (far, _server) = duplex(16);
         drop(visitor);
-        assert!(timeout(2 * WEB_VISITOR_CHECK, carry(near, far)).await.is_ok());
+        assert!(timeout(2 * WEB_VISITOR_CHECK_INTERVAL, copy_both_directions(near, far)).await.is_ok());
     }
 }

@@ -19,36 +19,36 @@ use crate::{
         },
         web::http::{
             body::Body,
-            headers::{set, text},
+            headers::{set_header, get_str},
         },
     },
     page::name::Name,
 };
 
 /// The attributes whose value is a link. `url` is the part of a `<meta>` that refreshes.
-const ATTRIBUTES: [&str; 7] = ["href", "src", "action", "formaction", "url", "poster", "data"];
+const LINK_ATTRIBUTES: [&str; 7] = ["href", "src", "action", "formaction", "url", "poster", "data"];
 
 /// The attributes whose value is a list of links with sizes.
-const LIST_ATTRIBUTES: [&str; 2] = ["srcset", "imagesrcset"];
+const LINK_LIST_ATTRIBUTES: [&str; 2] = ["srcset", "imagesrcset"];
 
 /// Returns the public host of a name, if the gateway serves it.
-pub(crate) type Hosts = Arc<dyn Fn(&Name) -> Option<String> + Send + Sync>;
+pub(crate) type PublicHostLookup = Arc<dyn Fn(&Name) -> Option<String> + Send + Sync>;
 
-pub(super) fn rewrite_redirect(headers: &mut HeaderMap, hosts: &Hosts) {
+pub(super) fn rewrite_redirect(headers: &mut HeaderMap, hosts: &PublicHostLookup) {
     for name in ["location", "content-location", "refresh"] {
-        let Some(value) = text(headers, name) else { continue };
+        let Some(value) = get_str(headers, name) else { continue };
         let start = if name == "refresh" { value.find('=').map_or(0, |at| at + 1) } else { 0 };
-        if let Some((length, origin)) = public_origin(&value.as_bytes()[start..], hosts) {
+        if let Some((length, origin)) = find_origin_replacement(&value.as_bytes()[start..], hosts) {
             let value = format!("{}{origin}{}", &value[..start], &value[start + length..]);
-            set(headers, name, &value);
+            set_header(headers, name, &value);
         }
     }
 }
 
 /// Whether a response is uncompressed HTML, and no download.
-pub(crate) fn is_document(headers: &HeaderMap) -> bool {
+pub(crate) fn is_rewritable_html(headers: &HeaderMap) -> bool {
     let begins = |name: &str, start: &str| {
-        text(headers, name).is_some_and(|value| value.to_ascii_lowercase().starts_with(start))
+        get_str(headers, name).is_some_and(|value| value.to_ascii_lowercase().starts_with(start))
     };
     begins("content-type", "text/html")
         && !begins("content-disposition", "attachment")
@@ -56,8 +56,8 @@ pub(crate) fn is_document(headers: &HeaderMap) -> bool {
 }
 
 /// Whether a site's file is too large to have been rewritten with an entity tag.
-pub(super) fn is_unmeasured(headers: &HeaderMap) -> bool {
-    let length = text(headers, "content-length").and_then(|length| length.parse::<u64>().ok());
+pub(super) fn is_too_large_to_measure(headers: &HeaderMap) -> bool {
+    let length = get_str(headers, "content-length").and_then(|length| length.parse::<u64>().ok());
     length.is_some_and(|length| length > PUBLIC_MEASURED_PAGE_BYTES_MAX)
 }
 
@@ -66,17 +66,17 @@ pub(super) fn is_unmeasured(headers: &HeaderMap) -> bool {
 /// `members_host` is the host of a service that was opened with a pass, which its manifest needs too.
 pub(super) fn rewrite_document(
     response: &mut Response<Body>,
-    hosts: Hosts,
+    hosts: PublicHostLookup,
     members_host: Option<String>,
 ) {
-    if !is_document(response.headers()) || response.status() == StatusCode::PARTIAL_CONTENT {
+    if !is_rewritable_html(response.headers()) || response.status() == StatusCode::PARTIAL_CONTENT {
         return;
     }
 
     let headers = response.headers_mut();
     // A document of unknown length may be a stream, which Caddy 2.6 would hold back to compress it.
     if headers.contains_key(header::CONTENT_LENGTH) {
-        set(headers, COMPRESS_HEADER, "1");
+        set_header(headers, COMPRESS_HEADER, "1");
     }
     // The bytes depend on which names exist, so they are neither compared with a cached copy nor continued.
     for name in [header::CONTENT_LENGTH, header::ETAG, header::ACCEPT_RANGES] {
@@ -84,11 +84,11 @@ pub(super) fn rewrite_document(
     }
 
     let body = mem::take(response.body_mut());
-    *response.body_mut() = Document::new(hosts, members_host).rewrite(body);
+    *response.body_mut() = HtmlLinkRewriter::new(hosts, members_host).rewrite_body(body);
 }
 
 /// If a URL at the start of these bytes leads to a served name: the length of its origin, and the origin that replaces it.
-fn public_origin(url: &[u8], hosts: &Hosts) -> Option<(usize, String)> {
+fn find_origin_replacement(url: &[u8], hosts: &PublicHostLookup) -> Option<(usize, String)> {
     let begins = |scheme: &&str| {
         url.get(..scheme.len()).is_some_and(|start| start.eq_ignore_ascii_case(scheme.as_bytes()))
     };
@@ -108,7 +108,7 @@ fn public_origin(url: &[u8], hosts: &Hosts) -> Option<(usize, String)> {
 }
 
 /// Where the links of a tag begin, in ascending order.
-fn link_starts(tag: &[u8]) -> Vec<usize> {
+fn find_link_offsets(tag: &[u8]) -> Vec<usize> {
     let after_spaces = |at: usize| tag.len() - tag[at..].trim_ascii_start().len();
     let mut starts = Vec::new();
     // The end of the last list. No byte is read as part of two lists, so that the time stays linear.
@@ -125,9 +125,9 @@ fn link_starts(tag: &[u8]) -> Vec<usize> {
         let value = after_spaces(sign + 1);
         let quote = tag.get(value).copied().filter(|byte| matches!(byte, b'"' | b'\''));
         let start = value + usize::from(quote.is_some());
-        if is_in(&ATTRIBUTES) {
+        if is_in(&LINK_ATTRIBUTES) {
             starts.push(start);
-        } else if is_in(&LIST_ATTRIBUTES) {
+        } else if is_in(&LINK_LIST_ATTRIBUTES) {
             let ends = |byte: &u8| quote.map_or(byte.is_ascii_whitespace(), |quote| *byte == quote);
             list_end = tag[start..].iter().position(ends).map_or(tag.len(), |at| start + at);
             let commas = memchr_iter(b',', &tag[start..list_end]);
@@ -139,25 +139,25 @@ fn link_starts(tag: &[u8]) -> Vec<usize> {
 }
 
 /// An HTML document that arrives in parts.
-pub(crate) struct Document {
-    hosts: Hosts,
+pub(crate) struct HtmlLinkRewriter {
+    hosts: PublicHostLookup,
     members_host: Option<String>,
     /// The tag that has begun and not ended.
     tag: Vec<u8>,
 }
 
-impl Document {
-    pub(crate) fn new(hosts: Hosts, members_host: Option<String>) -> Document {
-        Document { hosts, members_host, tag: Vec::new() }
+impl HtmlLinkRewriter {
+    pub(crate) fn new(hosts: PublicHostLookup, members_host: Option<String>) -> HtmlLinkRewriter {
+        HtmlLinkRewriter { hosts, members_host, tag: Vec::new() }
     }
 
     /// Passes a body through this document.
-    pub(crate) fn rewrite(self, body: Body) -> Body {
+    pub(crate) fn rewrite_body(self, body: Body) -> Body {
         let parts = stream::unfold(Some((body, self)), |state| async move {
             let (mut body, mut document) = state?;
             let (part, state) = match body.frame().await {
                 Some(Ok(frame)) => {
-                    (document.push(&frame.into_data().unwrap_or_default()), Some((body, document)))
+                    (document.rewrite_chunk(&frame.into_data().unwrap_or_default()), Some((body, document)))
                 }
                 Some(Err(error)) => return Some((Err(error), None)),
                 None => (document.finish(), None),
@@ -173,7 +173,7 @@ impl Document {
     }
 
     /// Takes the next part, and returns the bytes that can be sent.
-    pub(crate) fn push(&mut self, mut part: &[u8]) -> Vec<u8> {
+    pub(crate) fn rewrite_chunk(&mut self, mut part: &[u8]) -> Vec<u8> {
         let mut ready = Vec::with_capacity(part.len());
         while !part.is_empty() {
             if self.tag.is_empty() {
@@ -196,9 +196,9 @@ impl Document {
         let begin = ready.len();
         let tag = &self.tag[..];
         let mut written = 0;
-        for start in link_starts(tag) {
+        for start in find_link_offsets(tag) {
             if start >= written
-                && let Some((length, origin)) = public_origin(&tag[start..], &self.hosts)
+                && let Some((length, origin)) = find_origin_replacement(&tag[start..], &self.hosts)
             {
                 ready.extend_from_slice(&tag[written..start]);
                 ready.extend_from_slice(origin.as_bytes());
@@ -207,7 +207,7 @@ impl Document {
         }
         ready.extend_from_slice(&tag[written..]);
         if let Some(host) = &self.members_host {
-            manifest::add_credentials(ready, begin, host);
+            manifest::add_credentials_attribute(ready, begin, host);
         }
         self.tag.clear();
     }
@@ -219,10 +219,10 @@ mod tests {
 
     fn rewritten(html: &str, part_bytes: usize) -> String {
         let is_served = |name: &Name| name.to_host() == "wiki.club";
-        let hosts: Hosts = Arc::new(move |name| is_served(name).then(|| "public".to_owned()));
-        let mut document = Document { hosts, members_host: None, tag: Vec::new() };
+        let hosts: PublicHostLookup = Arc::new(move |name| is_served(name).then(|| "public".to_owned()));
+        let mut document = HtmlLinkRewriter { hosts, members_host: None, tag: Vec::new() };
         let parts = html.as_bytes().chunks(part_bytes);
-        let ready: Vec<u8> = parts.flat_map(|part| document.push(part)).collect();
+        let ready: Vec<u8> = parts.flat_map(|part| document.rewrite_chunk(part)).collect();
         String::from_utf8([ready, document.tag].concat()).unwrap()
     }
 

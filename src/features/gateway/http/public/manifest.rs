@@ -2,36 +2,36 @@
 //!
 //! A browser sends cookies for a manifest only if its link has `crossorigin="use-credentials"`.
 
-const START: &[u8] = b"<link";
+const LINK_TAG_START: &[u8] = b"<link";
 
 /// It has no quotes, because the tag may be part of a script's string. Of two such attributes, the first counts.
-const CREDENTIALS: &[u8] = b" crossorigin=use-credentials";
+const CREDENTIALS_ATTRIBUTE: &[u8] = b" crossorigin=use-credentials";
 
 /// Changes the tag at `html[begin..]` if it links a manifest of `host`, the host of the document.
-pub(super) fn add_credentials(html: &mut Vec<u8>, begin: usize, host: &str) {
+pub(super) fn add_credentials_attribute(html: &mut Vec<u8>, begin: usize, host: &str) {
     if links_own_manifest(&html[begin..], host) {
-        let attributes = html.split_off(begin + START.len());
-        html.extend_from_slice(CREDENTIALS);
+        let attributes = html.split_off(begin + LINK_TAG_START.len());
+        html.extend_from_slice(CREDENTIALS_ATTRIBUTE);
         html.extend_from_slice(&attributes);
     }
 }
 
 fn links_own_manifest(tag: &[u8], host: &str) -> bool {
-    if !tag.get(..START.len()).is_some_and(|start| start.eq_ignore_ascii_case(START)) {
+    if !tag.get(..LINK_TAG_START.len()).is_some_and(|start| start.eq_ignore_ascii_case(LINK_TAG_START)) {
         return false;
     }
-    let attributes = String::from_utf8_lossy(&tag[START.len()..]).to_ascii_lowercase();
+    let attributes = String::from_utf8_lossy(&tag[LINK_TAG_START.len()..]).to_ascii_lowercase();
     if !attributes.starts_with(|next: char| next.is_ascii_whitespace()) {
         return false;
     }
 
-    let relations = value_of(&attributes, "rel").unwrap_or_default();
+    let relations = attribute_value(&attributes, "rel").unwrap_or_default();
     relations.split_ascii_whitespace().any(|relation| relation == "manifest")
-        && value_of(&attributes, "href").is_some_and(|url| leads_to(url, host))
+        && attribute_value(&attributes, "href").is_some_and(|url| url_points_to_host(url, host))
 }
 
 /// Another host may refuse a request that has credentials.
-fn leads_to(url: &str, host: &str) -> bool {
+fn url_points_to_host(url: &str, host: &str) -> bool {
     let first_part = |text: &str| text.find(['/', '?', '#']).unwrap_or(text.len());
 
     match url.strip_prefix("https://").or(url.strip_prefix("//")) {
@@ -41,7 +41,7 @@ fn leads_to(url: &str, host: &str) -> bool {
 }
 
 /// The value of an attribute, without its quotes.
-fn value_of<'t>(mut attributes: &'t str, wanted: &str) -> Option<&'t str> {
+fn attribute_value<'t>(mut attributes: &'t str, wanted: &str) -> Option<&'t str> {
     loop {
         let (before, after) = attributes.split_once('=')?;
         let after = after.trim_ascii_start();
@@ -63,7 +63,7 @@ mod tests {
 
     fn changed(tag: &str) -> String {
         let mut html = format!("<head>{tag}").into_bytes();
-        add_credentials(&mut html, "<head>".len(), "films.club.example");
+        add_credentials_attribute(&mut html, "<head>".len(), "films.club.example");
         String::from_utf8(html).unwrap().replace("<head>", "")
     }
 

@@ -1,4 +1,4 @@
-//! Lets the requests of the public gateway wait until the [`Schedule`] begins them (W6).
+//! Lets the requests of the public gateway wait until the [`RequestScheduler`] begins them (W6).
 
 use std::{
     collections::HashMap,
@@ -17,22 +17,22 @@ use hyper::{
 use lru::LruCache;
 use tokio::{sync::oneshot, time::timeout};
 
-use super::schedule::{Client, Decisions, Flow, Number, Schedule, Target};
+use super::schedule::{RequestSender, AdmissionDecisions, RequestFlow, RequestId, RequestScheduler, RequestTarget};
 use crate::{
     features::{
         gateway::{
-            http::{proxy::Upstreams, visitor::Visitor},
+            http::{proxy::UpstreamPool, visitor::Visitor},
             limits::{
-                passes::PASS_CHECK,
+                passes::PASS_RECHECK_INTERVAL,
                 public::{
-                    PUBLIC_CONNECTIONS_MAX, PUBLIC_MEMBER_ADDRESSES_MAX, PUBLIC_PLACE_BYTES,
-                    PUBLIC_QUIET_TIME, PUBLIC_SMALL_UPLOAD_BYTES, PUBLIC_WAIT_TIME,
+                    PUBLIC_CONNECTIONS_MAX, PUBLIC_MEMBER_ADDRESSES_MAX, PUBLIC_WEIGHT_UNIT_BYTES,
+                    PUBLIC_QUIET_TIME, PUBLIC_SMALL_UPLOAD_BYTES, PUBLIC_QUEUE_TIMEOUT,
                 },
             },
         },
         web::{
-            Destination, WebName,
-            http::{body::Body, headers::text},
+            WebDestination, WebName,
+            http::{body::Body, headers::get_str},
         },
     },
     os::open_files,
@@ -55,20 +55,20 @@ pub(crate) fn connections_max() -> usize {
 }
 
 /// The waiting and open requests of all visitors.
-pub(super) struct Queue {
+pub(super) struct RequestQueue {
     state: Mutex<QueueState>,
     /// The addresses from which a valid pass has come.
     member_addresses: Mutex<LruCache<IpAddr, ()>>,
 }
 
 struct QueueState {
-    schedule: Schedule,
+    schedule: RequestScheduler,
     /// Wakes each waiting request. Dropping the sender refuses the request.
-    waiting: HashMap<Number, oneshot::Sender<()>>,
+    waiting: HashMap<RequestId, oneshot::Sender<()>>,
 }
 
 impl QueueState {
-    fn announce(&mut self, decisions: Decisions) {
+    fn notify_waiters(&mut self, decisions: AdmissionDecisions) {
         for number in decisions.begun {
             if let Some(request) = self.waiting.remove(&number) {
                 let _ = request.send(());
@@ -81,78 +81,78 @@ impl QueueState {
 }
 
 /// What the queue needs to know of a request.
-pub(super) struct Arrival {
+pub(super) struct IncomingRequestInfo {
     /// The places that its head takes.
     weight: usize,
     /// The length of its body, if that is known.
     body_bytes: Option<u64>,
     proxy: Visitor,
-    upstreams: Upstreams,
-    held: HeldTicket,
+    upstreams: UpstreamPool,
+    held: CurrentRequestTicket,
 }
 
-impl Arrival {
-    pub(crate) fn new(request: &Request<Incoming>, proxy: &Visitor) -> Arrival {
+impl IncomingRequestInfo {
+    pub(crate) fn new(request: &Request<Incoming>, proxy: &Visitor) -> IncomingRequestInfo {
         let fields = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len());
         let path = request.uri().path_and_query().map_or(0, |path| path.as_str().len());
-        Arrival {
-            weight: 1 + (path + fields.sum::<usize>()) / PUBLIC_PLACE_BYTES,
+        IncomingRequestInfo {
+            weight: 1 + (path + fields.sum::<usize>()) / PUBLIC_WEIGHT_UNIT_BYTES,
             body_bytes: request.body().size_hint().exact(),
             proxy: proxy.clone(),
-            upstreams: request.extensions().get::<Upstreams>().cloned().unwrap_or_default(),
-            held: request.extensions().get::<HeldTicket>().cloned().unwrap_or_default(),
+            upstreams: request.extensions().get::<UpstreamPool>().cloned().unwrap_or_default(),
+            held: request.extensions().get::<CurrentRequestTicket>().cloned().unwrap_or_default(),
         }
     }
 
     /// The target of this request at a site or a service.
-    pub(crate) fn target(&self, found: &WebName) -> Target {
+    pub(crate) fn target(&self, found: &WebName) -> RequestTarget {
         let name = Arc::new(found.name.clone());
-        let Destination::Service(record) = &found.destination else { return Target::Site(name) };
+        let WebDestination::Service(record) = &found.destination else { return RequestTarget::Site(name) };
         let is_upload = self.body_bytes.is_none_or(|bytes| bytes > PUBLIC_SMALL_UPLOAD_BYTES);
-        Target::Service { name, machine: record.node, is_upload }
+        RequestTarget::Service { name, machine: record.node, is_upload }
     }
 
     /// Returns if the proxy has given up a request with a body. hyper does not notice that behind unread data.
-    async fn until_abandoned(&self) {
+    async fn wait_until_abandoned(&self) {
         if self.body_bytes == Some(0) {
             return pending().await;
         }
-        Box::pin(self.proxy.until_gone()).await;
+        Box::pin(self.proxy.wait_until_disconnected()).await;
     }
 }
 
-impl Queue {
-    pub(crate) fn new(connections: usize) -> Arc<Queue> {
-        let state = QueueState { schedule: Schedule::new(connections), waiting: HashMap::new() };
+impl RequestQueue {
+    pub(crate) fn new(connections: usize) -> Arc<RequestQueue> {
+        let state = QueueState { schedule: RequestScheduler::new(connections), waiting: HashMap::new() };
         let member_addresses = Mutex::new(LruCache::sparse(PUBLIC_MEMBER_ADDRESSES_MAX));
-        Arc::new(Queue { state: Mutex::new(state), member_addresses })
+        Arc::new(RequestQueue { state: Mutex::new(state), member_addresses })
     }
 
     /// The client of a request whose pass has not been checked.
-    pub(crate) fn client_at(&self, address: IpAddr) -> Client {
+    pub(crate) fn client_for_address(&self, address: IpAddr) -> RequestSender {
         if lock(&self.member_addresses).contains(&address) {
-            return Client::MemberAddress(address);
+            return RequestSender::MemberAddress(address);
         }
-        Client::Guest(address)
+        RequestSender::Guest(address)
     }
 
     /// Notes that a valid pass has come from an address.
-    pub(crate) fn note_member(&self, address: IpAddr) {
+    pub(crate) fn record_member_address(&self, address: IpAddr) {
         lock(&self.member_addresses).put(address, ());
     }
 
     /// Waits until a request may begin. `None`: it is refused.
     ///
     /// Except for a check, the request's connection holds the ticket too, until the response is sent.
-    pub(crate) async fn enter(
+    pub(crate) async fn wait_for_admission(
         self: &Arc<Self>,
-        arrival: &Arrival,
-        client: Client,
-        target: Target,
-    ) -> Option<Arc<Ticket>> {
-        let is_check = target == Target::Check;
-        let is_service = matches!(target, Target::Service { .. });
-        let (mut ticket, mut begun) = self.add(Flow { client, target }, arrival.weight);
+        arrival: &IncomingRequestInfo,
+        client: RequestSender,
+        target: RequestTarget,
+    ) -> Option<Arc<QueueTicket>> {
+        let is_check = target == RequestTarget::Check;
+        let is_service = matches!(target, RequestTarget::Service { .. });
+        let (mut ticket, mut begun) = self.enqueue_request(RequestFlow { client, target }, arrival.weight);
 
         // The schedule does not count the stream that a connection has kept from its last request.
         let must_wait = begun.try_recv().is_err();
@@ -161,8 +161,8 @@ impl Queue {
         }
         if must_wait {
             ticket.is_late = tokio::select! {
-                waited = ticket.wait(begun) => waited?,
-                () = arrival.until_abandoned() => return None,
+                waited = ticket.wait_until_started(begun) => waited?,
+                () = arrival.wait_until_abandoned() => return None,
             };
         }
 
@@ -173,54 +173,54 @@ impl Queue {
         Some(ticket)
     }
 
-    fn add(self: &Arc<Self>, flow: Flow, weight: usize) -> (Ticket, oneshot::Receiver<()>) {
+    fn enqueue_request(self: &Arc<Self>, flow: RequestFlow, weight: usize) -> (QueueTicket, oneshot::Receiver<()>) {
         let (sender, begun) = oneshot::channel();
         let mut state = lock(&self.state);
-        let (number, decisions) = state.schedule.enter(flow, weight);
+        let (number, decisions) = state.schedule.add_request(flow, weight);
         state.waiting.insert(number, sender);
-        state.announce(decisions);
+        state.notify_waiters(decisions);
 
-        (Ticket { queue: self.clone(), number, is_late: false }, begun)
+        (QueueTicket { queue: self.clone(), number, is_late: false }, begun)
     }
 }
 
 /// Keeps a request in the queue, until this is dropped.
-pub(super) struct Ticket {
-    queue: Arc<Queue>,
-    number: Number,
+pub(super) struct QueueTicket {
+    queue: Arc<RequestQueue>,
+    number: RequestId,
     /// Whether the request has waited so long that its pass has to be checked again.
     pub is_late: bool,
 }
 
-impl Ticket {
+impl QueueTicket {
     /// Waits until the request begins, and returns whether it is late. `None`: it is refused.
-    async fn wait(&self, mut begun: oneshot::Receiver<()>) -> Option<bool> {
+    async fn wait_until_started(&self, mut begun: oneshot::Receiver<()>) -> Option<bool> {
         // A receiver must not be polled after `try_recv` has seen the refusal.
         if begun.is_terminated() {
             return None;
         }
-        if let Ok(decided) = timeout(PASS_CHECK, &mut begun).await {
+        if let Ok(decided) = timeout(PASS_RECHECK_INTERVAL, &mut begun).await {
             return decided.ok().map(|()| false);
         }
 
         loop {
-            if let Ok(decided) = timeout(PUBLIC_WAIT_TIME, &mut begun).await {
+            if let Ok(decided) = timeout(PUBLIC_QUEUE_TIMEOUT, &mut begun).await {
                 return decided.ok().map(|()| true);
             }
-            if !self.is_worth_waiting() {
+            if !self.should_keep_waiting() {
                 return None;
             }
         }
     }
 
-    fn is_worth_waiting(&self) -> bool {
-        lock(&self.queue.state).schedule.is_worth_waiting(self.number)
+    fn should_keep_waiting(&self) -> bool {
+        lock(&self.queue.state).schedule.should_keep_waiting(self.number)
     }
 
     fn set_busy(&self, is_busy: bool) {
         let mut state = lock(&self.queue.state);
         let decisions = state.schedule.set_busy(self.number, is_busy);
-        state.announce(decisions);
+        state.notify_waiters(decisions);
     }
 
     /// Waits for a service, and gives up the turn while the service is silent.
@@ -237,12 +237,12 @@ impl Ticket {
     }
 
     /// Gets the response of a service. Long polls, event streams and WebSockets hold no turn.
-    pub(crate) async fn pass_on(
+    pub(crate) async fn await_service_response(
         self: Arc<Self>,
         responding: BoxFuture<'_, Response<Body>>,
     ) -> Response<Body> {
         let response = self.wait_for_service(responding).await;
-        let media_type = text(response.headers(), "content-type").unwrap_or_default();
+        let media_type = get_str(response.headers(), "content-type").unwrap_or_default();
         if response.status() == StatusCode::SWITCHING_PROTOCOLS
             || media_type.starts_with("text/event-stream")
         {
@@ -263,12 +263,12 @@ impl Ticket {
     }
 }
 
-impl Drop for Ticket {
+impl Drop for QueueTicket {
     fn drop(&mut self) {
         let mut state = lock(&self.queue.state);
         state.waiting.remove(&self.number);
-        let decisions = state.schedule.leave(self.number);
-        state.announce(decisions);
+        let decisions = state.schedule.finish_request(self.number);
+        state.notify_waiters(decisions);
     }
 }
 
@@ -276,9 +276,9 @@ impl Drop for Ticket {
 ///
 /// A body is dropped while its end is still in the write buffer, and a WebSocket has no body. So the connection holds the ticket.
 #[derive(Clone, Default)]
-pub(crate) struct HeldTicket(Arc<Mutex<Option<Arc<Ticket>>>>);
+pub(crate) struct CurrentRequestTicket(Arc<Mutex<Option<Arc<QueueTicket>>>>);
 
-impl HeldTicket {
+impl CurrentRequestTicket {
     /// Ends the request, whose response has been sent.
     pub(crate) fn release(&self) {
         let ticket = lock(&self.0).take();
@@ -286,10 +286,10 @@ impl HeldTicket {
     }
 
     /// Whether another client waits for the capacity of this request.
-    pub(crate) fn is_in_the_way(&self) -> bool {
+    pub(crate) fn is_blocking_others(&self) -> bool {
         let Some(ticket) = lock(&self.0).clone() else { return true };
         let state = lock(&ticket.queue.state);
-        state.schedule.is_in_the_way(ticket.number)
+        state.schedule.is_blocking_others(ticket.number)
     }
 }
 
@@ -299,36 +299,36 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::features::gateway::http::visitor::{Scheme, Via};
+    use crate::features::gateway::http::visitor::{Scheme, RequestRoute};
 
-    fn arrival() -> Arrival {
+    fn arrival() -> IncomingRequestInfo {
         let address = ([127, 0, 0, 1], 1).into();
         let proxy = Visitor {
             scheme: Scheme::Https,
             peer: address,
             local: address,
             tls_name: None,
-            via: Via::Direct,
+            via: RequestRoute::Direct,
         };
-        let upstreams = Upstreams::default();
-        Arrival { weight: 1, body_bytes: Some(0), proxy, upstreams, held: HeldTicket::default() }
+        let upstreams = UpstreamPool::default();
+        IncomingRequestInfo { weight: 1, body_bytes: Some(0), proxy, upstreams, held: CurrentRequestTicket::default() }
     }
 
-    async fn enter(queue: &Arc<Queue>) -> Option<Arc<Ticket>> {
-        queue.enter(&arrival(), Client::Guest([192, 0, 2, 1].into()), Target::Domain).await
+    async fn enter(queue: &Arc<RequestQueue>) -> Option<Arc<QueueTicket>> {
+        queue.wait_for_admission(&arrival(), RequestSender::Guest([192, 0, 2, 1].into()), RequestTarget::Domain).await
     }
 
     /// The tickets of all requests that begin at once.
-    fn fill(queue: &Arc<Queue>) -> Vec<Arc<Ticket>> {
+    fn fill(queue: &Arc<RequestQueue>) -> Vec<Arc<QueueTicket>> {
         std::iter::from_fn(|| enter(queue).now_or_never().flatten()).collect()
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_request_waits_behind_slow_transfers() {
-        let queue = Queue::new(PUBLIC_CONNECTIONS_MAX);
+        let queue = RequestQueue::new(PUBLIC_CONNECTIONS_MAX);
         let open = fill(&queue);
         let finishing = async {
-            sleep(10 * PUBLIC_WAIT_TIME).await;
+            sleep(10 * PUBLIC_QUEUE_TIMEOUT).await;
             drop(open);
         };
 
@@ -339,18 +339,18 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_silent_service_gives_up_its_turn() {
-        let queue = Queue::new(PUBLIC_CONNECTIONS_MAX);
+        let queue = RequestQueue::new(PUBLIC_CONNECTIONS_MAX);
         let open = fill(&queue);
 
         tokio::select! {
-            _ = open[0].clone().pass_on(Box::pin(pending())) => unreachable!(),
+            _ = open[0].clone().await_service_response(Box::pin(pending())) => unreachable!(),
             ticket = enter(&queue) => assert!(!ticket.unwrap().is_late),
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_full_queue_refuses_at_once() {
-        let queue = Queue::new(16);
+        let queue = RequestQueue::new(16);
         let _open = fill(&queue);
         let mut waiting: Vec<_> = (0..12).map(|_| Box::pin(enter(&queue))).collect();
 

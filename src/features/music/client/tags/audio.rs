@@ -5,7 +5,7 @@ use std::io;
 use lofty::file::FileType;
 
 /// The sound in a file.
-pub(crate) struct Audio {
+pub(crate) struct AudioInfo {
     pub media_type: &'static str,
     /// lofty's parser for the tags.
     pub parser: FileType,
@@ -15,15 +15,15 @@ pub(crate) struct Audio {
     pub tags: Option<Vec<u8>>,
 }
 
-impl Audio {
-    pub(crate) fn new(media_type: &'static str, parser: FileType, seconds: f64) -> Audio {
-        Audio { media_type, parser, seconds: Some(seconds), tags: None }
+impl AudioInfo {
+    pub(crate) fn new(media_type: &'static str, parser: FileType, seconds: f64) -> AudioInfo {
+        AudioInfo { media_type, parser, seconds: Some(seconds), tags: None }
     }
 }
 
 /// Why a file is not taken.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum AudioFileError {
     #[error("it is not music")]
     NotMusic,
     /// It may be whole, but djdns does not take its kind.
@@ -35,15 +35,15 @@ pub(crate) enum Refusal {
     Unreadable(#[from] io::Error),
 }
 
-impl Refusal {
+impl AudioFileError {
     /// For a format that players play and djdns does not read.
-    pub(crate) fn format(name: &str) -> Refusal {
-        Refusal::Unsupported(format!(
+    pub(crate) fn unsupported_format(name: &str) -> AudioFileError {
+        AudioFileError::Unsupported(format!(
             "its format ({name}) is not supported. Convert it, for example to FLAC"
         ))
     }
 
-    pub(crate) fn no_audio() -> Refusal {
-        Refusal::Damaged("it has no audio, and may be truncated".to_owned())
+    pub(crate) fn no_audio() -> AudioFileError {
+        AudioFileError::Damaged("it has no audio, and may be truncated".to_owned())
     }
 }

@@ -11,20 +11,20 @@ use std::{
 
 /// Words that stay (choice: each could begin a level of recursion, which takes up to 20 KB of stack, and several times as
 /// much in an unoptimised build).
-const KEPT_MAX: usize = if cfg!(unoptimised) { 8 } else { 32 };
+const VISIBLE_CHAPTER_IDS_MAX: usize = if cfg!(unoptimised) { 8 } else { 32 };
 /// Bytes that decide: a frame header, a group, a data length, and the header of zlib.
-const LOOKAHEAD: usize = 17;
+const LOOKAHEAD_BYTES: usize = 17;
 
 /// A reader without deeply nested chapters. It seeks for every read, so it needs a buffer.
-pub(crate) struct WithoutChapters<R> {
+pub(crate) struct ChapterHidingReader<R> {
     inner: R,
     /// The offsets of the words that stay.
     kept: BTreeSet<u64>,
 }
 
-impl<R> WithoutChapters<R> {
-    pub(crate) fn new(inner: R) -> WithoutChapters<R> {
-        WithoutChapters { inner, kept: BTreeSet::new() }
+impl<R> ChapterHidingReader<R> {
+    pub(crate) fn new(inner: R) -> ChapterHidingReader<R> {
+        ChapterHidingReader { inner, kept: BTreeSet::new() }
     }
 
     /// Whether the bytes at an offset begin with a chapter's id that may not stay.
@@ -34,9 +34,9 @@ impl<R> WithoutChapters<R> {
         }
         let is_plain_frame = matches!(bytes, [_, _, _, _, 0, _, _, _, 0, 0, ..]);
         // Compression would conceal the inner frames. Unsynchronisation, after 0xff, would move its header.
-        let may_be_compressed = bytes.iter().take(LOOKAHEAD - 1).any(|byte| *byte == 0xff)
+        let may_be_compressed = bytes.iter().take(LOOKAHEAD_BYTES - 1).any(|byte| *byte == 0xff)
             || [14, 15].into_iter().any(|at| is_zlib(bytes.get(at..).unwrap_or_default()));
-        if !is_plain_frame && !may_be_compressed && self.kept.len() < KEPT_MAX {
+        if !is_plain_frame && !may_be_compressed && self.kept.len() < VISIBLE_CHAPTER_IDS_MAX {
             self.kept.insert(offset);
         }
         !self.kept.contains(&offset)
@@ -49,11 +49,11 @@ fn is_zlib(bytes: &[u8]) -> bool {
     method & 0xf == 8 && u16::from_be_bytes([method, flags]).is_multiple_of(31)
 }
 
-impl<R: Read + Seek> Read for WithoutChapters<R> {
+impl<R: Read + Seek> Read for ChapterHidingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let start = self.inner.stream_position()?;
-        let mut bytes = Vec::with_capacity(buffer.len() + LOOKAHEAD);
-        (&mut self.inner).take((buffer.len() + LOOKAHEAD) as u64).read_to_end(&mut bytes)?;
+        let mut bytes = Vec::with_capacity(buffer.len() + LOOKAHEAD_BYTES);
+        (&mut self.inner).take((buffer.len() + LOOKAHEAD_BYTES) as u64).read_to_end(&mut bytes)?;
         let count = bytes.len().min(buffer.len());
         self.inner.seek(SeekFrom::Start(start + count as u64))?;
         buffer[..count].copy_from_slice(&bytes[..count]);
@@ -66,7 +66,7 @@ impl<R: Read + Seek> Read for WithoutChapters<R> {
     }
 }
 
-impl<R: Seek> Seek for WithoutChapters<R> {
+impl<R: Seek> Seek for ChapterHidingReader<R> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         self.inner.seek(to)
     }

@@ -4,34 +4,34 @@ use std::path::Path;
 
 use lofty::tag::{ItemKey, Tag};
 
-use super::{Tags, plain};
+use super::{FileTags, sanitize_text};
 use crate::features::music::limits::MUSIC_TAG_VALUES_MAX;
 
 /// The separators of artists in one text. `AC/DC`, `Simon & Garfunkel` and `Tyler, the Creator` are one artist each.
-const BETWEEN_ARTISTS: [&str; 6] = [";", " / ", " feat. ", " Feat. ", " ft. ", " featuring "];
+const ARTIST_SEPARATORS: [&str; 6] = [";", " / ", " feat. ", " Feat. ", " ft. ", " featuring "];
 
 /// Takes each field from the first of a file's tags that has it.
-pub(crate) fn fill(tags: &mut Tags, found: &[&Tag]) {
+pub(crate) fn fill_from_tags(tags: &mut FileTags, found: &[&Tag]) {
     let values = |key: ItemKey| {
-        let mut lists = found.iter().map(|tag| distinct(tag.get_strings(key).map(repaired)));
+        let mut lists = found.iter().map(|tag| deduplicate(tag.get_strings(key).map(repair_encoding)));
         lists.find(|list| !list.is_empty()).unwrap_or_default()
     };
     let text = |key| values(key).into_iter().next().unwrap_or_default();
     // Picard writes the credit as it is printed under the first key, and each artist under the second.
     let artists = |credit, each| match (values(credit), values(each)) {
         (credit, each) if each.is_empty() => {
-            (plain(&credit.join(", ")), split(&credit, &BETWEEN_ARTISTS))
+            (sanitize_text(&credit.join(", ")), split_values(&credit, &ARTIST_SEPARATORS))
         }
         (credit, each) => {
             let credit = if credit.is_empty() { &each } else { &credit };
-            (plain(&credit.join(", ")), split(&each, &[";"]))
+            (sanitize_text(&credit.join(", ")), split_values(&each, &[";"]))
         }
     };
     tags.title = text(ItemKey::TrackTitle);
     (tags.artist, tags.artists) = artists(ItemKey::TrackArtist, ItemKey::TrackArtists);
     tags.album = text(ItemKey::AlbumTitle);
     (tags.album_artist, tags.album_artists) = artists(ItemKey::AlbumArtist, ItemKey::AlbumArtists);
-    tags.genres = split(&values(ItemKey::Genre), &[";"]);
+    tags.genres = split_values(&values(ItemKey::Genre), &[";"]);
     tags.is_compilation = ["1", "true"].contains(&&*text(ItemKey::FlagCompilation).to_lowercase());
     tags.release_id = text(ItemKey::MusicBrainzReleaseId);
     let dates = [ItemKey::RecordingDate, ItemKey::ReleaseDate, ItemKey::Year].map(text);
@@ -45,16 +45,16 @@ pub(crate) fn fill(tags: &mut Tags, found: &[&Tag]) {
         (number, _) => number,
     };
     let track = number(ItemKey::TrackNumber, ItemKey::TrackTotal);
-    let place = Place::parse(&track).map(|(place, _)| place).unwrap_or_default();
+    let place = ParsedTrackPosition::parse(&track).map(|(place, _)| place).unwrap_or_default();
     let disc = number(ItemKey::DiscNumber, ItemKey::DiscTotal);
-    let disc = digits(disc.trim_start_matches(|c: char| !c.is_ascii_digit())).0;
+    let disc = parse_leading_number(disc.trim_start_matches(|c: char| !c.is_ascii_digit())).0;
     (tags.disc, tags.side, tags.number) = (disc.unwrap_or(place.disc), place.side, place.number);
 }
 
 /// Fills in a missing title and place from the file's name: `03 - Title.mp3`, `2-03 Title.m4a`, `B1 Title.flac`.
-pub(crate) fn complete(tags: &mut Tags, path: &Path) {
-    let stem = plain(&path.file_stem().unwrap_or_default().to_string_lossy());
-    let numbered = Place::parse(&stem).and_then(|(place, rest)| {
+pub(crate) fn fill_from_file_name(tags: &mut FileTags, path: &Path) {
+    let stem = sanitize_text(&path.file_stem().unwrap_or_default().to_string_lossy());
+    let numbered = ParsedTrackPosition::parse(&stem).and_then(|(place, rest)| {
         let title = rest.trim_start_matches([' ', '-', '.', '_']);
         let is_apart = rest.is_empty() || title.len() < rest.len();
         // `1999`, `U2` and `B52` are names.
@@ -79,54 +79,54 @@ pub(crate) fn complete(tags: &mut Tags, path: &Path) {
 
 /// A place in an album. Parts that are not known are 0.
 #[derive(Clone, Copy, Default)]
-struct Place {
+struct ParsedTrackPosition {
     disc: u32,
     side: u32,
     number: u32,
 }
 
-impl Place {
+impl ParsedTrackPosition {
     /// Reads `3`, `2-03`, `2.03`, `B1` or `B`, and returns the text that follows.
-    fn parse(text: &str) -> Option<(Place, &str)> {
+    fn parse(text: &str) -> Option<(ParsedTrackPosition, &str)> {
         if let Some(letter) = text.bytes().next().filter(u8::is_ascii_alphabetic) {
             let side = u32::from(letter.to_ascii_uppercase() - b'A') + 1;
-            let (number, rest) = digits(text[1..].strip_prefix(['-', '.']).unwrap_or(&text[1..]));
+            let (number, rest) = parse_leading_number(text[1..].strip_prefix(['-', '.']).unwrap_or(&text[1..]));
             // A side with one track has no number.
             let number = number.or(Some(1).filter(|_| text.len() == 1))?;
-            return Some((Place { disc: 0, side, number }, rest));
+            return Some((ParsedTrackPosition { disc: 0, side, number }, rest));
         }
-        let (first, rest) = digits(text);
+        let (first, rest) = parse_leading_number(text);
         let after = rest.strip_prefix(['-', '.']).unwrap_or_default();
         let is_disc = text.len() - rest.len() <= 2;
-        Some(match digits(after) {
+        Some(match parse_leading_number(after) {
             // As iTunes names the files of an album with several discs.
             (Some(number), rest)
                 if is_disc
                     && after.len() - rest.len() == 2
                     && !rest.starts_with(char::is_alphabetic) =>
             {
-                (Place { disc: first?, side: 0, number }, rest)
+                (ParsedTrackPosition { disc: first?, side: 0, number }, rest)
             }
-            _ => (Place { number: first?, ..Place::default() }, rest),
+            _ => (ParsedTrackPosition { number: first?, ..ParsedTrackPosition::default() }, rest),
         })
     }
 }
 
 /// The number with which a text begins, and the rest.
-fn digits(text: &str) -> (Option<u32>, &str) {
+fn parse_leading_number(text: &str) -> (Option<u32>, &str) {
     let (digits, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
     (digits.parse().ok(), rest)
 }
 
 /// Splits texts into their values. A text of only separators stays whole.
-fn split(texts: &[String], separators: &[&str]) -> Vec<String> {
+fn split_values(texts: &[String], separators: &[&str]) -> Vec<String> {
     let lines =
         separators.iter().fold(texts.join("\n"), |text, between| text.replace(between, "\n"));
-    let values = distinct(lines.lines().map(plain));
+    let values = deduplicate(lines.lines().map(sanitize_text));
     if values.is_empty() { texts.to_vec() } else { values }
 }
 
-fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
+fn deduplicate(texts: impl Iterator<Item = String>) -> Vec<String> {
     let mut values = Vec::new();
     for text in texts {
         if !text.is_empty() && !values.contains(&text) && values.len() < MUSIC_TAG_VALUES_MAX {
@@ -137,7 +137,7 @@ fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
 }
 
 /// Plain text. Many programs write UTF-8 into tags that are defined as Latin-1, which turns `Björk` into `BjÃ¶rk`.
-fn repaired(text: &str) -> String {
+fn repair_encoding(text: &str) -> String {
     let bytes: Option<Vec<u8>> = text.chars().map(|c| u8::try_from(c).ok()).collect();
-    plain(bytes.as_deref().and_then(|bytes| str::from_utf8(bytes).ok()).unwrap_or(text))
+    sanitize_text(bytes.as_deref().and_then(|bytes| str::from_utf8(bytes).ok()).unwrap_or(text))
 }

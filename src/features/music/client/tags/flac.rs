@@ -3,8 +3,8 @@
 use lofty::file::FileType;
 
 use super::{
-    audio::{Audio, Refusal},
-    source::{Source, big, seconds},
+    audio::{AudioInfo, AudioFileError},
+    source::{AudioFileReader, read_big_endian, samples_to_seconds},
 };
 
 /// Bytes at the end of a file in which the last frame is searched (choice: a frame has about 10 KB).
@@ -13,50 +13,50 @@ const TAIL_BYTES: u64 = 1 << 20;
 const BLOCKS_MAX: usize = 1000;
 
 /// `start` is the offset of `fLaC`.
-pub(crate) fn measure(source: &Source, start: u64) -> Result<Audio, Refusal> {
-    let info = source.read(start + 8, 34)?;
+pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> Result<AudioInfo, AudioFileError> {
+    let info = source.read_at(start + 8, 34)?;
     let mut frames = start + 4;
     for count in 0.. {
         if count == BLOCKS_MAX {
-            return Err(Refusal::no_audio());
+            return Err(AudioFileError::no_audio());
         }
-        let header = source.read(frames, 4)?;
+        let header = source.read_at(frames, 4)?;
         // The start of a frame, where a block should be: the last block is not marked.
         if header.starts_with(&[0xff]) {
             break;
         }
-        frames += 4 + big(&header, 1, 3);
+        frames += 4 + read_big_endian(&header, 1, 3);
         if header.first().is_none_or(|kind| kind & 0x80 != 0) {
             break;
         }
     }
     if frames >= source.size {
-        return Err(Refusal::no_audio());
+        return Err(AudioFileError::no_audio());
     }
-    let samples = match big(&info, 13, 5) & 0xf_ffff_ffff {
+    let samples = match read_big_endian(&info, 13, 5) & 0xf_ffff_ffff {
         // The encoder wrote to a pipe, and could not go back to the header.
         0 => {
-            let first = source.read(frames, 4)?;
+            let first = source.read_at(frames, 4)?;
             let tail =
-                source.read(source.size.saturating_sub(TAIL_BYTES).max(frames), TAIL_BYTES)?;
-            let end = |at| samples_until_end(&tail[at..], &first, big(&info, 2, 2));
+                source.read_at(source.size.saturating_sub(TAIL_BYTES).max(frames), TAIL_BYTES)?;
+            let end = |at| samples_through_frame(&tail[at..], &first, read_big_endian(&info, 2, 2));
             (0..tail.len()).rev().find_map(end).unwrap_or(0)
         }
         samples => samples,
     };
-    Ok(Audio::new("audio/flac", FileType::Flac, seconds(samples, sample_rate(&info))))
+    Ok(AudioInfo::new("audio/flac", FileType::Flac, samples_to_seconds(samples, sample_rate(&info))))
 }
 
 /// The sample rate in the body of a STREAMINFO block (section 8.2).
 pub(crate) fn sample_rate(info: &[u8]) -> u64 {
-    big(info, 10, 3) >> 4
+    read_big_endian(info, 10, 3) >> 4
 }
 
 /// The samples up to the end of a frame (section 9.1). `None` unless `bytes` begin with a header like that of the first frame.
-fn samples_until_end(bytes: &[u8], first: &[u8], block_size: u64) -> Option<u64> {
+fn samples_through_frame(bytes: &[u8], first: &[u8], block_size: u64) -> Option<u64> {
     // The sync code, the sample rate and the bit depth.
-    const SAME: u64 = 0xffff_0f0f;
-    if bytes.first() != Some(&0xff) || big(bytes, 0, 4) & SAME != big(first, 0, 4) & SAME {
+    const CONSTANT_HEADER_MASK: u64 = 0xffff_0f0f;
+    if bytes.first() != Some(&0xff) || read_big_endian(bytes, 0, 4) & CONSTANT_HEADER_MASK != read_big_endian(first, 0, 4) & CONSTANT_HEADER_MASK {
         return None;
     }
     // The number of the frame, or of its first sample, is coded like UTF-8.
@@ -71,7 +71,7 @@ fn samples_until_end(bytes: &[u8], first: &[u8], block_size: u64) -> Option<u64>
         1 => 192,
         code @ 2..=5 => 144 << code,
         code @ (6 | 7) => {
-            let samples = big(bytes, at, code - 5) + 1;
+            let samples = read_big_endian(bytes, at, code - 5) + 1;
             at += code - 5;
             samples
         }

@@ -6,14 +6,14 @@
 use lofty::file::FileType;
 
 use super::{
-    audio::{Audio, Refusal},
+    audio::{AudioInfo, AudioFileError},
     flac, iff, mp4, mpeg, ogg,
-    source::{Source, big, little},
+    source::{AudioFileReader, read_big_endian, read_little_endian},
     wavpack,
 };
 
 /// The first bytes of formats that players play and djdns does not read.
-const UNSUPPORTED: [(&[u8], &str); 19] = [
+const UNSUPPORTED_SIGNATURES: [(&[u8], &str); 19] = [
     (b"\x30\x26\xb2\x75\x8e\x66\xcf\x11", "WMA"),
     (b"\x1a\x45\xdf\xa3", "Matroska or WebM"),
     (b"DSD ", "DSF"),
@@ -36,29 +36,29 @@ const UNSUPPORTED: [(&[u8], &str); 19] = [
 ];
 
 /// Finds the sound in a file. With `skips_junk`, MP3 and AAC frames need not begin immediately.
-pub(crate) fn recognise(source: &Source, skips_junk: bool) -> Result<Audio, Refusal> {
-    let start = after_id3(source)?;
-    let head = source.read(start, 16)?;
-    let by_lofty = |media_type, parser| Ok(Audio { media_type, parser, seconds: None, tags: None });
+pub(crate) fn detect_audio(source: &AudioFileReader, skips_junk: bool) -> Result<AudioInfo, AudioFileError> {
+    let start = offset_after_id3(source)?;
+    let head = source.read_at(start, 16)?;
+    let by_lofty = |media_type, parser| Ok(AudioInfo { media_type, parser, seconds: None, tags: None });
     let word = |at: usize| head.get(at..at + 4).unwrap_or_default();
     match (word(0), word(4), word(8)) {
-        (b"fLaC", ..) => flac::measure(source, start),
-        (b"OggS", ..) => ogg::measure(source, start),
-        (b"RIFF" | b"RF64" | b"BW64", _, b"WAVE") => iff::wave(source, start),
-        (b"FORM", _, b"AIFF" | b"AIFC") => iff::aiff(source, start),
-        (_, b"ftyp" | b"moov", _) => mp4::measure(source, start),
+        (b"fLaC", ..) => flac::read_audio_info(source, start),
+        (b"OggS", ..) => ogg::read_audio_info(source, start),
+        (b"RIFF" | b"RF64" | b"BW64", _, b"WAVE") => iff::read_wave_info(source, start),
+        (b"FORM", _, b"AIFF" | b"AIFC") => iff::read_aiff_info(source, start),
+        (_, b"ftyp" | b"moov", _) => mp4::read_audio_info(source, start),
         (b"MAC ", ..) => by_lofty("audio/x-ape", FileType::Ape),
-        (b"wvpk", ..) => Ok(wavpack::measure(source, start)?),
+        (b"wvpk", ..) => Ok(wavpack::read_audio_info(source, start)?),
         (b"MPCK" | [b'M', b'P', b'+', _], ..) => by_lofty("audio/x-musepack", FileType::Mpc),
-        _ if is_old_musepack(&head) => Err(Refusal::format("Musepack SV4 to SV6")),
+        _ if is_old_musepack(&head) => Err(AudioFileError::unsupported_format("Musepack SV4 to SV6")),
         _ => {
-            if let Some((_, name)) = UNSUPPORTED.iter().find(|(magic, _)| head.starts_with(magic)) {
-                return Err(Refusal::format(name));
+            if let Some((_, name)) = UNSUPPORTED_SIGNATURES.iter().find(|(magic, _)| head.starts_with(magic)) {
+                return Err(AudioFileError::unsupported_format(name));
             }
-            match mpeg::measure(source, start, skips_junk || start > 0)? {
+            match mpeg::read_audio_info(source, start, skips_junk || start > 0)? {
                 Some(audio) => Ok(audio),
-                None if start > 0 => Err(Refusal::no_audio()),
-                None => Err(Refusal::NotMusic),
+                None if start > 0 => Err(AudioFileError::no_audio()),
+                None => Err(AudioFileError::NotMusic),
             }
         }
     }
@@ -67,20 +67,20 @@ pub(crate) fn recognise(source: &Source, skips_junk: bool) -> Result<Audio, Refu
 /// Before version 7, Musepack has no signature. Its first word has a bit rate of 0 (variable), no intensity stereo, the version,
 /// and a block size of 1.
 fn is_old_musepack(head: &[u8]) -> bool {
-    let word = little(head, 0, 4);
+    let word = read_little_endian(head, 0, 4);
     word >> 22 == 0 && (4..=6).contains(&((word >> 11) & 0x3ff)) && word & 0x3f == 1
 }
 
 /// The offset behind the ID3v2 tags, which taggers put before files of every format.
-fn after_id3(source: &Source) -> std::io::Result<u64> {
+fn offset_after_id3(source: &AudioFileReader) -> std::io::Result<u64> {
     let mut at = 0;
     loop {
-        let header = source.read(at, 10)?;
+        let header = source.read_at(at, 10)?;
         if header.len() < 10 || !header.starts_with(b"ID3") {
             return Ok(at);
         }
         // Seven bits of each byte count.
-        let length = (6..10).fold(0, |length, at| length << 7 | big(&header, at, 1) & 0x7f);
+        let length = (6..10).fold(0, |length, at| length << 7 | read_big_endian(&header, at, 1) & 0x7f);
         let has_footer = header[3] == 4 && header[5] & 0x10 != 0;
         at += length + if has_footer { 20 } else { 10 };
     }

@@ -5,8 +5,8 @@ use std::io;
 use lofty::file::FileType;
 
 use super::{
-    audio::{Audio, Refusal},
-    source::{Source, big, little, seconds},
+    audio::{AudioInfo, AudioFileError},
+    source::{AudioFileReader, read_big_endian, read_little_endian, samples_to_seconds},
 };
 use crate::features::music::limits::MUSIC_TAGS_BYTES_MAX;
 
@@ -15,7 +15,7 @@ const CHUNKS_MAX: usize = 1000;
 
 /// The facts in the chunks of a file.
 #[derive(Default)]
-struct Chunks {
+struct ChunkSummary {
     /// The start of the chunk that describes the samples.
     format: Vec<u8>,
     /// The number of samples in a WAV file that is compressed.
@@ -25,18 +25,18 @@ struct Chunks {
     tags: Vec<u8>,
 }
 
-impl Chunks {
+impl ChunkSummary {
     fn read(
-        source: &Source,
+        source: &AudioFileReader,
         start: u64,
         number: fn(&[u8], usize, usize) -> u64,
-    ) -> io::Result<Chunks> {
-        let mut chunks = Chunks::default();
+    ) -> io::Result<ChunkSummary> {
+        let mut chunks = ChunkSummary::default();
         let mut at = start + 12;
         let mut long_length = None;
-        let has_lengths = start + 8 + number(&source.read(start, 8)?, 4, 4) == source.size;
+        let has_lengths = start + 8 + number(&source.read_at(start, 8)?, 4, 4) == source.size;
         for _ in 0..CHUNKS_MAX {
-            let bytes = source.read(at, 8 + 32)?;
+            let bytes = source.read_at(at, 8 + 32)?;
             let Some((header, body)) = bytes.split_at_checked(8) else { break };
             let mut length = number(header, 4, 4);
             let rest = source.size - at - 8;
@@ -56,7 +56,7 @@ impl Chunks {
                     if length <= rest
                         && chunks.tags.len() as u64 + length < MUSIC_TAGS_BYTES_MAX =>
                 {
-                    chunks.tags.extend(source.read(at, 8 + length)?);
+                    chunks.tags.extend(source.read_at(at, 8 + length)?);
                     chunks.tags.resize(chunks.tags.len().next_multiple_of(2), 0);
                 }
                 _ => {}
@@ -68,34 +68,34 @@ impl Chunks {
 }
 
 /// `start` is the offset of `RIFF` or `RF64`.
-pub(crate) fn wave(source: &Source, start: u64) -> Result<Audio, Refusal> {
-    let Chunks { format, samples, sound_bytes, tags } = Chunks::read(source, start, little)?;
-    let is_compressed = ![1, 3, 0xfffe].contains(&little(&format, 0, 2));
+pub(crate) fn read_wave_info(source: &AudioFileReader, start: u64) -> Result<AudioInfo, AudioFileError> {
+    let ChunkSummary { format, samples, sound_bytes, tags } = ChunkSummary::read(source, start, read_little_endian)?;
+    let is_compressed = ![1, 3, 0xfffe].contains(&read_little_endian(&format, 0, 2));
     let seconds =
         match is_compressed && sound_bytes > 0 && (1..u64::from(u32::MAX)).contains(&samples) {
-            true => seconds(samples, little(&format, 4, 4)),
-            false => seconds(sound_bytes, little(&format, 8, 4)),
+            true => samples_to_seconds(samples, read_little_endian(&format, 4, 4)),
+            false => samples_to_seconds(sound_bytes, read_little_endian(&format, 8, 4)),
         };
     let length = (tags.len() as u32 + 4).to_le_bytes();
     let tags = Some([&b"RIFF"[..], &length, b"WAVE", &tags].concat());
-    Ok(Audio { tags, ..Audio::new("audio/wav", FileType::Wav, seconds) })
+    Ok(AudioInfo { tags, ..AudioInfo::new("audio/wav", FileType::Wav, seconds) })
 }
 
 /// `start` is the offset of `FORM`.
-pub(crate) fn aiff(source: &Source, start: u64) -> Result<Audio, Refusal> {
-    let Chunks { format, sound_bytes, tags, .. } = Chunks::read(source, start, big)?;
+pub(crate) fn read_aiff_info(source: &AudioFileReader, start: u64) -> Result<AudioInfo, AudioFileError> {
+    let ChunkSummary { format, sound_bytes, tags, .. } = ChunkSummary::read(source, start, read_big_endian)?;
     // The sound chunk begins with two numbers.
     let sound_bytes = sound_bytes.saturating_sub(8);
-    let frame_bytes = big(&format, 0, 2) * big(&format, 6, 2).div_ceil(8);
-    let samples = match big(&format, 2, 4) {
+    let frame_bytes = read_big_endian(&format, 0, 2) * read_big_endian(&format, 6, 2).div_ceil(8);
+    let samples = match read_big_endian(&format, 2, 4) {
         _ if sound_bytes == 0 => 0,
         0 => sound_bytes.checked_div(frame_bytes).unwrap_or(0),
         packets if format.get(18..22) == Some(&b"ima4"[..]) => packets * 64,
         frames => frames,
     };
     // An 80-bit floating-point number.
-    let rate = big(&format, 10, 8) as f64 * 2f64.powi(big(&format, 8, 2) as i32 - 16_383 - 63);
+    let rate = read_big_endian(&format, 10, 8) as f64 * 2f64.powi(read_big_endian(&format, 8, 2) as i32 - 16_383 - 63);
     let length = (tags.len() as u32 + 4).to_be_bytes();
     let tags = Some([&b"FORM"[..], &length, b"AIFF", &tags].concat());
-    Ok(Audio { tags, ..Audio::new("audio/aiff", FileType::Aiff, seconds(samples, rate as u64)) })
+    Ok(AudioInfo { tags, ..AudioInfo::new("audio/aiff", FileType::Aiff, samples_to_seconds(samples, rate as u64)) })
 }

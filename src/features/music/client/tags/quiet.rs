@@ -11,9 +11,9 @@ thread_local! {
 }
 
 /// `None` if `parse` panics. The process's panic hook is wrapped once, and still reports every other panic of every thread.
-pub(crate) fn catch<T>(parse: impl FnOnce() -> T) -> Option<T> {
-    static WRAPPED: Once = Once::new();
-    WRAPPED.call_once(|| {
+pub(crate) fn catch_panic_silently<T>(parse: impl FnOnce() -> T) -> Option<T> {
+    static HOOK_INSTALLED: Once = Once::new();
+    HOOK_INSTALLED.call_once(|| {
         let report = panic::take_hook();
         panic::set_hook(Box::new(move |panic| {
             if !IS_PARSING.get() {

@@ -4,23 +4,23 @@ use std::{fs, io::Write};
 
 use super::{samples::*, *};
 
-fn read_as(name: &str, bytes: &[u8]) -> Result<Tags, Refusal> {
+fn read_as(name: &str, bytes: &[u8]) -> Result<FileTags, AudioFileError> {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join(name), bytes).unwrap();
-    read(&dir.path().join(name))
+    read_tags(&dir.path().join(name))
 }
 
 pub(super) fn ogg_flac(stream: u8) -> Vec<u8> {
-    let [info, comments] = flac_blocks(0, &["TITLE=In Ogg"]);
+    let [info, comments] = build_flac_blocks(0, &["TITLE=In Ogg"]);
     let first = [&b"\x7fFLAC\x01\0\0\x01"[..], &info].concat();
-    [ogg(2, stream, 0, &first), ogg(0, stream, 0, &comments), ogg(4, stream, 24_000, b"sound")]
+    [build_ogg_page(2, stream, 0, &first), build_ogg_page(0, stream, 0, &comments), build_ogg_page(4, stream, 24_000, b"sound")]
         .concat()
 }
 
 pub(super) fn rf64() -> Vec<u8> {
     let lengths = [&b"ds64\x18\0\0\0"[..], &[0; 8], &16_000u64.to_le_bytes(), &[0; 8]].concat();
     let info = b"LIST\x12\0\0\0INFOINAM\x06\0\0\0Large\0";
-    [streamed_wave(b"RF64", &lengths, 16_000), info.to_vec()].concat()
+    [build_streamed_wave(b"RF64", &lengths, 16_000), info.to_vec()].concat()
 }
 
 pub(super) fn aiff() -> Vec<u8> {
@@ -31,27 +31,27 @@ pub(super) fn aiff() -> Vec<u8> {
 #[test]
 fn files_without_a_length_are_measured() {
     let variable = [[9; 20].as_slice(), &[14; 172]].concat();
-    let mut cut = mp3(&[9; 77]);
+    let mut cut = build_mp3(&[9; 77]);
     cut[36..48].copy_from_slice(b"Xing\0\0\0\x01\0\x01\0\0");
     for (bytes, title, media_type, seconds) in [
-        (flac(0, 20, &["TITLE=Piped"]), "Piped", "audio/flac", 10),
-        (flac(3000, 1, &[]), "x", "audio/flac", 1),
+        (build_flac(0, 20, &["TITLE=Piped"]), "Piped", "audio/flac", 10),
+        (build_flac(3000, 1, &[]), "x", "audio/flac", 1),
         (ogg_flac(1), "In Ogg", "audio/ogg", 3),
         ([ogg_flac(1), ogg_flac(2)].concat(), "In Ogg", "audio/ogg", 6),
-        (streamed_wave(b"RIFF", &[], 24_000), "x", "audio/wav", 3),
+        (build_streamed_wave(b"RIFF", &[], 24_000), "x", "audio/wav", 3),
         (
-            [ogg(2, 9, 0, b"fishead\0"), ogg_flac(1), ogg(4, 9, 999_999, b"")].concat(),
+            [build_ogg_page(2, 9, 0, b"fishead\0"), ogg_flac(1), build_ogg_page(4, 9, 999_999, b"")].concat(),
             "In Ogg",
             "audio/ogg",
             3,
         ),
         (rf64(), "Large", "audio/wav", 2),
         (aiff(), "Name", "audio/aiff", 2),
-        (fragmented_mp4(b"mp4a"), "x", "audio/mp4", 9),
-        (mp3(&variable), "x", "audio/mpeg", 5),
+        (build_fragmented_mp4(b"mp4a"), "x", "audio/mp4", 9),
+        (build_mp3(&variable), "x", "audio/mpeg", 5),
         (cut, "x", "audio/mpeg", 2),
-        (mp3(&[9]), "x", "audio/mpeg", 1),
-        ([vec![7; 5000], mp3(&[9; 77])].concat(), "x", "audio/mpeg", 2),
+        (build_mp3(&[9]), "x", "audio/mpeg", 1),
+        ([vec![7; 5000], build_mp3(&[9; 77])].concat(), "x", "audio/mpeg", 2),
     ] {
         let tags = read_as("x", &bytes).unwrap();
         assert_eq!((&*tags.title, tags.media_type, tags.duration), (title, media_type, seconds));
@@ -64,18 +64,18 @@ fn refusals_give_the_true_reason() {
     for bytes in [&b""[..], b"hello", &[0; 5000], &[0xff; 5000]] {
         assert_eq!(why(bytes), "it is not music");
     }
-    let title = id3v2(&[("TIT2", "Only a tag")]);
-    for bytes in [&flac(8000, 0, &[])[..], b"RIFF\x24\0\0\0WAVEfmt ", &ogg_flac(1)[..90], &title] {
+    let title = build_id3v2_tag(&[("TIT2", "Only a tag")]);
+    for bytes in [&build_flac(8000, 0, &[])[..], b"RIFF\x24\0\0\0WAVEfmt ", &ogg_flac(1)[..90], &title] {
         assert_eq!(why(bytes), "it has no audio, and may be truncated");
     }
     // A download that has reserved its space, and stopped within the header.
-    let unfinished = [&flac_blocks(8000, &[])[0][..], &[0; 5000], &[0xff, 0xf8]].concat();
+    let unfinished = [&build_flac_blocks(8000, &[])[0][..], &[0; 5000], &[0xff, 0xf8]].concat();
     assert_eq!(why(&unfinished), "it has no audio, and may be truncated");
     assert!(why(&[&title[..], b"TTA1"].concat()).contains("(True Audio)"));
     assert!(why(b"\xc1\x27\x20\0").contains("(Musepack SV4"));
     assert!(why(&[&title[..], b"\xc1\x2f\x20\0"].concat()).contains("(Musepack SV4"));
-    assert!(why(&ogg(2, 1, 0, b"\x80theora video")).contains("video"));
-    assert!(why(&fragmented_mp4(b"drms")).contains("DRM"));
+    assert!(why(&build_ogg_page(2, 1, 0, b"\x80theora video")).contains("video"));
+    assert!(why(&build_fragmented_mp4(b"drms")).contains("DRM"));
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn no_change_of_a_byte_causes_a_panic() {
     let path = dir.path().join("x");
     let file = File::create(&path).unwrap();
     for mut bytes in
-        [flac(0, 2, &[]), ogg_flac(1), rf64(), aiff(), fragmented_mp4(b"mp4a"), mp3(&[9])]
+        [build_flac(0, 2, &[]), ogg_flac(1), rf64(), aiff(), build_fragmented_mp4(b"mp4a"), build_mp3(&[9])]
     {
         bytes.truncate(400);
         file.set_len(0).unwrap();
@@ -92,7 +92,7 @@ fn no_change_of_a_byte_causes_a_panic() {
             let mut changed = bytes.clone();
             changed[at] = value;
             crate::os::file_system::write_all_at(&file, &changed, 0).unwrap();
-            let found = format::recognise(&Source::open(&path).unwrap(), false);
+            let found = format::detect_audio(&AudioFileReader::open(&path).unwrap(), false);
             assert!(
                 found.ok().and_then(|audio| audio.seconds).is_none_or(f64::is_finite),
                 "byte {at}"
@@ -103,46 +103,46 @@ fn no_change_of_a_byte_causes_a_panic() {
 
 #[test]
 fn a_panic_of_the_parser_is_caught() {
-    assert_eq!(quiet::catch(|| -> u8 { panic!("malformed") }), None);
-    assert_eq!(quiet::catch(|| 1), Some(1));
+    assert_eq!(quiet::catch_panic_silently(|| -> u8 { panic!("malformed") }), None);
+    assert_eq!(quiet::catch_panic_silently(|| 1), Some(1));
 }
 
 #[test]
 fn nested_chapters_do_not_overflow_the_stack() {
-    let plain = nested_chapters(20_000, plain_header);
+    let plain = build_nested_chapters(20_000, build_plain_frame_header);
     // lofty accepts a size that is too large, so a frame can look like the word CHAPTER.
-    let as_text = nested_chapters(20_000, |_| *b"TER  \0");
+    let as_text = build_nested_chapters(20_000, |_| *b"TER  \0");
     for tag in [plain, as_text] {
         let chunk = [&b"id3 "[..], &(tag.len() as u32).to_le_bytes(), &tag].concat();
         for bytes in [
-            [&tag[..], &mp3(&[9; 20])].concat(),
-            [&tag[..], &flac(8000, 2, &[])].concat(),
-            streamed_wave(b"RIFF", &chunk, 8000),
+            [&tag[..], &build_mp3(&[9; 20])].concat(),
+            [&tag[..], &build_flac(8000, 2, &[])].concat(),
+            build_streamed_wave(b"RIFF", &chunk, 8000),
         ] {
             let tags = read_as("x", &bytes).unwrap();
             assert!(tags.is_damaged || tags.title == "CHAPTER ONE", "{tags:?}");
         }
     }
-    let book = [nested_chapters(300, plain_header), mp3(&[9; 20])].concat();
+    let book = [build_nested_chapters(300, build_plain_frame_header), build_mp3(&[9; 20])].concat();
     assert_eq!(read_as("x", &book).unwrap().title, "CHAPTER ONE");
 }
 
 #[test]
 fn a_compressed_chapter_is_not_unpacked() {
-    let nested = nested_chapters(20_000, plain_header);
+    let nested = build_nested_chapters(20_000, build_plain_frame_header);
     let body = &nested[10 + 22 + 10..];
     let mut packed = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::fast());
     packed.write_all(body).unwrap();
     let packed = packed.finish().unwrap();
     let sizes = [packed.len() as u32 + 4, body.len() as u32].map(u32::to_be_bytes);
     let frame = [&b"CHAP"[..], &sizes[0], &[0, 0x80], &sizes[1], &packed].concat();
-    let tag = [&b"ID3\x03\0\0"[..], &synchsafe(frame.len()), &frame].concat();
-    assert_eq!(read_as("Song", &[tag, mp3(&[9; 20])].concat()).unwrap().title, "Song");
+    let tag = [&b"ID3\x03\0\0"[..], &encode_synchsafe(frame.len()), &frame].concat();
+    assert_eq!(read_as("Song", &[tag, build_mp3(&[9; 20])].concat()).unwrap().title, "Song");
 }
 
 #[test]
 fn damaged_tags_do_not_refuse_the_sound() {
-    let mut bytes = flac(8000, 2, &["TITLE=Lost"]);
+    let mut bytes = build_flac(8000, 2, &["TITLE=Lost"]);
     // The length of the vendor's name.
     bytes[46..50].fill(0x7f);
     let tags = read_as("07 Found.flac", &bytes).unwrap();
@@ -151,7 +151,7 @@ fn damaged_tags_do_not_refuse_the_sound() {
 
 #[test]
 fn several_artists_and_genres_are_kept() {
-    let of = |comments: &[&str]| read_as("x", &flac(8000, 2, comments)).unwrap();
+    let of = |comments: &[&str]| read_as("x", &build_flac(8000, 2, comments)).unwrap();
     let tags =
         of(&["ARTIST=Alice", "ARTIST=Bob", "GENRE=Jazz; Soul", "GENRE=Jazz", "COMPILATION=1"]);
     assert_eq!((&*tags.artist, tags.artists.join("|")), ("Alice, Bob", "Alice|Bob".into()));
@@ -161,7 +161,7 @@ fn several_artists_and_genres_are_kept() {
     assert_eq!((&*tags.artist, tags.artists.join("|")), ("A & B", "A|B".into()));
     assert_eq!(tags.album_artists, ["AC/DC", "Björk"]);
     let frames = [("TPE1", "Alice\0Bob"), ("TCON", "(8)"), ("TRCK", "B2"), ("TPOS", "2/3")];
-    let tags = read_as("x", &[id3v2(&frames), mp3(&[9; 5])].concat()).unwrap();
+    let tags = read_as("x", &[build_id3v2_tag(&frames), build_mp3(&[9; 5])].concat()).unwrap();
     assert_eq!(
         (tags.artists.join("|"), tags.genres.join("|")),
         ("Alice|Bob".into(), "Jazz".into())
@@ -175,8 +175,8 @@ fn id3v1_fills_the_gaps_of_id3v2() {
     for (at, text) in [(0, "TAGOld"), (33, "Björk"), (63, "Post"), (93, "1995")] {
         old[at..at + text.len()].copy_from_slice(text.as_bytes());
     }
-    let new = id3v2(&[("TSSE", "An encoder"), ("TIT2", "New")]);
-    let tags = read_as("x", &[&new[..], &mp3(&[9; 5]), &old].concat()).unwrap();
+    let new = build_id3v2_tag(&[("TSSE", "An encoder"), ("TIT2", "New")]);
+    let tags = read_as("x", &[&new[..], &build_mp3(&[9; 5]), &old].concat()).unwrap();
     assert_eq!([tags.title, tags.artist, tags.album, tags.date], ["New", "Björk", "Post", "1995"]);
 }
 
@@ -200,7 +200,7 @@ fn numbers_come_from_tags_and_from_names() {
         ("U2 - One", "", "U2 - One", (0, 0, 0)),
         ("A Song", "", "A Song", (0, 0, 0)),
     ] {
-        let bytes = flac(8000, 2, &[&format!("TRACKNUMBER={number}")]);
+        let bytes = build_flac(8000, 2, &[&format!("TRACKNUMBER={number}")]);
         let tags = read_as(&format!("{name}.flac"), &bytes).unwrap();
         assert_eq!(
             (&*tags.title, (tags.disc, tags.side, tags.number)),
@@ -216,20 +216,20 @@ fn a_huge_picture_is_left_out() {
     // A title, and a picture of 200 MiB that is only a hole in the file.
     let picture = 200 << 20;
     let mut head =
-        [&id3v2(&[("TIT2", "Hole")])[..], b"APIC", &synchsafe(picture), &[0, 0]].concat();
+        [&build_id3v2_tag(&[("TIT2", "Hole")])[..], b"APIC", &encode_synchsafe(picture), &[0, 0]].concat();
     let whole = head.len() + picture;
-    head[6..10].copy_from_slice(&synchsafe(whole - 10));
+    head[6..10].copy_from_slice(&encode_synchsafe(whole - 10));
     let path = dir.path().join("x.mp3");
     fs::write(&path, &head).unwrap();
     let mut file = fs::OpenOptions::new().append(true).open(&path).unwrap();
     file.set_len(whole as u64).unwrap();
-    file.write_all(&mp3(&[9; 20])).unwrap();
-    let tags = read(&path).unwrap();
+    file.write_all(&build_mp3(&[9; 20])).unwrap();
+    let tags = read_tags(&path).unwrap();
     assert_eq!((&*tags.title, tags.media_type, tags.has_picture), ("Hole", "audio/mpeg", false));
 }
 
 #[test]
 fn text_stays_in_one_line() {
-    assert_eq!(plain(" a\nb\u{202e}c\0 "), "a bc");
-    assert_eq!(plain(&"ü".repeat(10_000)).len(), 254);
+    assert_eq!(sanitize_text(" a\nb\u{202e}c\0 "), "a bc");
+    assert_eq!(sanitize_text(&"ü".repeat(10_000)).len(), 254);
 }

@@ -5,8 +5,8 @@ use std::io;
 use lofty::file::FileType;
 
 use super::{
-    audio::Audio,
-    source::{Source, little, seconds},
+    audio::AudioInfo,
+    source::{AudioFileReader, read_little_endian, samples_to_seconds},
 };
 
 /// By the index in a block's flags. The last index means another rate.
@@ -16,25 +16,25 @@ const SAMPLE_RATES: [u64; 15] = [
 ];
 
 /// `start` is the offset of the first block.
-pub(crate) fn measure(source: &Source, start: u64) -> io::Result<Audio> {
+pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> io::Result<AudioInfo> {
     let mut audio =
-        Audio { seconds: None, ..Audio::new("audio/x-wavpack", FileType::WavPack, 0.0) };
+        AudioInfo { seconds: None, ..AudioInfo::new("audio/x-wavpack", FileType::WavPack, 0.0) };
     let mut at = start;
-    let mut header = source.read(start, 32)?;
+    let mut header = source.read_at(start, 32)?;
     // An encoder that writes to a pipe leaves 0 or the largest number.
-    if ![0, u64::from(u32::MAX)].contains(&little(&header, 12, 4)) {
+    if ![0, u64::from(u32::MAX)].contains(&read_little_endian(&header, 12, 4)) {
         return Ok(audio);
     }
     let mut sum = 0.0;
     while header.starts_with(b"wvpk") {
-        let flags = little(&header, 24, 4);
+        let flags = read_little_endian(&header, 24, 4);
         // Further channels of the same samples follow in blocks without this flag.
         let is_initial = flags & 0x800 != 0;
         if let Some(rate) = SAMPLE_RATES.get((flags >> 23 & 0xf) as usize).filter(|_| is_initial) {
-            sum += seconds(little(&header, 20, 4), *rate);
+            sum += samples_to_seconds(read_little_endian(&header, 20, 4), *rate);
         }
-        at += 8 + little(&header, 4, 4).max(24);
-        header = source.read(at, 32)?;
+        at += 8 + read_little_endian(&header, 4, 4).max(24);
+        header = source.read_at(at, 32)?;
     }
     audio.seconds = Some(sum).filter(|sum| *sum > 0.0);
     Ok(audio)

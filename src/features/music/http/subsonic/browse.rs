@@ -3,29 +3,29 @@
 use std::collections::BTreeMap;
 
 use super::{
-    call::Call,
-    items::{self, View},
-    query::{Handled, MUSIC_FOLDER, Refusal},
-    writer::Writer,
+    call::SubsonicCall,
+    items::{self, BrowseMode},
+    query::{SubsonicResult, MUSIC_FOLDER_ID, SubsonicError},
+    writer::SubsonicWriter,
 };
-use crate::features::music::index::Item;
+use crate::features::music::index::LibraryItem;
 
-pub(super) fn music_folders(out: &mut Writer) -> Handled {
-    out.object("musicFolders", |out| {
-        out.list("musicFolder", [MUSIC_FOLDER], |out, id| {
-            out.number("id", id).text("name", "djdns");
+pub(super) fn get_music_folders(out: &mut SubsonicWriter) -> SubsonicResult {
+    out.write_object("musicFolders", |out| {
+        out.write_list("musicFolder", [MUSIC_FOLDER_ID], |out, id| {
+            out.write_int("id", id).write_text("name", "djdns");
         });
     });
     Ok(())
 }
 
 /// The album artists, by their first letter.
-pub(super) fn artists(call: &Call<'_>, view: View, out: &mut Writer) -> Handled {
-    call.query.check_folder()?;
+pub(super) fn get_artists(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut SubsonicWriter) -> SubsonicResult {
+    call.query.check_music_folder()?;
     let index = call.index;
     let since = call.query.number("ifModifiedSince").unwrap_or_default();
-    let is_known = view == View::Folders
-        && call.state.milliseconds().is_some()
+    let is_known = view == BrowseMode::Folders
+        && call.state.now_millis().is_some()
         && since.is_some_and(|since| since >= index.modified);
     let mut letters: BTreeMap<char, Vec<usize>> = BTreeMap::new();
     for at in &index.artists_by_name {
@@ -36,98 +36,98 @@ pub(super) fn artists(call: &Call<'_>, view: View, out: &mut Writer) -> Handled 
             letters.entry(letter.unwrap_or('#')).or_default().push(*at);
         }
     }
-    out.object(view.pick("indexes", "artists"), |out| {
-        out.text("ignoredArticles", "");
-        if view == View::Folders {
-            out.long("lastModified", index.modified);
+    out.write_object(view.pick_element_name("indexes", "artists"), |out| {
+        out.write_text("ignoredArticles", "");
+        if view == BrowseMode::Folders {
+            out.write_long("lastModified", index.modified);
         }
-        out.list("index", letters, |out, (letter, artists)| {
-            out.text("name", &letter.to_string());
-            items::artists(call, &artists, out);
+        out.write_list("index", letters, |out, (letter, artists)| {
+            out.write_text("name", &letter.to_string());
+            items::write_artists(call, &artists, out);
         });
     });
     Ok(())
 }
 
-pub(super) fn directory(call: &Call<'_>, out: &mut Writer) -> Handled {
+pub(super) fn get_music_directory(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
     let index = call.index;
     // Some players open the music folder as a directory.
-    if call.query.required("id")?.parse() == Ok(MUSIC_FOLDER) {
+    if call.query.required("id")?.parse() == Ok(MUSIC_FOLDER_ID) {
         let artists = index.artists_by_name.iter().map(|at| &index.artists[*at]);
-        out.object("directory", |out| {
-            out.text("id", &MUSIC_FOLDER.to_string()).text("name", "djdns");
-            out.list("child", artists.filter(|artist| artist.is_album_artist), |out, artist| {
-                out.id("id", &artist.id).flag("isDir", true).text("title", &artist.name);
+        out.write_object("directory", |out| {
+            out.write_text("id", &MUSIC_FOLDER_ID.to_string()).write_text("name", "djdns");
+            out.write_list("child", artists.filter(|artist| artist.is_album_artist), |out, artist| {
+                out.write_id("id", &artist.id).write_bool("isDir", true).write_text("title", &artist.name);
             });
         });
         return Ok(());
     }
-    let item = call.item()?;
+    let item = call.require_item()?;
     match item {
-        Item::Artist(at) => out.object("directory", |out| {
+        LibraryItem::Artist(at) => out.write_object("directory", |out| {
             let artist = &index.artists[at];
-            out.id("id", &artist.id).text("name", &artist.name);
-            items::mark(call, item, out);
-            items::albums(call, "child", &artist.albums, View::Folders, out);
+            out.write_id("id", &artist.id).write_text("name", &artist.name);
+            items::write_star_and_rating(call, item, out);
+            items::write_albums(call, "child", &artist.albums, BrowseMode::Folders, out);
         }),
-        Item::Album(at) => out.object("directory", |out| {
-            out.id("id", &index.key(item)).text("name", items::album_title(call, at));
-            out.id("parent", &index.artists[index.albums[at].artists[0]].id);
-            items::mark(call, item, out);
-            items::songs(call, "child", &index.songs_of(&[at]), out);
+        LibraryItem::Album(at) => out.write_object("directory", |out| {
+            out.write_id("id", &index.storage_key(item)).write_text("name", items::album_title(call, at));
+            out.write_id("parent", &index.artists[index.albums[at].artists[0]].id);
+            items::write_star_and_rating(call, item, out);
+            items::write_songs(call, "child", &index.songs_of_albums(&[at]), out);
         }),
-        Item::Song(_) => return Err(Refusal::not_found("directory")),
+        LibraryItem::Song(_) => return Err(SubsonicError::not_found("directory")),
     }
     Ok(())
 }
 
-pub(super) fn genres(call: &Call<'_>, out: &mut Writer) -> Handled {
-    out.object("genres", |out| {
-        out.list("genre", call.index.genres.values(), |out, genre| {
-            out.number("songCount", genre.songs.len() as u64);
-            out.number("albumCount", genre.albums.len() as u64).value(&genre.name);
+pub(super) fn get_genres(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+    out.write_object("genres", |out| {
+        out.write_list("genre", call.index.genres.values(), |out, genre| {
+            out.write_int("songCount", genre.songs.len() as u64);
+            out.write_int("albumCount", genre.albums.len() as u64).write_element_value(&genre.name);
         });
     });
     Ok(())
 }
 
-pub(super) fn artist(call: &Call<'_>, out: &mut Writer) -> Handled {
-    let Item::Artist(at) = call.item()? else { return Err(Refusal::not_found("artist")) };
-    out.object("artist", |out| {
-        items::artist(call, at, out);
-        items::albums(call, "album", &call.index.artists[at].albums, View::Tags, out);
+pub(super) fn get_artist(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+    let LibraryItem::Artist(at) = call.require_item()? else { return Err(SubsonicError::not_found("artist")) };
+    out.write_object("artist", |out| {
+        items::write_artist(call, at, out);
+        items::write_albums(call, "album", &call.index.artists[at].albums, BrowseMode::Tags, out);
     });
     Ok(())
 }
 
-pub(super) fn album(call: &Call<'_>, out: &mut Writer) -> Handled {
-    let Item::Album(at) = call.item()? else { return Err(Refusal::not_found("album")) };
-    out.object("album", |out| {
-        items::album(call, at, View::Tags, out);
-        items::songs(call, "song", &call.index.songs_of(&[at]), out);
+pub(super) fn get_album(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+    let LibraryItem::Album(at) = call.require_item()? else { return Err(SubsonicError::not_found("album")) };
+    out.write_object("album", |out| {
+        items::write_album(call, at, BrowseMode::Tags, out);
+        items::write_songs(call, "song", &call.index.songs_of_albums(&[at]), out);
     });
     Ok(())
 }
 
-pub(super) fn song(call: &Call<'_>, out: &mut Writer) -> Handled {
-    let song = call.song("id")?;
-    out.object("song", |out| items::song(call, song, out));
+pub(super) fn get_song(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+    let song = call.require_song("id")?;
+    out.write_object("song", |out| items::write_song(call, song, out));
     Ok(())
 }
 
 /// Biographies and similar artists would come from other services, which djdns does not contact.
-pub(super) fn artist_info(call: &Call<'_>, view: View, out: &mut Writer) -> Handled {
-    call.item()?;
-    out.object(view.pick("artistInfo", "artistInfo2"), |out| out.empty_list("similarArtist"));
+pub(super) fn get_artist_info(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut SubsonicWriter) -> SubsonicResult {
+    call.require_item()?;
+    out.write_object(view.pick_element_name("artistInfo", "artistInfo2"), |out| out.write_empty_list("similarArtist"));
     Ok(())
 }
 
-pub(super) fn album_info(call: &Call<'_>, out: &mut Writer) -> Handled {
-    let album = call.index.album_of(call.item()?).ok_or_else(|| Refusal::not_found("album"))?;
+pub(super) fn get_album_info(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+    let album = call.index.album_of(call.require_item()?).ok_or_else(|| SubsonicError::not_found("album"))?;
     let id = &call.index.release(album).musicbrainz_id;
-    out.object("albumInfo", |out| {
+    out.write_object("albumInfo", |out| {
         if !id.is_empty() {
-            out.text_element("musicBrainzId", id);
+            out.write_text_element("musicBrainzId", id);
         }
     });
     Ok(())

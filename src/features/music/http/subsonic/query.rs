@@ -6,31 +6,31 @@ use crate::{features::music::limits::PLAYER_NAME_BYTES_MAX, id::Id};
 
 /// An error code of the API, and a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Refusal(pub u32, pub String);
+pub(super) struct SubsonicError(pub u32, pub String);
 
 /// The result of a handler, which has written its response if it succeeds.
-pub(super) type Handled = Result<(), Refusal>;
+pub(super) type SubsonicResult = Result<(), SubsonicError>;
 
-impl Refusal {
-    pub(super) fn other(message: impl Into<String>) -> Refusal {
-        Refusal(0, message.into())
+impl SubsonicError {
+    pub(super) fn other(message: impl Into<String>) -> SubsonicError {
+        SubsonicError(0, message.into())
     }
 
-    pub(super) fn missing(parameter: &str) -> Refusal {
-        Refusal(10, format!("Required parameter is missing: {parameter}"))
+    pub(super) fn missing_parameter(parameter: &str) -> SubsonicError {
+        SubsonicError(10, format!("Required parameter is missing: {parameter}"))
     }
 
     /// The API has no code of its own for a wrong value.
-    pub(super) fn invalid(parameter: &str, expected: &str) -> Refusal {
-        Refusal(10, format!("Parameter {parameter} must be {expected}"))
+    pub(super) fn invalid_parameter(parameter: &str, expected: &str) -> SubsonicError {
+        SubsonicError(10, format!("Parameter {parameter} must be {expected}"))
     }
 
-    pub(super) fn forbidden(message: &str) -> Refusal {
-        Refusal(50, message.to_owned())
+    pub(super) fn forbidden(message: &str) -> SubsonicError {
+        SubsonicError(50, message.to_owned())
     }
 
-    pub(super) fn not_found(what: &str) -> Refusal {
-        Refusal(70, format!("The {what} was not found"))
+    pub(super) fn not_found(what: &str) -> SubsonicError {
+        SubsonicError(70, format!("The {what} was not found"))
     }
 }
 
@@ -53,68 +53,68 @@ impl Query {
     }
 
     /// The values that are not empty. Some players send an empty value for a parameter that they do not use.
-    pub(super) fn all(&self, name: &str) -> impl Iterator<Item = &str> {
+    pub(super) fn get_all(&self, name: &str) -> impl Iterator<Item = &str> {
         self.0.get(name).into_iter().flatten().map(String::as_str).filter(|text| !text.is_empty())
     }
 
-    pub(super) fn given(&self, name: &str) -> Option<&str> {
-        self.all(name).next()
+    pub(super) fn get_non_empty(&self, name: &str) -> Option<&str> {
+        self.get_all(name).next()
     }
 
-    pub(super) fn required(&self, name: &str) -> Result<&str, Refusal> {
-        self.given(name).ok_or_else(|| Refusal::missing(name))
+    pub(super) fn required(&self, name: &str) -> Result<&str, SubsonicError> {
+        self.get_non_empty(name).ok_or_else(|| SubsonicError::missing_parameter(name))
     }
 
-    pub(super) fn id(&self, name: &str) -> Result<Id, Refusal> {
-        Id::from_hex(self.required(name)?).ok_or_else(|| Refusal::not_found("item"))
+    pub(super) fn required_id(&self, name: &str) -> Result<Id, SubsonicError> {
+        Id::from_hex(self.required(name)?).ok_or_else(|| SubsonicError::not_found("item"))
     }
 
-    pub(super) fn number(&self, name: &str) -> Result<Option<u64>, Refusal> {
-        self.given(name).map(|text| number(name, text)).transpose()
+    pub(super) fn number(&self, name: &str) -> Result<Option<u64>, SubsonicError> {
+        self.get_non_empty(name).map(|text| parse_number(name, text)).transpose()
     }
 
-    pub(super) fn numbers(&self, name: &str) -> Result<Vec<u64>, Refusal> {
-        self.all(name).map(|text| number(name, text)).collect()
+    pub(super) fn numbers(&self, name: &str) -> Result<Vec<u64>, SubsonicError> {
+        self.get_all(name).map(|text| parse_number(name, text)).collect()
     }
 
     /// A size or an offset. Players send `-1` and the like for the default.
-    pub(super) fn count(&self, name: &str, default: usize) -> usize {
+    pub(super) fn count_or_default(&self, name: &str, default: usize) -> usize {
         let count = self.get(name).and_then(|text| text.parse::<u64>().ok());
         count.map_or(default, |count| usize::try_from(count).unwrap_or(usize::MAX))
     }
 
-    pub(super) fn flag(&self, name: &str) -> Result<Option<bool>, Refusal> {
+    pub(super) fn flag(&self, name: &str) -> Result<Option<bool>, SubsonicError> {
         let read = |text: &str| match text.to_ascii_lowercase().as_str() {
             "true" | "1" => Ok(true),
             "false" | "0" => Ok(false),
-            _ => Err(Refusal::invalid(name, "true or false")),
+            _ => Err(SubsonicError::invalid_parameter(name, "true or false")),
         };
-        self.given(name).map(read).transpose()
+        self.get_non_empty(name).map(read).transpose()
     }
 
     /// The name of the player, shortened.
-    pub(super) fn player(&self) -> String {
+    pub(super) fn player_name(&self) -> String {
         // A character has at most four bytes.
         self.get("c").unwrap_or_default().chars().take(PLAYER_NAME_BYTES_MAX / 4).collect()
     }
 
     /// Refuses any music folder but the only one.
-    pub(super) fn check_folder(&self) -> Handled {
-        let mut folders = self.all("musicFolderId").peekable();
-        match folders.peek().is_none() || folders.any(|id| id.parse() == Ok(MUSIC_FOLDER)) {
+    pub(super) fn check_music_folder(&self) -> SubsonicResult {
+        let mut folders = self.get_all("musicFolderId").peekable();
+        match folders.peek().is_none() || folders.any(|id| id.parse() == Ok(MUSIC_FOLDER_ID)) {
             true => Ok(()),
-            false => Err(Refusal::not_found("music folder")),
+            false => Err(SubsonicError::not_found("music folder")),
         }
     }
 }
 
 /// The id of the music folder that holds everything.
-pub(super) const MUSIC_FOLDER: u64 = 1;
+pub(super) const MUSIC_FOLDER_ID: u64 = 1;
 
 /// Players written in JavaScript send milliseconds with a fraction.
-fn number(name: &str, text: &str) -> Result<u64, Refusal> {
+fn parse_number(name: &str, text: &str) -> Result<u64, SubsonicError> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let number = whole.parse::<i64>().ok().filter(|_| fraction.bytes().all(|b| b.is_ascii_digit()));
     let number = number.and_then(|number| u64::try_from(number).ok());
-    number.ok_or_else(|| Refusal::invalid(name, "a number, 0 or more"))
+    number.ok_or_else(|| SubsonicError::invalid_parameter(name, "a number, 0 or more"))
 }

@@ -13,15 +13,15 @@ use hyper::{
 use tokio::time::timeout;
 
 use super::{
-    Server, auth, document, method_at, perform, preflight,
-    query::{Query, Refusal},
-    state::{Host, State},
-    without_password,
-    writer::Writer,
+    SubsonicServer, auth, document_response, method_from_path, handle_authenticated_call, preflight_response,
+    query::{Query, SubsonicError},
+    state::{SubsonicEnvironment, SubsonicState},
+    handle_unauthenticated_call,
+    writer::SubsonicWriter,
 };
 use crate::{
     features::music::{
-        http::gateway::{Answer, Library, with},
+        http::gateway::{Answer, Library, with_header},
         limits::PLAYER_READ_ONLY_FORM_BYTES_MAX,
     },
     limits::CONTENT_IDLE,
@@ -38,7 +38,7 @@ impl PlayerRequest {
     pub(crate) async fn read(request: Request<Incoming>) -> Result<PlayerRequest, Box<Answer>> {
         let (head, body) = request.into_parts();
         let form = match head.method {
-            Method::OPTIONS => return Err(Box::new(preflight())),
+            Method::OPTIONS => return Err(Box::new(preflight_response())),
             Method::POST => {
                 let form = Limited::new(body, PLAYER_READ_ONLY_FORM_BYTES_MAX).collect();
                 timeout(CONTENT_IDLE, form).await.ok().and_then(Result::ok).map(Collected::to_bytes)
@@ -50,10 +50,10 @@ impl PlayerRequest {
         // Each password is hashed with the salt, so a long salt would multiply the work.
         let is_long = |name: &str| query.get(name).is_some_and(|text| text.len() > 256);
         if form.is_none() || ["s", "t", "p"].into_iter().any(is_long) {
-            let refusal = Refusal::other("The request is incomplete, or too large");
-            return Err(Box::new(document(Writer::failed(&query, &refusal))));
+            let refusal = SubsonicError::other("The request is incomplete, or too large");
+            return Err(Box::new(document_response(SubsonicWriter::for_error(&query, &refusal))));
         }
-        match without_password(method_at(head.uri.path()), &query) {
+        match handle_unauthenticated_call(method_from_path(head.uri.path()), &query) {
             Some(answer) => Err(Box::new(answer)),
             None => Ok(PlayerRequest { head, query }),
         }
@@ -64,38 +64,38 @@ impl PlayerRequest {
     }
 
     /// The response if the request has none of the passwords.
-    pub(crate) fn wrong_password(&self) -> Answer {
+    pub(crate) fn wrong_password_response(&self) -> Answer {
         let code = if self.query.get("apiKey").is_some() { 44 } else { 40 };
         let words = "Wrong username or password. The club's start page shows both";
-        document(Writer::failed(&self.query, &Refusal(code, words.to_owned())))
+        document_response(SubsonicWriter::for_error(&self.query, &SubsonicError(code, words.to_owned())))
     }
 
     /// The response to a client that has to wait before its password is checked.
-    pub(crate) fn too_many_attempts(&self, seconds: u64) -> Answer {
-        let refusal = Refusal::other("Too many wrong passwords from this address. Try again later");
-        let mut answer = document(Writer::failed(&self.query, &refusal));
+    pub(crate) fn rate_limited_response(&self, seconds: u64) -> Answer {
+        let refusal = SubsonicError::other("Too many wrong passwords from this address. Try again later");
+        let mut answer = document_response(SubsonicWriter::for_error(&self.query, &refusal));
         *answer.status_mut() = StatusCode::TOO_MANY_REQUESTS;
-        with(answer, header::RETRY_AFTER, &seconds.to_string())
+        with_header(answer, header::RETRY_AFTER, &seconds.to_string())
     }
 }
 
 /// The read-only API for one library.
-pub(crate) struct ReadOnly(Arc<Server>);
+pub(crate) struct ReadOnlySubsonicApi(Arc<SubsonicServer>);
 
-impl ReadOnly {
-    pub(crate) fn new(library: Arc<dyn Library>, host: Arc<dyn Host>) -> ReadOnly {
-        ReadOnly(Arc::new(Server::with_state(library, State::read_only(host))))
+impl ReadOnlySubsonicApi {
+    pub(crate) fn new(library: Arc<dyn Library>, host: Arc<dyn SubsonicEnvironment>) -> ReadOnlySubsonicApi {
+        ReadOnlySubsonicApi(Arc::new(SubsonicServer::with_state(library, SubsonicState::read_only(host))))
     }
 
     /// Answers a request whose password the caller has accepted.
-    pub(crate) async fn answer(&self, request: Arc<PlayerRequest>) -> Answer {
+    pub(crate) async fn serve_request(&self, request: Arc<PlayerRequest>) -> Answer {
         let server = self.0.clone();
         let job = move || {
             let PlayerRequest { head, query } = &*request;
-            let method = method_at(head.uri.path());
+            let method = method_from_path(head.uri.path());
             let is_head = head.method == Method::HEAD;
-            perform(method, query, &head.headers, is_head, &*server.library, &server.state)
+            handle_authenticated_call(method, query, &head.headers, is_head, &*server.library, &server.state)
         };
-        self.0.work(job).await
+        self.0.respond_on_worker_thread(job).await
     }
 }

@@ -68,20 +68,20 @@ impl Library for Machine {
     }
 }
 
-impl Host for Machine {
-    fn milliseconds(&self) -> u64 {
+impl SubsonicEnvironment for Machine {
+    fn now_millis(&self) -> u64 {
         (1_700_000_000 + self.seconds.load(Relaxed)) * 1000
     }
 
-    fn random(&self) -> [u8; 32] {
+    fn random_bytes(&self) -> [u8; 32] {
         [7; 32]
     }
 
-    fn read(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
+    fn read_file(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
         Ok(lock(&self.files).get(&file).cloned().unwrap_or(Some(Vec::new())))
     }
 
-    fn write(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {
+    fn write_file(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {
         if self.is_full.load(Relaxed) {
             return Err("the disk is full".to_owned());
         }
@@ -144,7 +144,7 @@ fn entry(page: &Name, (title, artist, date, songs): Listing) -> (Owner, RecordSe
 
 struct Player {
     machine: Arc<Machine>,
-    state: State,
+    state: SubsonicState,
 }
 
 impl Player {
@@ -155,7 +155,7 @@ impl Player {
     }
 
     fn on(machine: Arc<Machine>) -> Player {
-        Player { state: State::new(Some(machine.clone())), machine }
+        Player { state: SubsonicState::new(Some(machine.clone())), machine }
     }
 
     fn list(&self, albums: &[Listing]) {
@@ -169,7 +169,7 @@ impl Player {
     fn send(&self, request: &str, more: &str) -> Answer {
         let (method, query) = request.split_once('?').unwrap_or((request, ""));
         let query = Query::read(format!("{query}&{more}").as_bytes());
-        respond_to(method, &query, &HeaderMap::new(), false, &*self.machine, &self.state)
+        handle_request(method, &query, &HeaderMap::new(), false, &*self.machine, &self.state)
     }
 
     fn text(&self, request: &str) -> String {
@@ -475,7 +475,7 @@ fn a_refused_change_changes_nothing() {
     let headers = HeaderMap::new();
     let machine = &*player.machine;
     assert!(
-        text(respond_to("star", &star, &headers, true, machine, &player.state)).contains("HEAD")
+        text(handle_request("star", &star, &headers, true, machine, &player.state)).contains("HEAD")
     );
     assert!(text(answer("star", &star, &headers, machine)).contains("code=\"50\""));
     machine.is_full.store(true, Relaxed);
@@ -500,7 +500,7 @@ fn a_read_only_server_shares_no_saved_data() {
     let song = owner.id("song", "one");
     owner.ok(&format!("star?id={song}"));
     let saved = lock(&owner.machine.files).clone();
-    let guest = Player { state: State::read_only(owner.machine.clone()), machine: owner.machine };
+    let guest = Player { state: SubsonicState::read_only(owner.machine.clone()), machine: owner.machine };
     assert_eq!(guest.names("getStarred", "/starred/song"), "");
     assert_eq!(guest.code(&format!("unstar?id={song}")), Some(50));
     assert_eq!(guest.code("createPlaylist?name=A"), Some(50));

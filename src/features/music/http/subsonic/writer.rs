@@ -6,14 +6,14 @@ use std::io::Write;
 
 use data_encoding::HEXLOWER;
 
-use super::query::{Query, Refusal};
+use super::query::{Query, SubsonicError};
 use crate::{id::Id, time::Timestamp};
 
 /// The version of the API.
-const VERSION: &str = "1.16.1";
-const ROOT: &str = "subsonic-response";
+const API_VERSION: &str = "1.16.1";
+const ROOT_ELEMENT: &str = "subsonic-response";
 /// The end of the year 9999. Dates come from other participants, and later years do not fit RFC 3339.
-const LAST_DATE: Timestamp = Timestamp(253_402_300_799);
+const DATE_MAX: Timestamp = Timestamp(253_402_300_799);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Format {
@@ -23,156 +23,156 @@ enum Format {
     Jsonp,
 }
 
-pub(super) struct Writer {
+pub(super) struct SubsonicWriter {
     format: Format,
     out: Vec<u8>,
     /// In XML: the start tag has no `>` yet. In JSON: the object has no member yet.
     is_fresh: bool,
 }
 
-impl Writer {
-    pub(super) fn ok(query: &Query) -> Writer {
-        Writer::new(query, "ok")
+impl SubsonicWriter {
+    pub(super) fn for_success(query: &Query) -> SubsonicWriter {
+        SubsonicWriter::new(query, "ok")
     }
 
-    pub(super) fn failed(query: &Query, Refusal(code, message): &Refusal) -> Writer {
-        let mut out = Writer::new(query, "failed");
-        out.object("error", |out| {
-            out.number("code", u64::from(*code)).text("message", message);
+    pub(super) fn for_error(query: &Query, SubsonicError(code, message): &SubsonicError) -> SubsonicWriter {
+        let mut out = SubsonicWriter::new(query, "failed");
+        out.write_object("error", |out| {
+            out.write_int("code", u64::from(*code)).write_text("message", message);
         });
         out
     }
 
-    fn new(query: &Query, status: &str) -> Writer {
+    fn new(query: &Query, status: &str) -> SubsonicWriter {
         let is_name = |name: &&str| {
             name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_$.".contains(&byte))
         };
-        let (format, start) = match (query.get("f"), query.given("callback").filter(is_name)) {
+        let (format, start) = match (query.get("f"), query.get_non_empty("callback").filter(is_name)) {
             (Some("jsonp"), Some(callback)) => {
-                (Format::Jsonp, format!("/**/{callback}({{\"{ROOT}\":{{"))
+                (Format::Jsonp, format!("/**/{callback}({{\"{ROOT_ELEMENT}\":{{"))
             }
-            (Some("json" | "jsonp"), _) => (Format::Json, format!("{{\"{ROOT}\":{{")),
+            (Some("json" | "jsonp"), _) => (Format::Json, format!("{{\"{ROOT_ELEMENT}\":{{")),
             _ => (
                 Format::Xml,
                 format!(
                     "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
-                     <{ROOT} xmlns=\"http://subsonic.org/restapi\""
+                     <{ROOT_ELEMENT} xmlns=\"http://subsonic.org/restapi\""
                 ),
             ),
         };
-        let mut out = Writer { format, out: start.into_bytes(), is_fresh: true };
-        out.text("status", status).text("version", VERSION).text("type", "djdns");
-        out.text("serverVersion", env!("CARGO_PKG_VERSION")).flag("openSubsonic", true);
+        let mut out = SubsonicWriter { format, out: start.into_bytes(), is_fresh: true };
+        out.write_text("status", status).write_text("version", API_VERSION).write_text("type", "djdns");
+        out.write_text("serverVersion", env!("CARGO_PKG_VERSION")).write_bool("openSubsonic", true);
         out
     }
 
     /// The media type and the document.
     pub(super) fn finish(mut self) -> (&'static str, Vec<u8>) {
-        self.close(ROOT);
+        self.close_object(ROOT_ELEMENT);
         let (media_type, end) = match self.format {
             Format::Xml => ("text/xml; charset=utf-8", ""),
             Format::Json => ("application/json", "}"),
             Format::Jsonp => ("text/javascript; charset=utf-8", "});"),
         };
-        self.push(end);
+        self.push_raw(end);
         (media_type, self.out)
     }
 
-    pub(super) fn text(&mut self, name: &str, value: &str) -> &mut Writer {
-        self.field(name);
-        self.string(value);
+    pub(super) fn write_text(&mut self, name: &str, value: &str) -> &mut SubsonicWriter {
+        self.begin_field(name);
+        self.push_escaped(value);
         self.end_field()
     }
 
-    pub(super) fn id(&mut self, name: &str, id: &Id) -> &mut Writer {
+    pub(super) fn write_id(&mut self, name: &str, id: &Id) -> &mut SubsonicWriter {
         let mut digits = [0; 64];
         HEXLOWER.encode_mut(id.as_bytes(), &mut digits);
-        self.field(name);
+        self.begin_field(name);
         let quote = if self.is_xml() { "" } else { "\"" };
-        self.push(quote);
+        self.push_raw(quote);
         self.out.extend_from_slice(&digits);
-        self.push(quote);
+        self.push_raw(quote);
         self.end_field()
     }
 
     /// A field that the API declares as `int`. Players fail on larger values.
-    pub(super) fn number(&mut self, name: &str, value: u64) -> &mut Writer {
-        self.long(name, value.min(i32::MAX as u64))
+    pub(super) fn write_int(&mut self, name: &str, value: u64) -> &mut SubsonicWriter {
+        self.write_long(name, value.min(i32::MAX as u64))
     }
 
-    pub(super) fn long(&mut self, name: &str, value: u64) -> &mut Writer {
-        self.field(name);
+    pub(super) fn write_long(&mut self, name: &str, value: u64) -> &mut SubsonicWriter {
+        self.begin_field(name);
         // Writing into a Vec cannot fail.
         let _ = write!(self.out, "{}", value.min(i64::MAX as u64));
         self.end_field()
     }
 
-    pub(super) fn flag(&mut self, name: &str, value: bool) -> &mut Writer {
-        self.field(name);
-        self.push(if value { "true" } else { "false" });
+    pub(super) fn write_bool(&mut self, name: &str, value: bool) -> &mut SubsonicWriter {
+        self.begin_field(name);
+        self.push_raw(if value { "true" } else { "false" });
         self.end_field()
     }
 
-    pub(super) fn date(&mut self, name: &str, time: Timestamp) -> &mut Writer {
-        self.text(name, &time.min(LAST_DATE).to_string())
+    pub(super) fn write_date(&mut self, name: &str, time: Timestamp) -> &mut SubsonicWriter {
+        self.write_text(name, &time.min(DATE_MAX).to_string())
     }
 
     /// The text of an XML element, which JSON calls `value`.
-    pub(super) fn value(&mut self, text: &str) {
+    pub(super) fn write_element_value(&mut self, text: &str) {
         if self.is_xml() {
-            self.end_tag();
+            self.finish_start_tag();
         } else {
-            self.field("value");
+            self.begin_field("value");
         }
-        self.string(text);
+        self.push_escaped(text);
     }
 
     /// A field that is an element in XML.
-    pub(super) fn text_element(&mut self, name: &str, text: &str) {
+    pub(super) fn write_text_element(&mut self, name: &str, text: &str) {
         if self.is_xml() {
-            self.object(name, |out| out.value(text));
+            self.write_object(name, |out| out.write_element_value(text));
         } else {
-            self.text(name, text);
+            self.write_text(name, text);
         }
     }
 
-    pub(super) fn object(&mut self, name: &str, write: impl FnOnce(&mut Writer)) {
+    pub(super) fn write_object(&mut self, name: &str, write: impl FnOnce(&mut SubsonicWriter)) {
         if !self.is_xml() {
-            self.field(name);
+            self.begin_field(name);
         }
-        self.open(name);
+        self.open_object(name);
         write(self);
-        self.close(name);
+        self.close_object(name);
     }
 
-    pub(super) fn list<T>(
+    pub(super) fn write_list<T>(
         &mut self,
         name: &str,
         items: impl IntoIterator<Item = T>,
-        mut write: impl FnMut(&mut Writer, T),
+        mut write: impl FnMut(&mut SubsonicWriter, T),
     ) {
         self.open_list(name);
         for item in items {
-            self.open(name);
+            self.open_object(name);
             write(self, item);
-            self.close(name);
+            self.close_object(name);
         }
         self.close_list();
     }
 
-    pub(super) fn empty_list(&mut self, name: &str) {
+    pub(super) fn write_empty_list(&mut self, name: &str) {
         self.open_list(name);
         self.close_list();
     }
 
     /// A list with one number.
-    pub(super) fn one_number(&mut self, name: &str, value: u64) {
+    pub(super) fn write_single_number_list(&mut self, name: &str, value: u64) {
         self.open_list(name);
         if self.is_xml() {
-            self.end_tag();
-            self.push(&format!("<{name}>{value}</{name}>"));
+            self.finish_start_tag();
+            self.push_raw(&format!("<{name}>{value}</{name}>"));
         } else {
-            self.push(&value.to_string());
+            self.push_raw(&value.to_string());
         }
         self.close_list();
     }
@@ -181,30 +181,30 @@ impl Writer {
         self.format == Format::Xml
     }
 
-    fn push(&mut self, text: &str) {
+    fn push_raw(&mut self, text: &str) {
         self.out.extend_from_slice(text.as_bytes());
     }
 
-    fn field(&mut self, name: &str) {
+    fn begin_field(&mut self, name: &str) {
         let (before, after) = if self.is_xml() {
             debug_assert!(self.is_fresh, "the field {name} follows an element");
             (" ", "=\"")
         } else {
             (if std::mem::take(&mut self.is_fresh) { "\"" } else { ",\"" }, "\":")
         };
-        self.push(before);
-        self.push(name);
-        self.push(after);
+        self.push_raw(before);
+        self.push_raw(name);
+        self.push_raw(after);
     }
 
-    fn end_field(&mut self) -> &mut Writer {
+    fn end_field(&mut self) -> &mut SubsonicWriter {
         if self.is_xml() {
-            self.push("\"");
+            self.push_raw("\"");
         }
         self
     }
 
-    fn string(&mut self, text: &str) {
+    fn push_escaped(&mut self, text: &str) {
         if !self.is_xml() {
             let _ = serde_json::to_writer(&mut self.out, text);
             return;
@@ -223,49 +223,49 @@ impl Writer {
                 '\0'..='\u{1f}' | '\u{fffe}' | '\u{ffff}' => "\u{fffd}",
                 _ => continue,
             };
-            self.push(&text[written..at]);
-            self.push(escaped);
+            self.push_raw(&text[written..at]);
+            self.push_raw(escaped);
             written = at + character.len_utf8();
         }
-        self.push(&text[written..]);
+        self.push_raw(&text[written..]);
     }
 
     /// Ends the start tag of the current XML element.
-    fn end_tag(&mut self) {
+    fn finish_start_tag(&mut self) {
         if std::mem::take(&mut self.is_fresh) {
-            self.push(">");
+            self.push_raw(">");
         }
     }
 
-    fn open(&mut self, name: &str) {
+    fn open_object(&mut self, name: &str) {
         if self.is_xml() {
-            self.end_tag();
-            self.push("<");
-            self.push(name);
+            self.finish_start_tag();
+            self.push_raw("<");
+            self.push_raw(name);
         } else {
-            self.push(if self.out.ends_with(b"}") { ",{" } else { "{" });
+            self.push_raw(if self.out.ends_with(b"}") { ",{" } else { "{" });
         }
         self.is_fresh = true;
     }
 
-    fn close(&mut self, name: &str) {
+    fn close_object(&mut self, name: &str) {
         match (self.is_xml(), std::mem::take(&mut self.is_fresh)) {
-            (false, _) => self.push("}"),
-            (true, true) => self.push("/>"),
-            (true, false) => ["</", name, ">"].iter().for_each(|part| self.push(part)),
+            (false, _) => self.push_raw("}"),
+            (true, true) => self.push_raw("/>"),
+            (true, false) => ["</", name, ">"].iter().for_each(|part| self.push_raw(part)),
         }
     }
 
     fn open_list(&mut self, name: &str) {
         if !self.is_xml() {
-            self.field(name);
-            self.push("[");
+            self.begin_field(name);
+            self.push_raw("[");
         }
     }
 
     fn close_list(&mut self) {
         if !self.is_xml() {
-            self.push("]");
+            self.push_raw("]");
         }
     }
 }

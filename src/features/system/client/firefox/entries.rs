@@ -4,28 +4,28 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 /// Followed by a domain, this preference makes the address bar open the names below it, instead of searching for them.
-const KNOWN_SUFFIX: &str = "browser.fixup.domainsuffixwhitelist.";
+const KNOWN_SUFFIX_PREF_PREFIX: &str = "browser.fixup.domainsuffixwhitelist.";
 
 /// The policy `ExcludedDomains` only sets a default, which a user's own list of exceptions replaces. This list applies anyway.
-const ALWAYS_EXCLUDED: &str = "network.trr.builtin-excluded-domains";
-const ALWAYS_EXCLUDED_DEFAULT: &str = "localhost,local";
+const DOH_EXCLUDED_PREF: &str = "network.trr.builtin-excluded-domains";
+const DOH_EXCLUDED_PREF_DEFAULT: &str = "localhost,local";
 
 /// The entries that djdns has added. The administrator's equal entries are not among them, so they stay after a removal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Entries {
+pub(crate) struct AddedPolicyEntries {
     /// Items of `DNSOverHTTPS.ExcludedDomains`.
     excluded: Vec<String>,
     /// Keys of `Preferences`.
     preferences: Vec<String>,
 }
 
-impl Entries {
+impl AddedPolicyEntries {
     /// Adds the missing entries for these domains to a policy file, and returns them. `None` if the file has another form.
-    pub(crate) fn add(file: &mut Value, domains: &[String]) -> Option<Entries> {
-        let mut added = Entries::default();
-        let policies = section(file.as_object_mut()?, "policies")?;
+    pub(crate) fn add_missing(file: &mut Value, domains: &[String]) -> Option<AddedPolicyEntries> {
+        let mut added = AddedPolicyEntries::default();
+        let policies = get_or_create_section(file.as_object_mut()?, "policies")?;
 
-        let excluded = section(policies, "DNSOverHTTPS")?.entry("ExcludedDomains");
+        let excluded = get_or_create_section(policies, "DNSOverHTTPS")?.entry("ExcludedDomains");
         let excluded = excluded.or_insert(json!([])).as_array_mut()?;
         for domain in domains {
             if !excluded.contains(&json!(domain)) {
@@ -34,12 +34,12 @@ impl Entries {
             }
         }
 
-        let always_excluded = format!("{ALWAYS_EXCLUDED_DEFAULT},{}", domains.join(","));
-        let mut wanted = vec![(ALWAYS_EXCLUDED.to_owned(), json!(always_excluded))];
+        let always_excluded = format!("{DOH_EXCLUDED_PREF_DEFAULT},{}", domains.join(","));
+        let mut wanted = vec![(DOH_EXCLUDED_PREF.to_owned(), json!(always_excluded))];
         wanted
-            .extend(domains.iter().map(|domain| (format!("{KNOWN_SUFFIX}{domain}"), json!(true))));
+            .extend(domains.iter().map(|domain| (format!("{KNOWN_SUFFIX_PREF_PREFIX}{domain}"), json!(true))));
 
-        let preferences = section(policies, "Preferences")?;
+        let preferences = get_or_create_section(policies, "Preferences")?;
         for (key, value) in wanted {
             if !preferences.contains_key(&key) {
                 preferences.insert(key.clone(), json!({ "Value": value, "Status": "default" }));
@@ -75,14 +75,14 @@ impl Entries {
     }
 
     /// The entries of both.
-    pub(crate) fn union(&self, other: &Entries) -> Entries {
+    pub(crate) fn union(&self, other: &AddedPolicyEntries) -> AddedPolicyEntries {
         let both = |first: &[String], second: &[String]| {
             let mut all = [first, second].concat();
             all.sort();
             all.dedup();
             all
         };
-        Entries {
+        AddedPolicyEntries {
             excluded: both(&self.excluded, &other.excluded),
             preferences: both(&self.preferences, &other.preferences),
         }
@@ -90,7 +90,7 @@ impl Entries {
 }
 
 /// The object at a key, which is created if it is missing.
-fn section<'a>(
+fn get_or_create_section<'a>(
     parent: &'a mut Map<String, Value>,
     key: &str,
 ) -> Option<&'a mut Map<String, Value>> {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::{
     config::file,
-    features::system::client::files::{Content, Root, Thing},
+    features::system::client::files::{FileContent, FilesystemRoot, PathEntry},
     limits::TEXT_FILE_BYTES_MAX,
 };
 
@@ -21,7 +21,7 @@ const FIREFOX_DEFAULTS: [&str; 5] = [
 ];
 
 /// Any of these paths shows that Firefox is installed.
-const INSTALLATIONS: [&str; 8] = [
+const FIREFOX_INSTALL_PATHS: [&str; 8] = [
     "/etc/firefox",
     "/usr/bin/firefox",
     "/usr/bin/firefox-esr",
@@ -32,42 +32,42 @@ const INSTALLATIONS: [&str; 8] = [
     "/snap/firefox",
 ];
 
-pub(crate) fn has_firefox(root: &Root) -> bool {
-    INSTALLATIONS.iter().any(|path| root.has(path))
+pub(crate) fn has_firefox(root: &FilesystemRoot) -> bool {
+    FIREFOX_INSTALL_PATHS.iter().any(|path| root.exists(path))
 }
 
 /// The policies that Firefox uses while its policy file is `thing`. `None` if they are not JSON.
-pub(crate) fn in_effect(root: &Root, thing: &Thing) -> Option<Value> {
+pub(crate) fn effective_policies(root: &FilesystemRoot, thing: &PathEntry) -> Option<Value> {
     let parse = |text: &str| match text.trim_start_matches('\u{feff}').trim() {
         "" => Some(json!({})),
         text => serde_json::from_str(text).ok(),
     };
     match thing {
-        Thing::File { content, .. } => parse(&String::from_utf8(content.bytes()).ok()?),
-        Thing::Symlink { target } => {
+        PathEntry::File { content, .. } => parse(&String::from_utf8(content.bytes()).ok()?),
+        PathEntry::Symlink { target } => {
             let target = std::path::Path::new(FIREFOX_POLICIES).with_file_name(target.to_string());
-            parse(&text(root, target.to_str()?).unwrap_or_default())
+            parse(&read_text(root, target.to_str()?).unwrap_or_default())
         }
-        Thing::Absent => {
-            let default = FIREFOX_DEFAULTS.iter().find_map(|path| parse(&text(root, path)?));
+        PathEntry::Absent => {
+            let default = FIREFOX_DEFAULTS.iter().find_map(|path| parse(&read_text(root, path)?));
             Some(default.unwrap_or_else(|| json!({})))
         }
     }
 }
 
 /// A file with these policies, and the mode and owner of the file that it replaces.
-pub(crate) fn replacement(old: &Thing, policies: &Value) -> Thing {
+pub(crate) fn build_replacement_file(old: &PathEntry, policies: &Value) -> PathEntry {
     let text = format!("{policies:#}\n");
     match old {
-        Thing::File { mode, owner, .. } => {
-            Thing::File { content: Content::Text(text), mode: *mode, owner: *owner }
+        PathEntry::File { mode, owner, .. } => {
+            PathEntry::File { content: FileContent::Text(text), mode: *mode, owner: *owner }
         }
-        _ => Thing::text(text),
+        _ => PathEntry::from_text(text),
     }
 }
 
 /// The text of a file. Follows symbolic links.
-pub(crate) fn text(root: &Root, path: &str) -> Option<String> {
-    let bytes = file::read(&root.at(path), TEXT_FILE_BYTES_MAX).ok()?;
+pub(crate) fn read_text(root: &FilesystemRoot, path: &str) -> Option<String> {
+    let bytes = file::read(&root.real_path(path), TEXT_FILE_BYTES_MAX).ok()?;
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }

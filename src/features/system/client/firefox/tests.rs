@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::{
-    FIREFOX_POLICIES, Follower, Root, disable, enable, plan_disable, plan_enable, problem,
+    FIREFOX_POLICIES, FirefoxPolicyUpdater, FilesystemRoot, disable, enable, plan_disable, plan_enable, diagnose_policy_file,
 };
 use crate::features::system::client::tests::{machine, picture, text};
 
@@ -26,13 +26,13 @@ fn policies(dir: &tempfile::TempDir) -> Value {
 #[test]
 fn the_administrators_entries_stay() {
     let dir = machine(&[FIREFOX, (FIREFOX_POLICIES, ADMINISTRATORS), ("/var/lib/other", "")]);
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     let before = picture(dir.path());
 
     let wanted = domains(&["ourclub", "choir", "1.168.192.in-addr.arpa"]);
     let (_, planned) = plan_enable(&root, &wanted).unwrap();
     enable(&root, &wanted, true).unwrap();
-    assert_eq!(planned.content(), text(dir.path(), FIREFOX_POLICIES));
+    assert_eq!(planned.to_text(), text(dir.path(), FIREFOX_POLICIES));
 
     let written = policies(&dir);
     let excluded = ["corp", "choir", "djdns.alt", "ourclub"];
@@ -43,7 +43,7 @@ fn the_administrators_entries_stay() {
         true
     );
 
-    assert_eq!(plan_disable(&root).unwrap().1.content(), ADMINISTRATORS);
+    assert_eq!(plan_disable(&root).unwrap().1.to_text(), ADMINISTRATORS);
     disable(&root).unwrap();
     assert_eq!(picture(dir.path()), before);
 }
@@ -51,13 +51,13 @@ fn the_administrators_entries_stay() {
 #[test]
 fn later_edits_stay_when_pages_change() {
     let dir = machine(&[FIREFOX]);
-    let root = Root::new(dir.path());
+    let root = FilesystemRoot::new(dir.path());
     enable(&root, &domains(&["ourclub"]), true).unwrap();
 
     let mut edited = policies(&dir);
     edited["DisablePocket"] = true.into();
-    fs::write(root.at(FIREFOX_POLICIES), json!({ "policies": edited }).to_string()).unwrap();
-    Follower::default().check(&root, domains(&["choir"]));
+    fs::write(root.real_path(FIREFOX_POLICIES), json!({ "policies": edited }).to_string()).unwrap();
+    FirefoxPolicyUpdater::default().update_if_needed(&root, domains(&["choir"]));
     assert_eq!(policies(&dir)["DNSOverHTTPS"]["ExcludedDomains"], json!(["choir", "djdns.alt"]));
 
     disable(&root).unwrap();
@@ -67,26 +67,26 @@ fn later_edits_stay_when_pages_change() {
 #[test]
 fn the_guard_waits_for_enable_and_for_firefox() {
     let dir = machine(&[FIREFOX]);
-    let root = Root::new(dir.path());
-    Follower::default().check(&root, domains(&["ourclub"]));
-    assert!(!root.has(FIREFOX_POLICIES));
+    let root = FilesystemRoot::new(dir.path());
+    FirefoxPolicyUpdater::default().update_if_needed(&root, domains(&["ourclub"]));
+    assert!(!root.exists(FIREFOX_POLICIES));
 
-    fs::remove_file(root.at(FIREFOX.0)).unwrap();
+    fs::remove_file(root.real_path(FIREFOX.0)).unwrap();
     assert!(enable(&root, &domains(&["ourclub"]), true).unwrap().is_none());
-    assert!(!root.has("/etc/firefox"));
+    assert!(!root.exists("/etc/firefox"));
 
-    fs::write(root.at(FIREFOX.0), "").unwrap();
-    Follower::default().check(&root, domains(&["ourclub"]));
-    assert!(root.has(FIREFOX_POLICIES));
+    fs::write(root.real_path(FIREFOX.0), "").unwrap();
+    FirefoxPolicyUpdater::default().update_if_needed(&root, domains(&["ourclub"]));
+    assert!(root.exists(FIREFOX_POLICIES));
 }
 
 #[test]
 fn a_file_of_another_form_is_left_alone() {
     for broken in ["{", "[]", r#"{"policies":{"Preferences":[]}}"#] {
         let dir = machine(&[(FIREFOX_POLICIES, broken)]);
-        let root = Root::new(dir.path());
+        let root = FilesystemRoot::new(dir.path());
         enable(&root, &domains(&["ourclub"]), true).unwrap();
-        assert!(problem(&root).is_some());
+        assert!(diagnose_policy_file(&root).is_some());
         assert_eq!(text(dir.path(), FIREFOX_POLICIES), broken);
 
         disable(&root).unwrap();
@@ -98,7 +98,7 @@ fn a_file_of_another_form_is_left_alone() {
 fn an_interrupted_change_of_pages_is_undone() {
     for steps in 0.. {
         let dir = machine(&[FIREFOX, ("/etc/other", ""), ("/var/lib/other", "")]);
-        let root = Root::new(dir.path());
+        let root = FilesystemRoot::new(dir.path());
         let before = picture(dir.path());
         enable(&root, &domains(&["ourclub"]), true).unwrap();
 

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// A daemon, which need not be running.
-pub(crate) struct Daemon {
+pub(crate) struct GatewayDaemonInfo {
     /// Without symbolic links.
     pub data_dir: PathBuf,
     /// The user and group of the data directory.
@@ -29,12 +29,12 @@ pub(crate) struct Daemon {
     answers_port_53: bool,
 }
 
-impl Daemon {
-    fn at(data_dir: &Path) -> Option<Daemon> {
+impl GatewayDaemonInfo {
+    fn from_data_dir(data_dir: &Path) -> Option<GatewayDaemonInfo> {
         let data_dir = data_dir.canonicalize().ok().filter(|dir| !node::is_new(dir))?;
-        let running = probe::daemon_at(&data_dir);
+        let running = probe::query_daemon_in_data_dir(&data_dir);
         let on_53 = |address: &String| address.ends_with(":53");
-        Some(Daemon {
+        Some(GatewayDaemonInfo {
             owner: permissions::owner(&data_dir.metadata().ok()?),
             predates_redirect: running
                 .as_ref()
@@ -57,7 +57,7 @@ pub(crate) fn top_label(domain: &str) -> String {
 ///
 /// Without a chosen data directory, the candidates are the daemons of the user who ran `sudo`, of this user, and of the
 /// system service. A running daemon that has the labels is preferred, then the one on port 53.
-pub(crate) fn find(client: &Client, present: Option<&Path>, labels: &[String]) -> Result<Daemon> {
+pub(crate) fn find_daemon(client: &Client, present: Option<&Path>, labels: &[String]) -> Result<GatewayDaemonInfo> {
     let own = client.data_dir_with_source();
     let is_chosen =
         own.as_ref().is_ok_and(|(_, from)| ["--data-dir", "$DJDNS_DATA_DIR"].contains(from));
@@ -69,13 +69,13 @@ pub(crate) fn find(client: &Client, present: Option<&Path>, labels: &[String]) -
             probe::callers_data_dir(client).into_iter().chain(own).chain([SERVICE_DIR.into()]).collect()
         }
     };
-    let rank = |daemon: &Daemon| {
+    let rank = |daemon: &GatewayDaemonInfo| {
         let has_labels =
             daemon.labels.as_ref().map(|has| labels.iter().all(|label| has.contains(label)));
         (has_labels, daemon.answers_port_53)
     };
     // Of equal daemons, `max_by_key` returns the last.
-    let best = dirs.iter().rev().filter_map(|dir| Daemon::at(dir)).max_by_key(rank);
+    let best = dirs.iter().rev().filter_map(|dir| GatewayDaemonInfo::from_data_dir(dir)).max_by_key(rank);
     best.ok_or_else(|| {
         let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
         ClientError::not_found(format!(
@@ -87,7 +87,7 @@ pub(crate) fn find(client: &Client, present: Option<&Path>, labels: &[String]) -
 }
 
 /// Sends a call to the daemon of a data directory. `None` if it is not running.
-pub(crate) fn call(data_dir: &Path, call: TypedCall<HttpsReport>) -> Option<Result<HttpsReport, String>> {
+pub(crate) fn call_daemon(data_dir: &Path, call: TypedCall<HttpsReport>) -> Option<Result<HttpsReport, String>> {
     Some(call_daemon_at(data_dir, call)?.map_err(|_| {
         "the daemon did not respond to a request about https\n\
          It may be an older version of djdns. Restart it"

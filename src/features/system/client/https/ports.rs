@@ -14,7 +14,7 @@ use std::{
 
 use super::{
     daemon,
-    redirect::{KEEPER_FILE, TABLE},
+    redirect::{KEEPER_UNIT_FILE, NFT_TABLE},
 };
 use crate::{
     beacon::scope::is_carrier_grade_nat,
@@ -25,16 +25,16 @@ use crate::{
         gateway::{
             self,
             daemon::https::{
-                endpoint::Endpoint,
-                settings::{self, HELPER_SOCKET, SETTINGS_NAME, Settings},
+                endpoint::GatewayEndpoint,
+                settings::{self, HELPER_SOCKET, SETTINGS_NAME, HttpsSettings},
             },
         },
         system::{
-            api::{NoRedirect, SystemError},
+            api::{PortRedirectBlocker, SystemError},
             client::{
-                files::{Root, Target, Thing},
-                has_services,
-                plan::Plan,
+                files::{FilesystemRoot, SymlinkTarget, PathEntry},
+                has_systemd,
+                plan::SetupPlan,
                 service,
             },
         },
@@ -55,19 +55,19 @@ const ROUTE_PROTOCOL: u8 = 153;
 
 /// Without an IPv4 address other than 127.0.0.1, the C library would look up no IPv4 address in a network with only IPv6
 /// (`AI_ADDRCONFIG` in getaddrinfo(3)).
-const EXTRA_LOOPBACK: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 154);
+const EXTRA_LOOPBACK_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 154);
 
 const UNIT: &str = "djdns-https.service";
 pub(crate) const UNIT_FILE: &str = "/etc/systemd/system/djdns-https.service";
 const UNIT_LINK: &str = "/etc/systemd/system/multi-user.target.wants/djdns-https.service";
 
-/// How often [`start`] checks whether the helper runs, and the pause between two checks (choice: 10 s).
+/// How often [`start_port_helper`] checks whether the helper runs, and the pause between two checks (choice: 10 s).
 const START_POLLS: usize = 500;
 const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The current state of the machine.
 #[derive(Clone, Copy)]
-pub(crate) struct Running {
+pub(crate) struct PortSetupState {
     pub systemd: bool,
     pub helper: bool,
     /// Whether the table of the redirect is loaded. Only root can check that.
@@ -76,31 +76,31 @@ pub(crate) struct Running {
     pub address: Option<Ipv4Addr>,
 }
 
-impl Running {
+impl PortSetupState {
     /// In the directory of a test, everything runs that the settings ask for.
-    pub(crate) fn of(root: &Root, settings: Option<&Settings>) -> Running {
-        let systemd = has_services(root);
-        if !root.is_real() {
+    pub(crate) fn detect(root: &FilesystemRoot, settings: Option<&HttpsSettings>) -> PortSetupState {
+        let systemd = has_systemd(root);
+        if !root.is_real_machine() {
             let address = settings.map(|settings| settings.address);
-            return Running {
+            return PortSetupState {
                 systemd,
                 helper: address.is_some(),
-                table: root.has(TABLE.file),
+                table: root.exists(NFT_TABLE.file),
                 address,
             };
         }
         let routed = settings.map(|settings| settings.address).filter(|ip| is_local((*ip).into()));
-        let labelled = addresses().find(|(name, _)| name == ADDRESS_LABEL).map(|(_, ip)| ip);
+        let labelled = interface_addresses().find(|(name, _)| name == ADDRESS_LABEL).map(|(_, ip)| ip);
         let address = routed.or(labelled);
         let helper = port_helper::is_running(Path::new(HELPER_SOCKET));
         let table = settings.is_some_and(|settings| settings.is_redirected)
-            && (!privileges::is_root() || TABLE.is_loaded());
-        Running { systemd, helper, table, address }
+            && (!privileges::is_root() || NFT_TABLE.is_loaded());
+        PortSetupState { systemd, helper, table, address }
     }
 }
 
 /// The machine's IPv4 addresses, with the names of their interfaces.
-fn addresses() -> impl Iterator<Item = (String, Ipv4Addr)> {
+fn interface_addresses() -> impl Iterator<Item = (String, Ipv4Addr)> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default().into_iter();
     interfaces.filter_map(|interface| match interface.ip() {
         IpAddr::V4(ip) => Some((interface.name, ip)),
@@ -125,9 +125,9 @@ pub(crate) fn check_address(address: Ipv4Addr) -> Result<()> {
 }
 
 /// Why the gateway cannot get this address and its ports now.
-pub(crate) fn obstacle(endpoint: Endpoint, no_redirect: Option<&NoRedirect>) -> Option<String> {
+pub(crate) fn find_blocker(endpoint: GatewayEndpoint, no_redirect: Option<&PortRedirectBlocker>) -> Option<String> {
     let address = endpoint.address;
-    if let Some((name, _)) = addresses().find(|(name, ip)| *ip == address && name != ADDRESS_LABEL)
+    if let Some((name, _)) = interface_addresses().find(|(name, ip)| *ip == address && name != ADDRESS_LABEL)
     {
         return Some(format!(
             "{address} is already an address of the interface {name}\nChoose an unused address with --address"
@@ -135,34 +135,34 @@ pub(crate) fn obstacle(endpoint: Endpoint, no_redirect: Option<&NoRedirect>) -> 
     }
     // Without root, a dry run cannot try the ports.
     let (taken, error) =
-        open(endpoint).err().filter(|(_, error)| error.kind() == ErrorKind::AddrInUse)?;
-    let explanation = explain(taken, &error);
+        bind_ports(endpoint).err().filter(|(_, error)| error.kind() == ErrorKind::AddrInUse)?;
+    let explanation = describe_bind_error(taken, &error);
     Some(match no_redirect {
         Some(cause) => format!("{explanation}\n{cause}"),
         None => explanation,
     })
 }
 
-fn open(endpoint: Endpoint) -> Result<[TcpListener; 2], (SocketAddr, io::Error)> {
+fn bind_ports(endpoint: GatewayEndpoint) -> Result<[TcpListener; 2], (SocketAddr, io::Error)> {
     let listen = |address| port_helper::listen_locally(address).map_err(|error| (address, error));
-    let [http, https] = endpoint.listeners();
+    let [http, https] = endpoint.listen_addresses();
     Ok([listen(http)?, listen(https)?])
 }
 
 /// Keeps other users from the ports to which the redirect leads, also while the daemon is stopped.
-fn reserve(endpoint: Endpoint) -> Result<[Reservation; 2]> {
+fn reserve_ports(endpoint: GatewayEndpoint) -> Result<[Reservation; 2]> {
     let reserve = |address| {
-        Reservation::new(address).map_err(|error| ClientError::refused(explain(address, &error)))
+        Reservation::new(address).map_err(|error| ClientError::refused(describe_bind_error(address, &error)))
     };
-    let [http, https] = endpoint.listeners();
+    let [http, https] = endpoint.listen_addresses();
     Ok([reserve(http)?, reserve(https)?])
 }
 
-fn open_reserved([http, https]: &[Reservation; 2]) -> io::Result<[TcpListener; 2]> {
+fn listen_on_reserved_ports([http, https]: &[Reservation; 2]) -> io::Result<[TcpListener; 2]> {
     Ok([http.listen()?, https.listen()?])
 }
 
-fn explain(address: SocketAddr, error: &io::Error) -> String {
+fn describe_bind_error(address: SocketAddr, error: &io::Error) -> String {
     if error.kind() != ErrorKind::AddrInUse {
         return format!("cannot listen on {address}: {error}\nRemove the cause");
     }
@@ -179,15 +179,15 @@ fn explain(address: SocketAddr, error: &io::Error) -> String {
 
 /// The commands that make an address local. As an address of `lo` it would be the machine's first address, which Podman gives to
 /// containers as `host.containers.internal`.
-fn add_address(address: Ipv4Addr) -> [String; 2] {
+fn add_address_commands(address: Ipv4Addr) -> [String; 2] {
     [
         format!("ip route replace local {address} dev lo protocol {ROUTE_PROTOCOL}"),
-        format!("ip address replace {EXTRA_LOOPBACK}/32 dev lo label {ADDRESS_LABEL}"),
+        format!("ip address replace {EXTRA_LOOPBACK_ADDRESS}/32 dev lo label {ADDRESS_LABEL}"),
     ]
 }
 
-/// The commands that undo [`add_address`] for any address. They also remove the labelled address of version 0.7.
-fn remove_address() -> [String; 2] {
+/// The commands that undo [`add_address_commands`] for any address. They also remove the labelled address of version 0.7.
+fn remove_address_commands() -> [String; 2] {
     [
         format!("ip route flush table local protocol {ROUTE_PROTOCOL}"),
         format!("ip -4 address flush dev lo label {ADDRESS_LABEL}"),
@@ -202,18 +202,18 @@ fn helper_command(program: &Path, action: &str) -> Vec<String> {
 /// Adds the unit that restores the address and the helper when the machine starts.
 ///
 /// The helper runs as the daemon's user, because that user may be able to replace the program.
-pub(crate) fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Result<()> {
+pub(crate) fn plan_systemd_unit(settings: &HttpsSettings, program: &Path, plan: &mut SetupPlan) -> Result<()> {
     if program.to_str().is_none_or(|path| path.contains(char::is_control)) {
         return Err(ClientError::refused(
             "the path of djdns cannot be written in a systemd unit\nMove djdns to a path of plain text",
         ));
     }
-    let add = add_address(settings.address).map(|line| format!("ExecStartPre=+{line}\n")).concat();
-    let remove = remove_address().map(|line| format!("ExecStopPost=-+{line}\n")).concat();
+    let add = add_address_commands(settings.address).map(|line| format!("ExecStartPre=+{line}\n")).concat();
+    let remove = remove_address_commands().map(|line| format!("ExecStopPost=-+{line}\n")).concat();
     let serve = autostart::unit_command(&helper_command(program, "serve"));
     let (user, group) = settings.owner;
     let keeper = match settings.is_redirected {
-        true => format!("Wants={0}\nAfter={0}\n", TABLE.unit_name()),
+        true => format!("Wants={0}\nAfter={0}\n", NFT_TABLE.unit_name()),
         false => String::new(),
     };
     let text = format!(
@@ -249,90 +249,90 @@ pub(crate) fn unit(settings: &Settings, program: &Path, plan: &mut Plan) -> Resu
          WantedBy=multi-user.target\n"
     );
     if settings.is_redirected {
-        plan.put(KEEPER_FILE, TABLE.unit());
+        plan.add_file(KEEPER_UNIT_FILE, NFT_TABLE.keeper_unit_text());
     }
-    plan.put(UNIT_FILE, text);
-    let target = Target::Text(UNIT_FILE.to_owned());
-    plan.files.push((UNIT_LINK.to_owned(), Thing::Symlink { target }));
+    plan.add_file(UNIT_FILE, text);
+    let target = SymlinkTarget::Text(UNIT_FILE.to_owned());
+    plan.files.push((UNIT_LINK.to_owned(), PathEntry::Symlink { target }));
     Ok(())
 }
 
 /// The commands that stop the helper, and remove the address and the redirect.
-pub(crate) fn stop_commands(root: &Root, running: Running, program: &Path) -> Vec<Vec<String>> {
-    let mut plan = Plan::default();
-    if running.systemd && root.has(UNIT_FILE) {
-        plan.run(&format!("systemctl stop {UNIT}"));
+pub(crate) fn stop_commands(root: &FilesystemRoot, running: PortSetupState, program: &Path) -> Vec<Vec<String>> {
+    let mut plan = SetupPlan::default();
+    if running.systemd && root.exists(UNIT_FILE) {
+        plan.add_command(&format!("systemctl stop {UNIT}"));
     } else {
         plan.commands.extend(running.helper.then(|| helper_command(program, "stop")));
         if running.address.is_some() {
-            remove_address().iter().for_each(|line| plan.run(line));
+            remove_address_commands().iter().for_each(|line| plan.add_command(line));
         }
     }
 
-    if running.systemd && root.has(KEEPER_FILE) {
-        plan.run(&format!("systemctl stop {}", TABLE.unit_name()));
+    if running.systemd && root.exists(KEEPER_UNIT_FILE) {
+        plan.add_command(&format!("systemctl stop {}", NFT_TABLE.unit_name()));
     } else if running.table {
-        plan.commands.push(TABLE.remove_command());
+        plan.commands.push(NFT_TABLE.remove_command());
     }
     plan.commands
 }
 
 /// Adds the commands that start what does not run yet.
-pub(crate) fn start_commands(endpoint: Endpoint, running: Running, program: &Path, plan: &mut Plan) {
+pub(crate) fn plan_start_commands(endpoint: GatewayEndpoint, running: PortSetupState, program: &Path, plan: &mut SetupPlan) {
     let lacks_table = endpoint.is_redirected && !running.table;
     if lacks_table && running.systemd {
-        plan.run(&format!("systemctl restart {}", TABLE.unit_name()));
+        plan.add_command(&format!("systemctl restart {}", NFT_TABLE.unit_name()));
     } else if lacks_table {
-        plan.commands.push(TABLE.load_command());
+        plan.commands.push(NFT_TABLE.load_command());
     }
 
     if running.systemd && !running.helper {
-        return plan.run(&format!("systemctl restart {UNIT}"));
+        return plan.add_command(&format!("systemctl restart {UNIT}"));
     }
     if running.address != Some(endpoint.address) {
-        add_address(endpoint.address).iter().for_each(|line| plan.run(line));
+        add_address_commands(endpoint.address).iter().for_each(|line| plan.add_command(line));
     }
     plan.commands.extend((!running.helper).then(|| helper_command(program, "start")));
 }
 
 /// Runs the helper until it is stopped. On macOS it also adds the address.
-pub(crate) fn serve() -> Result<()> {
-    let file = &settings::dir().map_err(ClientError::refused)?.join(SETTINGS_NAME);
+pub(crate) fn run_port_helper() -> Result<()> {
+    let file = &settings::settings_dir().map_err(ClientError::refused)?.join(SETTINGS_NAME);
     let socket = Path::new(HELPER_SOCKET);
-    let settings = Settings::load(file).map_err(|error| ClientError::from_file_error("read", file, &error))?;
+    let settings = HttpsSettings::load(file).map_err(|error| ClientError::from_file_error("read", file, &error))?;
     let Some(settings) = settings else {
         return Err(SystemError::HttpsNotSetUp.into());
     };
     let endpoint = settings.endpoint();
-    let Settings { address, data_dir, owner: (user, _), .. } = settings;
+    let HttpsSettings { address, data_dir, owner: (user, _), .. } = settings;
 
-    let reserved = endpoint.is_redirected.then(|| reserve(endpoint)).transpose()?;
+    let reserved = endpoint.is_redirected.then(|| reserve_ports(endpoint)).transpose()?;
     // Without systemd the helper runs as root, and no unit has started the keeper.
-    let needs_keeper = endpoint.is_redirected && !has_services(&Root::new(Path::new("/")));
-    let keeper = needs_keeper.then(|| TABLE.spawn_keeper()).transpose();
+    let needs_keeper = endpoint.is_redirected && !has_systemd(&FilesystemRoot::new(Path::new("/")));
+    let keeper = needs_keeper.then(|| NFT_TABLE.spawn_keeper()).transpose();
     let _keeper = keeper.map_err(|error| {
         ClientError::refused(format!("cannot start the keeper of the nftables rules: {error}"))
     })?;
 
     let failed = |error| ClientError::from_file_error("written", socket, &error);
     let helper = Helper::bind(socket).map_err(failed)?;
-    if let Some(machine) = service::Machine::of(Root::new(Path::new("/")))? {
-        service::https::add_alias(&machine, address)
+    if let Some(machine) = service::ServiceMachineState::detect(FilesystemRoot::new(Path::new("/")))? {
+        service::https::add_loopback_alias(&machine, address)
             .map_err(|error| ClientError::refused(format!("{error:#}")))?;
     }
     notify::report_ready(&format!("opening ports 80 and 443 of {address} for the daemon"));
     // A daemon that started first has no ports yet. It requests them before it responds.
-    std::thread::spawn(move || daemon::call(&data_dir, gateway::calls::reload_https()));
+    std::thread::spawn(move || daemon::call_daemon(&data_dir, gateway::calls::reload_https()));
     let open = || match &reserved {
-        Some(reserved) => open_reserved(reserved)
+        Some(reserved) => listen_on_reserved_ports(reserved)
             .map_err(|error| format!("cannot listen on {address}: {error}\nRemove the cause")),
-        None => open(endpoint).map_err(|(address, error)| explain(address, &error)),
+        None => bind_ports(endpoint).map_err(|(address, error)| describe_bind_error(address, &error)),
     };
     helper.serve(user, &open).map_err(failed)
 }
 
 /// Starts the helper in the background, on a machine without systemd, and waits until it runs.
-pub(crate) fn start(program: &Path) -> Result<()> {
+pub(crate) fn start_port_helper(program: &Path) -> Result<()> {
     let failed = |why: &dyn std::fmt::Display| {
         ClientError::refused(format!("cannot start the helper for ports 80 and 443: {why}"))
     };
@@ -352,8 +352,8 @@ pub(crate) fn start(program: &Path) -> Result<()> {
     Err(failed(&"it does not respond"))
 }
 
-/// Stops the helper that [`start`] started.
-pub(crate) fn stop() -> Result<()> {
+/// Stops the helper that [`start_port_helper`] started.
+pub(crate) fn stop_port_helper() -> Result<()> {
     port_helper::stop(Path::new(HELPER_SOCKET)).map_err(|error| {
         ClientError::refused(format!("cannot stop the helper for ports 80 and 443: {error}"))
     })

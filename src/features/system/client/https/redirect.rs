@@ -3,33 +3,33 @@
 use std::net::Ipv4Addr;
 
 use crate::features::{
-    gateway::daemon::https::endpoint::Endpoint,
+    gateway::daemon::https::endpoint::GatewayEndpoint,
     system::{
-        api::NoRedirect,
+        api::PortRedirectBlocker,
         client::{
-            files::Root,
-            rules::{self, NFT, Table},
+            files::FilesystemRoot,
+            rules::{self, NFT_PATH, NftTable},
         },
     },
 };
 
-pub(crate) const TABLE: Table =
-    Table { name: "djdns-https", file: "/var/lib/djdns-system/https/redirect.nft" };
+pub(crate) const NFT_TABLE: NftTable =
+    NftTable { name: "djdns-https", file: "/var/lib/djdns-system/https/redirect.nft" };
 
 /// The unit of the table's keeper.
-pub(crate) const KEEPER_FILE: &str = "/etc/systemd/system/djdns-https-rules.service";
+pub(crate) const KEEPER_UNIT_FILE: &str = "/etc/systemd/system/djdns-https-rules.service";
 
 /// The text of the table's file.
-pub(crate) fn text(address: Ipv4Addr) -> String {
-    let endpoint = Endpoint { address, is_redirected: true };
-    let [http, https] = endpoint.listeners();
+pub(crate) fn format_nft_table(address: Ipv4Addr) -> String {
+    let endpoint = GatewayEndpoint { address, is_redirected: true };
+    let [http, https] = endpoint.listen_addresses();
     let redirects = format!(
         "\t\tip daddr {address} tcp dport 80 dnat to {http}\n\
          \t\tip daddr {address} tcp dport 443 dnat to {https}\n"
     );
 
     // The priority -110 comes before the rules for published ports of containers, which cover every local address.
-    TABLE.text(&format!(
+    NFT_TABLE.format_file(&format!(
         "\tchain output {{\n\
          \t\ttype nat hook output priority -110\n\
          {redirects}\
@@ -50,14 +50,14 @@ pub(crate) fn text(address: Ipv4Addr) -> String {
 }
 
 /// Checks that this machine can have the table. The directory of a test can if it has `nft`.
-pub(crate) fn check(root: &Root, address: Ipv4Addr) -> Result<(), NoRedirect> {
-    let checked = match root.is_real() {
-        true => rules::check(&text(address)),
-        false if root.has(NFT) => Ok(()),
-        false => Err(rules::Unavailable::Missing),
+pub(crate) fn check_nft_supported(root: &FilesystemRoot, address: Ipv4Addr) -> Result<(), PortRedirectBlocker> {
+    let checked = match root.is_real_machine() {
+        true => rules::validate_table(&format_nft_table(address)),
+        false if root.exists(NFT_PATH) => Ok(()),
+        false => Err(rules::NftUnavailableReason::Missing),
     };
     checked.map_err(|unavailable| match unavailable {
-        rules::Unavailable::Missing => NoRedirect::NftMissing,
-        rules::Unavailable::Refused(cause) => NoRedirect::NftRefuses { cause },
+        rules::NftUnavailableReason::Missing => PortRedirectBlocker::NftMissing,
+        rules::NftUnavailableReason::Refused(cause) => PortRedirectBlocker::NftRefuses { cause },
     })
 }

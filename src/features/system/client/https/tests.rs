@@ -44,7 +44,7 @@ impl Fixture {
     }
 
     fn write(&self, path: &str, text: &str) {
-        fs::write(self.options.root().at(path), text).unwrap();
+        fs::write(self.options.root().real_path(path), text).unwrap();
     }
 }
 
@@ -124,7 +124,7 @@ fn roots_and_names_in_firefox_are_undone_alone() {
         fixture.on("ourclub").unwrap();
         add_names();
         assert!(has("Certificates") && has("DNSOverHTTPS"));
-        let (https, _) = status(&root).unwrap().unwrap();
+        let (https, _) = read_https_status(&root).unwrap().unwrap();
         assert!(https.changes.iter().all(|file| file.state == FileState::AsWritten));
 
         fixture.off(&[]).unwrap();
@@ -185,15 +185,15 @@ fn an_interrupted_change_is_finished_or_undone() {
         let root = fixture.options.root();
         let before = picture(fixture.dir.path());
         let (_, on) =
-            fixture.client.enabling(&root, &https_options("ourclub"), &fixture.options).unwrap();
+            fixture.client.plan_https_enable(&root, &https_options("ourclub"), &fixture.options).unwrap();
         root.fuse.set(Some(steps));
         let is_finished = on.apply(&root, &mut |_| Vec::new()).is_ok();
         if steps % 2 == 0 {
             fixture.on("ourclub").unwrap();
-            let (https, advice) = status(&fixture.options.root()).unwrap().unwrap();
+            let (https, advice) = read_https_status(&fixture.options.root()).unwrap().unwrap();
             let is_whole = https.changes.iter().all(|file| file.state == FileState::AsWritten);
             assert!(is_whole && advice.is_empty(), "{steps}: {https:?} {advice:?}");
-            let (_, off, _) = disabling(&root, &[], &fixture.options).unwrap().unwrap();
+            let (_, off, _) = plan_https_off(&root, &[], &fixture.options).unwrap().unwrap();
             root.fuse.set(Some(steps));
             let _ = off.apply(&root, &mut |_| Vec::new());
         }

@@ -10,8 +10,8 @@ use std::{
 use anyhow::{Context, bail};
 
 use super::{
-    machine::{DAEMON_LOG, Machine, run_windows_program},
-    plan::{Record, Service, Step, User},
+    machine::{DAEMON_LOG, ServiceMachineState, run_windows_program},
+    plan::{InstallRecord, ServiceKind, InstallStep, SudoUser},
     route_table, routes,
 };
 use crate::{
@@ -19,8 +19,8 @@ use crate::{
     clock,
     config::file,
     features::system::{
-        api::Advice,
-        client::{files::Thing, probe},
+        api::SystemAdvice,
+        client::{files::PathEntry, probe},
         limits::{SERVICE_POLL_INTERVAL, SERVICE_RESTART_DELAY, SERVICE_SETTLE_TIMEOUT},
     },
     limits::{SERVICE_CHANGE_TIMEOUT, SERVICE_LOG_BYTES_MAX},
@@ -39,86 +39,86 @@ const FIREWALL_RULE: &str = "name=djdns-service";
 const LOG_LINES_SHOWN: usize = 4;
 
 /// Stops at the first step that fails.
-pub(crate) fn run(client: &Client, machine: &Machine, steps: &[Step]) -> Result<()> {
+pub(crate) fn run_steps(client: &Client, machine: &ServiceMachineState, steps: &[InstallStep]) -> Result<()> {
     steps.iter().try_for_each(|step| {
-        apply(client, machine, step).map_err(|error| {
+        apply_step(client, machine, step).map_err(|error| {
             let step = step.describe(&machine.layout);
             ClientError::refused(format!("cannot {step:#}\n{error:#}"))
         })
     })
 }
 
-fn apply(client: &Client, machine: &Machine, step: &Step) -> anyhow::Result<()> {
+fn apply_step(client: &Client, machine: &ServiceMachineState, step: &InstallStep) -> anyhow::Result<()> {
     let root = &machine.root;
     let layout = &machine.layout;
     let is_windows = machine.platform() == Platform::Windows;
-    root.step()?;
+    root.check_injected_failure()?;
     match step {
-        Step::Save(record) => save(machine, record)?,
-        Step::CopyProgram(program) => {
-            let previous = root.at(&layout.previous_program());
-            replace_program(program, &root.at(&layout.program()), &previous)?;
+        InstallStep::Save(record) => save_record(machine, record)?,
+        InstallStep::CopyProgram(program) => {
+            let previous = root.real_path(&layout.previous_program_path());
+            replace_program(program, &root.real_path(&layout.program_path()), &previous)?;
         }
-        Step::RemovePreviousProgram => remove_file(&root.at(&layout.previous_program()))?,
-        Step::CreateDaemonDir(user) => {
-            let dir = root.at(&layout.daemon_dir());
+        InstallStep::RemovePreviousProgram => remove_file(&root.real_path(&layout.previous_program_path()))?,
+        InstallStep::CreateDaemonDir(user) => {
+            let dir = root.real_path(&layout.daemon_dir());
             remove_dir(&dir)?;
             permissions::create_private_dir(&dir)?;
-            if let Some(user) = user.as_ref().filter(|_| root.is_real()) {
+            if let Some(user) = user.as_ref().filter(|_| root.is_real_machine()) {
                 permissions::set_owner(&dir, (user.id, user.group))?;
             }
         }
-        Step::Install { service, command, .. } if is_windows => {
+        InstallStep::Install { service, command, .. } if is_windows => {
             let name = service.name();
             let description = service.description();
-            let is_privileged = *service == Service::Routes;
+            let is_privileged = *service == ServiceKind::Routes;
             let delay = SERVICE_RESTART_DELAY;
             windows_services::install(name, description, command, is_privileged, delay)?;
         }
-        Step::Install { service, command, user } => {
+        InstallStep::Install { service, command, user } => {
             let plist = launchd::daemon_plist(service.name(), command, user.as_deref());
-            root.put(&launchd::daemon_file(service.name()), &Thing::text(plist))?;
+            root.replace_atomically(&launchd::daemon_file(service.name()), &PathEntry::from_text(plist))?;
         }
-        Step::Uninstall(service) if is_windows => windows_services::uninstall(service.name())?,
-        Step::Uninstall(service) => {
-            root.put(&launchd::daemon_file(service.name()), &Thing::Absent)?;
+        InstallStep::Uninstall(service) if is_windows => windows_services::uninstall(service.name())?,
+        InstallStep::Uninstall(service) => {
+            root.replace_atomically(&launchd::daemon_file(service.name()), &PathEntry::Absent)?;
         }
-        Step::UpdateRoutes => update_routes(machine)?,
-        Step::RemoveRoutes => machine.remove_routes()?,
-        Step::RemoveEmptyTable => route_table::remove_if_empty(machine.platform(), root)?,
-        Step::RemoveHome => remove_dir(&root.at(&layout.home))?,
-        _ if !root.is_real() => client
+        InstallStep::UpdateRoutes => update_routes(machine)?,
+        InstallStep::RemoveRoutes => machine.remove_routes()?,
+        InstallStep::RemoveEmptyTable => route_table::remove_if_empty(machine.platform(), root)?,
+        InstallStep::RemoveHome => remove_dir(&root.real_path(&layout.home))?,
+        _ if !root.is_real_machine() => client
             .show_note(format!("skipped, because this is a test directory: {}", step.describe(layout))),
-        Step::Start(service) if is_windows => windows_services::start(service.name())?,
-        Step::Start(service) => {
+        InstallStep::Start(service) if is_windows => windows_services::start(service.name())?,
+        InstallStep::Start(service) => {
             // A job stays disabled even after its file is removed, and `bootstrap` then reports only an I/O error.
             let _ = launchctl(&["enable", &format!("system/{}", service.name())]);
             launchctl(&["bootstrap", "system", &launchd::daemon_file(service.name())])?;
         }
-        Step::Stop(service) => stop(is_windows, service.name())?,
-        Step::CreatePrivateDir(dir) => permissions::create_private_dirs(dir.as_ref())?,
-        Step::SetAccess(path, access) => {
-            match windows_services::set_access(Service::Daemon.name(), path.as_ref(), *access) {
+        InstallStep::Stop(service) => stop_service(is_windows, service.name())?,
+        InstallStep::CreatePrivateDir(dir) => permissions::create_private_dirs(dir.as_ref())?,
+        InstallStep::SetAccess(path, access) => {
+            match windows_services::set_access(ServiceKind::Daemon.name(), path.as_ref(), *access) {
                 Err(_) if access.is_none() && !Path::new(path).exists() => {}
                 set => set?,
             }
         }
-        Step::OpenFirewall => {
+        InstallStep::OpenFirewall => {
             // The firewall may be off or replaced by another product.
-            if let Err(error) = open_firewall(&layout.program()) {
-                let program = layout.program();
+            if let Err(error) = open_firewall(&layout.program_path()) {
+                let program = layout.program_path();
                 let cause = error.to_string();
-                client.show_hint(Advice::NoFirewallRule { program, cause }.to_string());
+                client.show_hint(SystemAdvice::NoFirewallRule { program, cause }.to_string());
             }
         }
-        Step::CloseFirewall => close_firewall(),
-        Step::StopUserDaemon(data_dir) => stop_user_daemon(client, data_dir)?,
-        Step::StartUserDaemon(User { id, .. }) => {
+        InstallStep::CloseFirewall => close_firewall(),
+        InstallStep::StopUserDaemon(data_dir) => stop_user_daemon(client, data_dir)?,
+        InstallStep::StartUserDaemon(SudoUser { id, .. }) => {
             // This fails if the user has no launch agent, or is not logged in.
             let _ = launchctl(&["kickstart", &format!("gui/{id}/{LAUNCH_AGENT}")]);
         }
-        Step::AwaitDaemon => {
-            await_daemon(machine).map_err(|why| anyhow::anyhow!("{why}{}", log_end(machine)))?;
+        InstallStep::AwaitDaemon => {
+            await_daemon(machine).map_err(|why| anyhow::anyhow!("{why}{}", read_log_tail(machine)))?;
         }
     }
     Ok(())
@@ -140,7 +140,7 @@ pub(crate) fn wait_until(
 }
 
 /// Repeats a change of files. Windows refuses it while a process that is ending, or a virus scanner, has a file open.
-fn retrying(change: impl Fn() -> io::Result<()>) -> anyhow::Result<()> {
+fn retry_file_operation(change: impl Fn() -> io::Result<()>) -> anyhow::Result<()> {
     if Platform::CURRENT == Platform::Windows
         && wait_until(SERVICE_SETTLE_TIMEOUT, || Ok(change().is_ok()))?
     {
@@ -149,22 +149,22 @@ fn retrying(change: impl Fn() -> io::Result<()>) -> anyhow::Result<()> {
     Ok(change()?)
 }
 
-fn unless_missing(result: io::Result<()>) -> io::Result<()> {
+fn ignore_not_found(result: io::Result<()>) -> io::Result<()> {
     result
         .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 pub(crate) fn remove_file(path: &Path) -> anyhow::Result<()> {
-    retrying(|| unless_missing(fs::remove_file(path)))
+    retry_file_operation(|| ignore_not_found(fs::remove_file(path)))
 }
 
 /// Follows no link that the daemon or its user has put there.
 pub(crate) fn remove_dir(path: &Path) -> anyhow::Result<()> {
-    retrying(|| unless_missing(fs::remove_dir_all(path)))
+    retry_file_operation(|| ignore_not_found(fs::remove_dir_all(path)))
 }
 
 /// Writes a file that all users can read, under a temporary name. The function that is returned gives it the name `path`.
-fn prepare<'a>(
+fn stage_public_file<'a>(
     path: &'a Path,
     bytes: &[u8],
     mode: u32,
@@ -189,13 +189,13 @@ pub(crate) fn create_public_dir(dir: &Path) -> io::Result<()> {
 
 /// Replaces a file that all users can read.
 pub(crate) fn write_public(path: &Path, text: &str) -> anyhow::Result<()> {
-    retrying(prepare(path, text.as_bytes(), 0o644)?)
+    retry_file_operation(stage_public_file(path, text.as_bytes(), 0o644)?)
 }
 
-fn save(machine: &Machine, record: &Record) -> anyhow::Result<()> {
-    create_public_dir(&machine.root.at(&machine.layout.home))?;
+fn save_record(machine: &ServiceMachineState, record: &InstallRecord) -> anyhow::Result<()> {
+    create_public_dir(&machine.root.real_path(&machine.layout.home))?;
     let text = serde_json::to_string_pretty(record)? + "\n";
-    write_public(&machine.root.at(&machine.layout.record()), &text)
+    write_public(&machine.root.real_path(&machine.layout.record_path()), &text)
 }
 
 /// Copies only the bytes. The copy gets neither the permissions of a download nor its quarantine mark.
@@ -205,16 +205,16 @@ pub(crate) fn replace_program(program: &Path, copy: &Path, previous: &Path) -> a
         return Ok(());
     }
 
-    let rename = prepare(copy, &bytes, 0o755).inspect_err(|_| {
+    let rename = stage_public_file(copy, &bytes, 0o755).inspect_err(|_| {
         // A part of the program would keep a full disk full.
         let _ = fs::remove_file(copy.with_extension("new"));
     })?;
-    retrying(|| unless_missing(fs::rename(copy, previous)))?;
-    retrying(rename)
+    retry_file_operation(|| ignore_not_found(fs::rename(copy, previous)))?;
+    retry_file_operation(rename)
 }
 
 /// Waits until the service has stopped. launchd also unloads it, so that it reads the job's file again.
-fn stop(is_windows: bool, name: &str) -> anyhow::Result<()> {
+fn stop_service(is_windows: bool, name: &str) -> anyhow::Result<()> {
     let mut request = Err(io::Error::other("it was not requested"));
     let has_stopped = wait_until(SERVICE_CHANGE_TIMEOUT, || {
         let is_there = match is_windows {
@@ -245,20 +245,20 @@ pub(crate) fn stop_user_daemon(client: &Client, data_dir: &str) -> Result<()> {
     Ok(())
 }
 
-fn await_daemon(machine: &Machine) -> anyhow::Result<()> {
+fn await_daemon(machine: &ServiceMachineState) -> anyhow::Result<()> {
     let mut last_running = clock::tick();
     let responds = wait_until(SERVICE_CHANGE_TIMEOUT, || {
-        if let Some(list) = machine.suffix_list() {
-            if !routes::can_use(machine.platform(), list.address) {
+        if let Some(list) = machine.read_suffix_list() {
+            if !routes::is_usable_server_address(machine.platform(), list.address) {
                 bail!(
                     "It answers at {}, but Windows sends queries only to port 53\n\
                      Free port 53, or set `dns = [\"127.0.0.2:53\"]` in the configuration",
                     list.address
                 );
             }
-            return Ok(probe::ask(list.address, "localhost").is_ok());
+            return Ok(probe::query_a_rcode(list.address, "localhost").is_ok());
         }
-        if machine.is_running(Service::Daemon)? {
+        if machine.is_running(ServiceKind::Daemon)? {
             last_running = clock::tick();
         } else if machine.daemon_file(DAEMON_LOG).exists()
             || clock::tick().since(last_running) > SERVICE_SETTLE_TIMEOUT
@@ -274,7 +274,7 @@ fn await_daemon(machine: &Machine) -> anyhow::Result<()> {
 }
 
 /// The last lines of the daemon's log, for a message. The rollback removes the file.
-fn log_end(machine: &Machine) -> String {
+fn read_log_tail(machine: &ServiceMachineState) -> String {
     let bytes = file::read(&machine.daemon_file(DAEMON_LOG), SERVICE_LOG_BYTES_MAX);
     let text = String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned();
     let lines: Vec<&str> = text.lines().collect();
@@ -283,12 +283,12 @@ fn log_end(machine: &Machine) -> String {
 }
 
 /// While the service for the routes runs, only that service writes them.
-fn update_routes(machine: &Machine) -> anyhow::Result<()> {
+fn update_routes(machine: &ServiceMachineState) -> anyhow::Result<()> {
     let are_current = || {
-        let (table, routes) = machine.routes(clock::now())?;
+        let (table, routes) = machine.current_and_desired_routes(clock::now())?;
         Ok(table.matches(&routes.rules))
     };
-    let is_followed = machine.root.is_real() && machine.is_installed(Service::Routes)?;
+    let is_followed = machine.root.is_real_machine() && machine.is_installed(ServiceKind::Routes)?;
     if !is_followed || !wait_until(SERVICE_SETTLE_TIMEOUT, are_current)? {
         machine.update_routes(clock::now())?;
     }

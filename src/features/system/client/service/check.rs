@@ -10,7 +10,7 @@ use std::{
 
 use data_encoding::HEXLOWER;
 
-use super::machine::Machine;
+use super::machine::ServiceMachineState;
 use crate::{
     client::{Result, session::call_daemon_at},
     clock,
@@ -18,68 +18,68 @@ use crate::{
     features::{
         gateway,
         system::{
-            api::Advice,
+            api::SystemAdvice,
             client::{https::top_label, probe},
             daemon::COMMON_SUFFIX,
-            limits::{RESOLVER_CHECK_NAMES_MAX, RESOLVER_CHECK_TRIES, ROUTES_INTERVAL},
+            limits::{RESOLVER_CHECK_NAMES_MAX, RESOLVER_CHECK_TRIES, ROUTES_UPDATE_INTERVAL},
         },
     },
     page::{entry::RecordSet, name::Name, record::RecordType},
     random,
 };
 
-/// As [`once`], but gives the resolver time to read new routes.
-pub(crate) fn after_change(machine: &Machine) -> Result<Option<Advice>> {
+/// As [`check_resolution_once`], but gives the resolver time to read new routes.
+pub(crate) fn check_resolution_with_retry(machine: &ServiceMachineState) -> Result<Option<SystemAdvice>> {
     for _ in 1..RESOLVER_CHECK_TRIES {
-        if once(machine)?.is_none() {
+        if check_resolution_once(machine)?.is_none() {
             return Ok(None);
         }
-        clock::pause(ROUTES_INTERVAL);
+        clock::pause(ROUTES_UPDATE_INTERVAL);
         machine.flush_caches();
     }
-    once(machine)
+    check_resolution_once(machine)
 }
 
 /// Advice if the service answers a routed name, and programs do not find that name.
-pub(crate) fn once(machine: &Machine) -> Result<Option<Advice>> {
-    let table = machine.table()?;
-    let record = machine.record()?.filter(|_| machine.root.is_real());
+pub(crate) fn check_resolution_once(machine: &ServiceMachineState) -> Result<Option<SystemAdvice>> {
+    let table = machine.read_route_table()?;
+    let record = machine.load_record()?.filter(|_| machine.root.is_real_machine());
     let (Some(record), Some(&address)) = (record, table.servers().first()) else { return Ok(None) };
-    let missed = missed_name(
+    let missed = find_unresolved_name(
         record.daemon.data_dir.as_ref(),
         address,
         &table.suffixes(),
         &machine.https_labels(),
     );
-    Ok(missed.map(|name| Advice::NotResolved { platform: machine.platform(), name, address }))
+    Ok(missed.map(|name| SystemAdvice::NotResolved { platform: machine.platform(), name, address }))
 }
 
 /// A name below these suffixes that the daemon at `address` answers, and that programs do not find.
-pub(crate) fn missed_name(
+pub(crate) fn find_unresolved_name(
     data_dir: &Path,
     address: SocketAddr,
     suffixes: &[String],
     https_labels: &[String],
 ) -> Option<String> {
-    let system_finds = |name: &str| probe::system_addresses(name).is_some_and(|addresses| !addresses.is_empty());
-    missed_by(data_dir, address, suffixes, https_labels, &system_finds)
+    let system_finds = |name: &str| probe::resolve_via_system(name).is_some_and(|addresses| !addresses.is_empty());
+    find_unresolved_name_with(data_dir, address, suffixes, https_labels, &system_finds)
 }
 
-/// [`missed_name`] for any resolver.
-pub(crate) fn missed_by(
+/// [`find_unresolved_name`] for any resolver.
+pub(crate) fn find_unresolved_name_with(
     data_dir: &Path,
     address: SocketAddr,
     suffixes: &[String],
     https_labels: &[String],
     finds: &dyn Fn(&str) -> bool,
 ) -> Option<String> {
-    let hosts = hosts(data_dir, suffixes, https_labels);
-    let names = samples(&HEXLOWER.encode(&random::bytes::<6>()), suffixes, &hosts);
-    first_missed(names, address, &probe::has_address, finds)
+    let hosts = page_hosts_with_address(data_dir, suffixes, https_labels);
+    let names = select_probe_names(&HEXLOWER.encode(&random::bytes::<6>()), suffixes, &hosts);
+    first_unresolved_name(names, address, &probe::returns_a_record, finds)
 }
 
 /// Names of the pages that have an address: first the sites and services below the labels of https.
-fn hosts(data_dir: &Path, suffixes: &[String], https_labels: &[String]) -> Vec<String> {
+fn page_hosts_with_address(data_dir: &Path, suffixes: &[String], https_labels: &[String]) -> Vec<String> {
     let mut hosts = Vec::new();
     if !https_labels.is_empty()
         && let Some(Ok(links)) = call_daemon_at(data_dir, gateway::calls::web_names())
@@ -87,7 +87,7 @@ fn hosts(data_dir: &Path, suffixes: &[String], https_labels: &[String]) -> Vec<S
         let web = links.into_iter().map(|link| link.host);
         hosts.extend(web.filter(|host| https_labels.contains(&top_label(host))));
     }
-    let anchors = probe::status_at(data_dir).map_or(Vec::new(), |status| status.anchors);
+    let anchors = probe::status_for_data_dir(data_dir).map_or(Vec::new(), |status| status.anchors);
     let pages = anchors.iter().filter_map(|anchor| Name::parse(&anchor.name).ok());
     for page in
         pages.filter(|page| suffixes.contains(&page.to_host())).take(RESOLVER_CHECK_NAMES_MAX)
@@ -118,7 +118,7 @@ fn has_private_address(set: &RecordSet) -> bool {
 /// The names to ask for: a new name that no cache has, then a host for each of the first suffixes.
 ///
 /// The first name belongs to no page. If the routes are not in effect at all, no name of a club reaches another resolver.
-fn samples(nonce: &str, suffixes: &[String], hosts: &[String]) -> Vec<String> {
+fn select_probe_names(nonce: &str, suffixes: &[String], hosts: &[String]) -> Vec<String> {
     let has_common = suffixes.iter().any(|suffix| suffix == COMMON_SUFFIX);
     let fresh = has_common.then(|| format!("{nonce}.localhost.{COMMON_SUFFIX}"));
     // Resolvers add a search domain to a single label, and refuse other characters.
@@ -133,7 +133,7 @@ fn samples(nonce: &str, suffixes: &[String], hosts: &[String]) -> Vec<String> {
 }
 
 /// The first name that the server answers, and the system does not find.
-fn first_missed(
+fn first_unresolved_name(
     names: Vec<String>,
     server: SocketAddr,
     answers: &dyn Fn(SocketAddr, &str) -> bool,
@@ -151,7 +151,7 @@ mod tests {
     fn names() -> Vec<String> {
         let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
         let hosts = words("ourclub *.ourclub www.notourclub www.ourclub nas.ourclub a.ct");
-        samples("5a", &words("ct djdns.alt empty ourclub"), &hosts)
+        select_probe_names("5a", &words("ct djdns.alt empty ourclub"), &hosts)
     }
 
     #[test]
@@ -163,9 +163,9 @@ mod tests {
     fn only_names_that_djdns_answers_count() {
         let server = "127.0.0.1:5300".parse().unwrap();
         let finds = |name: &str| name.ends_with(".alt");
-        let missed = first_missed(names(), server, &|_, name| name != "a.ct", &finds);
+        let missed = first_unresolved_name(names(), server, &|_, name| name != "a.ct", &finds);
         assert_eq!(missed.as_deref(), Some("www.ourclub"));
-        assert_eq!(first_missed(names(), server, &|_, _| true, &|_| true), None);
+        assert_eq!(first_unresolved_name(names(), server, &|_, _| true, &|_| true), None);
     }
 
     #[test]
@@ -176,7 +176,7 @@ mod tests {
             asked.borrow_mut().push(name.to_owned());
             false
         };
-        assert!(first_missed(names(), server, &|_, _| true, &finds).is_some());
+        assert!(first_unresolved_name(names(), server, &|_, _| true, &finds).is_some());
         assert_eq!(*asked.borrow(), ["5a.localhost.djdns.alt"]);
     }
 }

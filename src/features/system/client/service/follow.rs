@@ -4,11 +4,11 @@
 
 use std::fs;
 
-use super::{apply, https, machine::Machine};
+use super::{apply, https, machine::ServiceMachineState};
 use crate::{
     client::{ClientError, Result},
     clock,
-    features::system::limits::{ROUTES_INTERVAL, ROUTES_REPAIR_INTERVALS},
+    features::system::limits::{ROUTES_UPDATE_INTERVAL, ROUTES_REPAIR_INTERVALS},
     os::{
         platform::Platform,
         sessions,
@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Runs until it is asked to stop, and then removes the routes. Its first update removes the rules that a crash has left.
-pub(crate) fn run(machine: &Machine) -> Result<()> {
+pub(crate) fn run_route_service(machine: &ServiceMachineState) -> Result<()> {
     if let Err(error) = https::restore_address(machine) {
         tracing::warn!("cannot restore the address for https: {error:#}");
     }
@@ -30,7 +30,7 @@ pub(crate) fn run(machine: &Machine) -> Result<()> {
             if machine.platform() == Platform::Windows {
                 let users = sessions::signed_in();
                 if (turn == 0 || users != listed_users)
-                    && let Err(error) = list_sessions(machine)
+                    && let Err(error) = write_session_list(machine)
                 {
                     tracing::warn!(
                         "cannot list the signed-in users, so they are guests: {error:#}"
@@ -39,9 +39,9 @@ pub(crate) fn run(machine: &Machine) -> Result<()> {
                 listed_users = users;
             }
 
-            let source = machine.route_source(clock::now()).ok();
+            let source = machine.read_route_inputs(clock::now()).ok();
             if turn == 0 || source != followed {
-                let error = update(machine).err().map(|error| error.to_string());
+                let error = sync_routes(machine).err().map(|error| error.to_string());
                 if let Some(error) = error.as_ref().filter(|_| error != last_error) {
                     tracing::warn!("cannot update the routes: {error}");
                 }
@@ -49,7 +49,7 @@ pub(crate) fn run(machine: &Machine) -> Result<()> {
             }
             tokio::select! {
                 () = signals.stop() => break,
-                () = tokio::time::sleep(ROUTES_INTERVAL) => {}
+                () = tokio::time::sleep(ROUTES_UPDATE_INTERVAL) => {}
             }
         }
         std::io::Result::Ok(())
@@ -62,8 +62,8 @@ pub(crate) fn run(machine: &Machine) -> Result<()> {
 }
 
 /// Tells the daemon whose programs connect to its gateway.
-fn list_sessions(machine: &Machine) -> anyhow::Result<()> {
-    let path = machine.root.at(&machine.layout.file(sessions::FILE));
+fn write_session_list(machine: &ServiceMachineState) -> anyhow::Result<()> {
+    let path = machine.root.real_path(&machine.layout.file_path(sessions::FILE));
     let list = sessions::list()?;
 
     if fs::read_to_string(&path).is_ok_and(|stored| stored == list) {
@@ -72,9 +72,9 @@ fn list_sessions(machine: &Machine) -> anyhow::Result<()> {
     apply::write_public(&path, &list)
 }
 
-fn update(machine: &Machine) -> Result<()> {
+fn sync_routes(machine: &ServiceMachineState) -> Result<()> {
     if machine.update_routes(clock::now())? {
-        tracing::info!(suffixes = %machine.table()?.suffixes().join(" "), "routes updated");
+        tracing::info!(suffixes = %machine.read_route_table()?.suffixes().join(" "), "routes updated");
     }
     Ok(())
 }

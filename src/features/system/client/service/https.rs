@@ -1,6 +1,6 @@
 //! `djdns system https` on Windows and macOS (W3). The service serves the gateway, so it has to be installed first.
 //!
-//! [`plan`] decides on the steps. This file reads the present state and carries them out, with a [`Host`] for each system.
+//! [`plan`] decides on the steps. This file reads the present state and carries them out, with a [`HttpsPlatform`] for each system.
 
 use std::{
     fs,
@@ -16,24 +16,24 @@ mod macos;
 mod plan;
 mod windows;
 
-pub(crate) use macos::add_alias;
-use plan::{Present, Step};
+pub(crate) use macos::add_loopback_alias;
+use plan::{CurrentHttpsState, HttpsSetupStep};
 
-use super::{apply, complete_record, machine::Machine, plan::Daemon, setup};
+use super::{apply, load_completed_record, machine::ServiceMachineState, plan::DaemonRunConfig, setup};
 use crate::{
     client::{Client, ClientError, Result},
     features::{
         gateway::daemon::https::{
-            authority::Authority,
-            settings::{self, SETTINGS_NAME, Settings},
+            authority::LabelAuthority,
+            settings::{self, SETTINGS_NAME, HttpsSettings},
         },
         system::{
-            api::{Advice, HttpsStatus, SystemError},
+            api::{SystemAdvice, HttpsStatus, SystemError},
             client::{
                 SystemChange, SystemOptions, SystemPlan,
-                apply::Done,
-                finish,
-                https::{self, HttpsOptions, Keys, Wanted},
+                apply::ApplyOutcome,
+                report_outcome,
+                https::{self, HttpsOptions, NewPemKeys, DesiredHttps},
             },
         },
     },
@@ -41,36 +41,36 @@ use crate::{
 };
 
 /// What differs between the systems. Every change can be repeated.
-pub(crate) trait Host {
+pub(crate) trait HttpsPlatform {
     /// Makes all users of the machine trust a root.
-    fn trust(&self, machine: &Machine, root: &RootCertificate) -> anyhow::Result<()>;
+    fn trust_root(&self, machine: &ServiceMachineState, root: &RootCertificate) -> anyhow::Result<()>;
     /// Succeeds if the root is not installed.
-    fn distrust(&self, machine: &Machine, root: &RootCertificate) -> anyhow::Result<()>;
+    fn distrust_root(&self, machine: &ServiceMachineState, root: &RootCertificate) -> anyhow::Result<()>;
     /// Needs no privileges.
-    fn is_trusted(&self, machine: &Machine, root: &RootCertificate) -> bool;
+    fn is_trusted(&self, machine: &ServiceMachineState, root: &RootCertificate) -> bool;
     /// Lets the daemon read a private file.
-    fn share_key(&self, machine: &Machine, file: &Path, daemon: &Daemon) -> anyhow::Result<()>;
+    fn grant_key_access(&self, machine: &ServiceMachineState, file: &Path, daemon: &DaemonRunConfig) -> anyhow::Result<()>;
     /// Lets the daemon listen on ports 80 and 443 of an address of the loopback interface, also after a restart.
-    fn open_ports(&self, machine: &Machine, address: Ipv4Addr) -> anyhow::Result<()>;
-    fn close_ports(&self, machine: &Machine, address: Ipv4Addr) -> anyhow::Result<()>;
+    fn open_ports(&self, machine: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()>;
+    fn close_ports(&self, machine: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()>;
     /// Needs no privileges.
-    fn has_ports(&self, machine: &Machine, address: Ipv4Addr) -> bool;
+    fn has_ports(&self, machine: &ServiceMachineState, address: Ipv4Addr) -> bool;
     /// Remarks for a user who has installed a root.
-    fn notes(&self) -> Vec<Advice>;
+    fn post_install_advice(&self) -> Vec<SystemAdvice>;
 }
 
-fn host(machine: &Machine) -> &'static dyn Host {
+fn https_platform(machine: &ServiceMachineState) -> &'static dyn HttpsPlatform {
     match machine.platform() {
-        Platform::Windows => &windows::Windows,
-        _ => &macos::MacOs,
+        Platform::Windows => &windows::WindowsHttps,
+        _ => &macos::MacOsHttps,
     }
 }
 
 /// Adds the gateway's address again, if a restart of Windows has lost it. On macOS a job of launchd does that.
-pub(crate) fn restore_address(machine: &Machine) -> anyhow::Result<()> {
-    match Settings::load(&machine.https_dir().join(SETTINGS_NAME))? {
+pub(crate) fn restore_address(machine: &ServiceMachineState) -> anyhow::Result<()> {
+    match HttpsSettings::load(&machine.https_dir().join(SETTINGS_NAME))? {
         Some(settings) if machine.platform() == Platform::Windows => {
-            host(machine).open_ports(machine, settings.address)
+            https_platform(machine).open_ports(machine, settings.address)
         }
         _ => Ok(()),
     }
@@ -86,7 +86,7 @@ pub(crate) struct RootCertificate {
 }
 
 impl RootCertificate {
-    fn read(machine: &Machine, name: &str) -> anyhow::Result<RootCertificate> {
+    fn read(machine: &ServiceMachineState, name: &str) -> anyhow::Result<RootCertificate> {
         let file = machine.https_dir().join(format!("{name}.crt"));
         let der = CertificateDer::from_pem_file(&file)
             .with_context(|| format!("cannot read {}", file.display()))?;
@@ -100,15 +100,15 @@ impl RootCertificate {
 }
 
 /// `None` if https has left nothing. With `force`, damaged settings count as empty.
-fn present(machine: &Machine, force: bool) -> Result<Option<Present>> {
+fn read_current_state(machine: &ServiceMachineState, force: bool) -> Result<Option<CurrentHttpsState>> {
     let dir = machine.https_dir();
-    let names = machine.root.names(&machine.layout.file(settings::DIR_NAME));
+    let names = machine.root.list_dir(&machine.layout.file_path(settings::DIR_NAME));
     if !dir.exists() {
         return Ok(None);
     }
-    let host = host(machine);
+    let host = https_platform(machine);
     let path = dir.join(SETTINGS_NAME);
-    let (settings, address) = match Settings::load(&path) {
+    let (settings, address) = match HttpsSettings::load(&path) {
         Ok(settings) => (settings.clone(), settings.map(|settings| settings.address)),
         Err(_) if force => (None, Some(https::ports::DEFAULT_ADDRESS)),
         Err(error) => {
@@ -121,7 +121,7 @@ fn present(machine: &Machine, force: bool) -> Result<Option<Present>> {
     let is_trusted = |name: &String| {
         RootCertificate::read(machine, name).is_ok_and(|root| host.is_trusted(machine, &root))
     };
-    Ok(Some(Present {
+    Ok(Some(CurrentHttpsState {
         has_ports: address.is_some_and(|address| host.has_ports(machine, address)),
         address,
         settings,
@@ -132,25 +132,25 @@ fn present(machine: &Machine, force: bool) -> Result<Option<Present>> {
 }
 
 /// The present state, the wanted state, and the daemon of the service.
-fn enabling(
+fn prepare_enable(
     client: &Client,
-    machine: &Machine,
+    machine: &ServiceMachineState,
     https: &HttpsOptions,
     options: &SystemOptions,
-) -> Result<(Present, Wanted, Daemon)> {
+) -> Result<(CurrentHttpsState, DesiredHttps, DaemonRunConfig)> {
     let platform = machine.platform();
     // The service's copy opens and serves the ports, and an older copy cannot do that.
-    let is_current = options.program.as_deref().is_none_or(|program| machine.has_copy_of(program));
-    let Some(record) = complete_record(machine)?.filter(|_| is_current) else {
+    let is_current = options.program.as_deref().is_none_or(|program| machine.runs_copy_of_program(program));
+    let Some(record) = load_completed_record(machine)?.filter(|_| is_current) else {
         return Err(SystemError::HttpsNeedsService(platform).into());
     };
-    let present = present(machine, options.force)?.unwrap_or_default();
+    let present = read_current_state(machine, options.force)?.unwrap_or_default();
     let has_key = |name: &str| present.keys.iter().any(|key| key == name);
     let old = present.settings.as_ref();
     let data_dir = Path::new(&record.daemon.data_dir);
-    let mut wanted = client.wanted_https(&machine.root, https, old, Some(data_dir), &has_key)?;
+    let mut wanted = client.build_desired_https(&machine.root, https, old, Some(data_dir), &has_key)?;
     if !setup::is_same_path(&wanted.settings.data_dir, data_dir) {
-        let Daemon { data_dir, config, .. } = record.daemon;
+        let DaemonRunConfig { data_dir, config, .. } = record.daemon;
         return Err(SystemError::OtherSetup { platform, data_dir, config }.into());
     }
     // Damaged settings no longer name the address that the gateway already has.
@@ -162,32 +162,32 @@ fn enabling(
 
 pub(crate) fn enable(
     client: &Client,
-    machine: &Machine,
+    machine: &ServiceMachineState,
     https: &HttpsOptions,
     options: &SystemOptions,
 ) -> Result<SystemChange> {
-    let (before, wanted, daemon) = enabling(client, machine, https, options)?;
-    let Wanted { settings, keys, .. } = wanted.without_obstacle()?;
-    let steps = plan::steps(&before, Some(&settings));
-    let run = Run { client, machine, keys: Some((&keys, &daemon)), force: options.force };
-    if let Err(error) = run.all(&steps) {
+    let (before, wanted, daemon) = prepare_enable(client, machine, https, options)?;
+    let DesiredHttps { settings, keys, .. } = wanted.fail_if_blocked()?;
+    let steps = plan::plan_steps(&before, Some(&settings));
+    let run = HttpsStepRunner { client, machine, keys: Some((&keys, &daemon)), force: options.force };
+    if let Err(error) = run.run_steps(&steps) {
         // A root that the user has refused must not wait for the next command.
-        let undo = |now| run.all(&plan::remove_unused(&now));
-        let _ = present(machine, true).map(|now| now.map(undo));
+        let undo = |now| run.run_steps(&plan::plan_cleanup(&now));
+        let _ = read_current_state(machine, true).map(|now| now.map(undo));
         return Err(error);
     }
-    let mut done = Done { already: steps.is_empty(), ..Done::default() };
-    if steps.iter().any(|step| matches!(step, Step::Trust(_))) {
-        done.notes.extend(host(machine).notes().iter().map(Advice::to_string));
+    let mut done = ApplyOutcome { already: steps.is_empty(), ..ApplyOutcome::default() };
+    if steps.iter().any(|step| matches!(step, HttpsSetupStep::Trust(_))) {
+        done.notes.extend(https_platform(machine).post_install_advice().iter().map(SystemAdvice::to_string));
     }
-    if machine.root.is_real() {
+    if machine.root.is_real_machine() {
         https::reload_daemon(&settings.data_dir, &settings.labels(), &mut done);
         // The resolver remembers that the web names had no address.
         machine.flush_caches();
     }
-    done.notes.extend(unrouted(machine, &settings)?.map(|advice| advice.to_string()));
-    done.notes.extend(super::check::after_change(machine)?.map(|advice| advice.to_string()));
-    finish(client, &done)?;
+    done.notes.extend(missing_route_advice(machine, &settings)?.map(|advice| advice.to_string()));
+    done.notes.extend(super::check::check_resolution_with_retry(machine)?.map(|advice| advice.to_string()));
+    report_outcome(client, &done)?;
     let labels = settings.labels();
     let address = settings.address;
     Ok(SystemChange::HttpsEnabled { labels, address, already: done.already })
@@ -195,120 +195,120 @@ pub(crate) fn enable(
 
 pub(crate) fn plan_enable(
     client: &Client,
-    machine: &Machine,
+    machine: &ServiceMachineState,
     https: &HttpsOptions,
     options: &SystemOptions,
 ) -> Result<SystemPlan> {
-    let (present, wanted, _) = enabling(client, machine, https, options)?;
-    let steps = plan::steps(&present, Some(&wanted.settings));
-    Ok(SystemPlan { obstacle: wanted.obstacle, ..shown(machine, &steps) })
+    let (present, wanted, _) = prepare_enable(client, machine, https, options)?;
+    let steps = plan::plan_steps(&present, Some(&wanted.settings));
+    Ok(SystemPlan { obstacle: wanted.obstacle, ..to_system_plan(machine, &steps) })
 }
 
 /// Turns https off for these labels, or for all. Returns the labels that had a root.
 pub(crate) fn disable(
     client: &Client,
-    machine: &Machine,
+    machine: &ServiceMachineState,
     labels: &[String],
     force: bool,
 ) -> Result<Vec<String>> {
-    let Some(present) = present(machine, force)? else { return Ok(Vec::new()) };
-    let (kept, removed) = present.without(labels);
+    let Some(present) = read_current_state(machine, force)? else { return Ok(Vec::new()) };
+    let (kept, removed) = present.settings_without_labels(labels);
     let result =
-        Run { client, machine, keys: None, force }.all(&plan::removal(&present, kept.as_ref()));
-    let mut done = Done::default();
+        HttpsStepRunner { client, machine, keys: None, force }.run_steps(&plan::plan_removal(&present, kept.as_ref()));
+    let mut done = ApplyOutcome::default();
     // Also after a failure, the daemon has to forget the keys.
-    if let Some(old) = present.settings.filter(|_| machine.root.is_real()) {
+    if let Some(old) = present.settings.filter(|_| machine.root.is_real_machine()) {
         let kept = kept.map_or(Vec::new(), |kept| kept.labels());
         https::reload_daemon(&old.data_dir, &kept, &mut done);
         machine.flush_caches();
     }
-    result.and_then(|()| finish(client, &done)).map(|()| removed)
+    result.and_then(|()| report_outcome(client, &done)).map(|()| removed)
 }
 
 /// `None` if there is nothing to undo.
 pub(crate) fn plan_disable(
-    machine: &Machine,
+    machine: &ServiceMachineState,
     labels: &[String],
     force: bool,
 ) -> Result<Option<SystemPlan>> {
-    let steps = present(machine, force)?
-        .map_or(Vec::new(), |present| plan::removal(&present, present.without(labels).0.as_ref()));
-    Ok((!steps.is_empty()).then(|| shown(machine, &steps)))
+    let steps = read_current_state(machine, force)?
+        .map_or(Vec::new(), |present| plan::plan_removal(&present, present.settings_without_labels(labels).0.as_ref()));
+    Ok((!steps.is_empty()).then(|| to_system_plan(machine, &steps)))
 }
 
-fn shown(machine: &Machine, steps: &[Step]) -> SystemPlan {
+fn to_system_plan(machine: &ServiceMachineState, steps: &[HttpsSetupStep]) -> SystemPlan {
     let steps = steps.iter().map(|step| step.describe(&machine.layout)).collect();
     SystemPlan { steps, ..SystemPlan::default() }
 }
 
 /// The https setup, if there is one, and advice.
-pub(crate) fn status(machine: &Machine) -> (Option<HttpsStatus>, Vec<String>) {
-    let present = match present(machine, false) {
+pub(crate) fn read_https_status(machine: &ServiceMachineState) -> (Option<HttpsStatus>, Vec<String>) {
+    let present = match read_current_state(machine, false) {
         Ok(Some(present)) => present,
         Ok(None) => return (None, Vec::new()),
         Err(error) => return (None, vec![error.to_string()]),
     };
-    let fault = present.fault().map(|advice| advice.to_string());
+    let fault = present.diagnose_incomplete_setup().map(|advice| advice.to_string());
     let Some(settings) = present.settings else { return (None, Vec::from_iter(fault)) };
     let advice = match fault {
-        None if machine.root.is_real() => https::daemon_problems(&settings.data_dir),
+        None if machine.root.is_real_machine() => https::daemon_problems(&settings.data_dir),
         fault => Vec::from_iter(fault),
     };
     let labels = settings.labels();
-    let Settings { address, data_dir, .. } = settings;
+    let HttpsSettings { address, data_dir, .. } = settings;
     (Some(HttpsStatus { labels, address, data_dir, changes: Vec::new() }), advice)
 }
 
 /// Advice if no route leads to the names of a label.
-fn unrouted(machine: &Machine, settings: &Settings) -> Result<Option<Advice>> {
+fn missing_route_advice(machine: &ServiceMachineState, settings: &HttpsSettings) -> Result<Option<SystemAdvice>> {
     let routed: Vec<String> =
-        machine.table()?.suffixes().iter().map(|suffix| https::top_label(suffix)).collect();
+        machine.read_route_table()?.suffixes().iter().map(|suffix| https::top_label(suffix)).collect();
     let mut labels = settings.labels();
     labels.retain(|label| !routed.contains(label));
-    Ok((!labels.is_empty()).then_some(Advice::HttpsNotRouted { labels }))
+    Ok((!labels.is_empty()).then_some(SystemAdvice::HttpsNotRouted { labels }))
 }
 
 /// Carries out steps.
-struct Run<'a> {
+struct HttpsStepRunner<'a> {
     client: &'a Client,
-    machine: &'a Machine,
+    machine: &'a ServiceMachineState,
     /// The new keys, and the daemon that reads them.
-    keys: Option<(&'a Keys, &'a Daemon)>,
+    keys: Option<(&'a NewPemKeys, &'a DaemonRunConfig)>,
     force: bool,
 }
 
-impl Run<'_> {
+impl HttpsStepRunner<'_> {
     /// Stops at the first step that fails.
-    fn all(&self, steps: &[Step]) -> Result<()> {
-        let host = host(self.machine);
+    fn run_steps(&self, steps: &[HttpsSetupStep]) -> Result<()> {
+        let host = https_platform(self.machine);
         steps.iter().try_for_each(|step| {
-            self.one(host, step).map_err(|error| {
+            self.run_step(host, step).map_err(|error| {
                 let cause = format!("{error:#}");
                 let step_text = step.describe(&self.machine.layout);
                 match step {
-                    Step::Distrust(_) => SystemError::RootStays { step: step_text, cause }.into(),
+                    HttpsSetupStep::Distrust(_) => SystemError::RootStays { step: step_text, cause }.into(),
                     _ => ClientError::refused(format!("cannot {step_text}\n{cause}")),
                 }
             })
         })
     }
 
-    fn one(&self, host: &dyn Host, step: &Step) -> anyhow::Result<()> {
+    fn run_step(&self, host: &dyn HttpsPlatform, step: &HttpsSetupStep) -> anyhow::Result<()> {
         let machine = self.machine;
         let dir = self.machine.https_dir();
         let write = |name: &str, text: &str| {
             apply::create_public_dir(&dir)?;
             apply::write_public(&dir.join(name), text)
         };
-        let write_root = |authority: &Authority| write(&format!("{}.crt", authority.name()), &authority.root_pem());
-        machine.root.step()?;
+        let write_root = |authority: &LabelAuthority| write(&format!("{}.crt", authority.file_stem()), &authority.root_pem());
+        machine.root.check_injected_failure()?;
         match step {
-            Step::Trust(authority) => {
+            HttpsSetupStep::Trust(authority) => {
                 write_root(authority)?;
-                host.trust(machine, &RootCertificate::read(machine, &authority.name())?)
+                host.trust_root(machine, &RootCertificate::read(machine, &authority.file_stem())?)
             }
-            Step::WriteRoot(authority) => write_root(authority),
-            Step::WriteKey(name) => {
+            HttpsSetupStep::WriteRoot(authority) => write_root(authority),
+            HttpsSetupStep::WriteKey(name) => {
                 let (keys, daemon) = self.keys.context("no key was made")?;
                 let (_, key) = keys.iter().find(|(of, _)| of == name).context("no key was made")?;
                 let new = dir.join(format!("{name}.new"));
@@ -317,29 +317,29 @@ impl Run<'_> {
                 file.write_all(key.as_bytes())?;
                 file.sync_all()?;
                 drop(file);
-                host.share_key(machine, &new, daemon)?;
+                host.grant_key_access(machine, &new, daemon)?;
                 Ok(fs::rename(&new, dir.join(format!("{name}.key")))?)
             }
-            Step::Save(settings) => {
+            HttpsSetupStep::Save(settings) => {
                 write(SETTINGS_NAME, &(serde_json::to_string_pretty(settings)? + "\n"))
             }
-            Step::OpenPorts(address) => host.open_ports(machine, *address),
-            Step::ClosePorts(address) => host.close_ports(machine, *address),
-            Step::RemoveKey(name) => apply::remove_file(&dir.join(format!("{name}.key"))),
-            Step::RemoveSettings => apply::remove_file(&dir.join(SETTINGS_NAME)),
-            Step::Distrust(name) => {
+            HttpsSetupStep::OpenPorts(address) => host.open_ports(machine, *address),
+            HttpsSetupStep::ClosePorts(address) => host.close_ports(machine, *address),
+            HttpsSetupStep::RemoveKey(name) => apply::remove_file(&dir.join(format!("{name}.key"))),
+            HttpsSetupStep::RemoveSettings => apply::remove_file(&dir.join(SETTINGS_NAME)),
+            HttpsSetupStep::Distrust(name) => {
                 let root = RootCertificate::read(machine, name);
-                match root.and_then(|root| host.distrust(machine, &root)) {
+                match root.and_then(|root| host.distrust_root(machine, &root)) {
                     Err(error) if self.force => {
                         let name = name.clone();
                         let cause = format!("{error:#}");
-                        self.client.show_hint(Advice::RootLeft { name, cause }.to_string());
+                        self.client.show_hint(SystemAdvice::RootLeft { name, cause }.to_string());
                     }
                     result => result?,
                 }
                 apply::remove_file(&dir.join(format!("{name}.crt")))
             }
-            Step::RemoveDir => apply::remove_dir(&dir),
+            HttpsSetupStep::RemoveDir => apply::remove_dir(&dir),
         }
     }
 }

@@ -10,69 +10,69 @@ use crate::os::{platform::Platform, windows_services::Access};
 
 /// One of the two services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Service {
+pub(crate) enum ServiceKind {
     /// Serves the user's pages, without privileges.
     Daemon,
     /// Keeps the routes equal to the daemon's list of suffixes, with privileges. On Windows it also lists the signed-in users.
     Routes,
 }
 
-impl Service {
+impl ServiceKind {
     /// Its name on Windows, and its label for launchd.
     pub(crate) const fn name(self) -> &'static str {
         match self {
-            Service::Daemon => "djdns",
-            Service::Routes => "djdns-routes",
+            ServiceKind::Daemon => "djdns",
+            ServiceKind::Routes => "djdns-routes",
         }
     }
 
     pub(crate) fn description(self) -> &'static str {
         match self {
-            Service::Daemon => "Serves the pages of djdns, and syncs them with peers.",
-            Service::Routes => "Sends DNS queries for the names in pages to djdns.",
+            ServiceKind::Daemon => "Serves the pages of djdns, and syncs them with peers.",
+            ServiceKind::Routes => "Sends DNS queries for the names in pages to djdns.",
         }
     }
 }
 
 /// The files of the services. Only administrators can write `home`.
 #[derive(Clone, Debug)]
-pub(crate) struct Layout {
+pub(crate) struct ServiceFileLayout {
     pub platform: Platform,
     pub home: String,
 }
 
-impl Layout {
-    pub(crate) fn file(&self, name: &str) -> String {
+impl ServiceFileLayout {
+    pub(crate) fn file_path(&self, name: &str) -> String {
         let separator = if self.platform == Platform::Windows { '\\' } else { '/' };
         format!("{}{separator}{name}", self.home)
     }
 
-    pub(crate) fn program(&self) -> String {
-        self.file(if self.platform == Platform::Windows { "djdns.exe" } else { "djdns" })
+    pub(crate) fn program_path(&self) -> String {
+        self.file_path(if self.platform == Platform::Windows { "djdns.exe" } else { "djdns" })
     }
 
     /// The program from before an update, until the new program runs.
-    pub(crate) fn previous_program(&self) -> String {
-        self.file("djdns.previous")
+    pub(crate) fn previous_program_path(&self) -> String {
+        self.file_path("djdns.previous")
     }
 
-    pub(crate) fn record(&self) -> String {
-        self.file("service.json")
+    pub(crate) fn record_path(&self) -> String {
+        self.file_path("service.json")
     }
 
     /// The only part that the daemon can write: its log, and its list of suffixes.
     pub(crate) fn daemon_dir(&self) -> String {
-        self.file("daemon")
+        self.file_path("daemon")
     }
 }
 
 /// The record of the changes of `djdns system enable`. All users can read it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Record {
+pub(crate) struct InstallRecord {
     pub version: u32,
     /// False while the services are installed or removed, and after that was interrupted.
     pub is_complete: bool,
-    pub daemon: Daemon,
+    pub daemon: DaemonRunConfig,
     /// Public domains whose pages may be routed.
     pub allowed: Vec<String>,
     /// In seconds since 1970 (UTC).
@@ -83,41 +83,41 @@ pub(crate) struct Record {
 
 /// How the daemon runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Daemon {
+pub(crate) struct DaemonRunConfig {
     pub data_dir: String,
     /// The configuration file, which need not exist.
     pub config: String,
     /// The directory of that file, if it is the default directory of djdns.
     pub config_dir: Option<String>,
     /// `None` on Windows, where the service has an account of its own.
-    pub user: Option<User>,
+    pub user: Option<SudoUser>,
 }
 
 /// The user who ran `sudo`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct User {
+pub(crate) struct SudoUser {
     pub name: String,
     pub id: u32,
     pub group: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
-    Save(Record),
+pub(crate) enum InstallStep {
+    Save(InstallRecord),
     /// Replaces the services' program, and keeps the previous program.
     CopyProgram(PathBuf),
     RemovePreviousProgram,
     /// Creates the daemon's directory, empty.
-    CreateDaemonDir(Option<User>),
+    CreateDaemonDir(Option<SudoUser>),
     /// `user` is for launchd.
     Install {
-        service: Service,
+        service: ServiceKind,
         command: Vec<String>,
         user: Option<String>,
     },
-    Uninstall(Service),
-    Start(Service),
-    Stop(Service),
+    Uninstall(ServiceKind),
+    Start(ServiceKind),
+    Stop(ServiceKind),
     CreatePrivateDir(String),
     /// Changes what the daemon's account may do with a path.
     SetAccess(String, Option<Access>),
@@ -126,7 +126,7 @@ pub(crate) enum Step {
     /// Stops the daemon that the user has started for this data directory.
     StopUserDaemon(String),
     /// Starts the user's launch agent, if there is one.
-    StartUserDaemon(User),
+    StartUserDaemon(SudoUser),
     AwaitDaemon,
     UpdateRoutes,
     RemoveRoutes,
@@ -135,9 +135,9 @@ pub(crate) enum Step {
 }
 
 /// Installs or updates the services with a copy of `program`.
-pub(crate) fn install(layout: &Layout, record: &Record, program: PathBuf) -> Vec<Step> {
+pub(crate) fn plan_install(layout: &ServiceFileLayout, record: &InstallRecord, program: PathBuf) -> Vec<InstallStep> {
     let daemon = &record.daemon;
-    let copy = layout.program();
+    let copy = layout.program_path();
     let dir = layout.daemon_dir();
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
     let data_dir = daemon.data_dir.as_str();
@@ -154,68 +154,68 @@ pub(crate) fn install(layout: &Layout, record: &Record, program: PathBuf) -> Vec
         config,
     ];
     let mut steps = vec![
-        Step::Save(Record { is_complete: false, ..record.clone() }),
-        Step::Stop(Service::Routes),
-        Step::Stop(Service::Daemon),
-        Step::CopyProgram(program),
-        Step::CreateDaemonDir(daemon.user.clone()),
-        Step::Install {
-            service: Service::Routes,
+        InstallStep::Save(InstallRecord { is_complete: false, ..record.clone() }),
+        InstallStep::Stop(ServiceKind::Routes),
+        InstallStep::Stop(ServiceKind::Daemon),
+        InstallStep::CopyProgram(program),
+        InstallStep::CreateDaemonDir(daemon.user.clone()),
+        InstallStep::Install {
+            service: ServiceKind::Routes,
             command: words(&[&copy, "system", "routes", "-v"]),
             user: None,
         },
-        Step::Install {
-            service: Service::Daemon,
+        InstallStep::Install {
+            service: ServiceKind::Daemon,
             command: words(&serve),
             user: daemon.user.as_ref().map(|user| user.name.clone()),
         },
     ];
     if layout.platform == Platform::Windows {
-        steps.push(Step::CreatePrivateDir(daemon.data_dir.clone()));
-        steps.extend(daemon.config_dir.clone().map(Step::CreatePrivateDir));
-        let paths = shared(daemon).into_iter().chain([(dir, Access::Full)]);
-        steps.extend(paths.map(|(path, access)| Step::SetAccess(path, Some(access))));
-        steps.push(Step::OpenFirewall);
+        steps.push(InstallStep::CreatePrivateDir(daemon.data_dir.clone()));
+        steps.extend(daemon.config_dir.clone().map(InstallStep::CreatePrivateDir));
+        let paths = paths_to_share(daemon).into_iter().chain([(dir, Access::Full)]);
+        steps.extend(paths.map(|(path, access)| InstallStep::SetAccess(path, Some(access))));
+        steps.push(InstallStep::OpenFirewall);
     }
     // The user's daemon stops as late as possible, so that most failures leave it running.
     steps.extend([
-        Step::StopUserDaemon(daemon.data_dir.clone()),
-        Step::Start(Service::Daemon),
-        Step::AwaitDaemon,
-        Step::Start(Service::Routes),
-        Step::UpdateRoutes,
-        Step::RemovePreviousProgram,
-        Step::Save(Record { is_complete: true, ..record.clone() }),
+        InstallStep::StopUserDaemon(daemon.data_dir.clone()),
+        InstallStep::Start(ServiceKind::Daemon),
+        InstallStep::AwaitDaemon,
+        InstallStep::Start(ServiceKind::Routes),
+        InstallStep::UpdateRoutes,
+        InstallStep::RemovePreviousProgram,
+        InstallStep::Save(InstallRecord { is_complete: true, ..record.clone() }),
     ]);
     steps
 }
 
 /// Changes only the options or the pause.
-pub(crate) fn reroute(record: &Record) -> Vec<Step> {
-    vec![Step::Save(record.clone()), Step::UpdateRoutes]
+pub(crate) fn plan_route_update(record: &InstallRecord) -> Vec<InstallStep> {
+    vec![InstallStep::Save(record.clone()), InstallStep::UpdateRoutes]
 }
 
 /// Removes the services and the routes. An interrupted removal can have left them without a record.
-pub(crate) fn uninstall(platform: Platform, record: Option<&Record>) -> Vec<Step> {
-    let begun = record.map(|record| Step::Save(Record { is_complete: false, ..record.clone() }));
-    let mut steps: Vec<Step> = begun.into_iter().collect();
-    steps.extend([Step::Stop(Service::Routes), Step::RemoveRoutes, Step::Stop(Service::Daemon)]);
+pub(crate) fn plan_uninstall(platform: Platform, record: Option<&InstallRecord>) -> Vec<InstallStep> {
+    let begun = record.map(|record| InstallStep::Save(InstallRecord { is_complete: false, ..record.clone() }));
+    let mut steps: Vec<InstallStep> = begun.into_iter().collect();
+    steps.extend([InstallStep::Stop(ServiceKind::Routes), InstallStep::RemoveRoutes, InstallStep::Stop(ServiceKind::Daemon)]);
     if record.is_some_and(|record| record.is_table_new) {
-        steps.push(Step::RemoveEmptyTable);
+        steps.push(InstallStep::RemoveEmptyTable);
     }
     if platform == Platform::Windows {
-        steps.push(Step::CloseFirewall);
-        let paths = record.into_iter().flat_map(|record| shared(&record.daemon));
-        steps.extend(paths.map(|(path, _)| Step::SetAccess(path, None)));
+        steps.push(InstallStep::CloseFirewall);
+        let paths = record.into_iter().flat_map(|record| paths_to_share(&record.daemon));
+        steps.extend(paths.map(|(path, _)| InstallStep::SetAccess(path, None)));
     }
-    steps.extend([Service::Daemon, Service::Routes].map(Step::Uninstall));
-    steps.push(Step::RemoveHome);
-    steps.extend(record.and_then(|record| record.daemon.user.clone()).map(Step::StartUserDaemon));
+    steps.extend([ServiceKind::Daemon, ServiceKind::Routes].map(InstallStep::Uninstall));
+    steps.push(InstallStep::RemoveHome);
+    steps.extend(record.and_then(|record| record.daemon.user.clone()).map(InstallStep::StartUserDaemon));
     steps
 }
 
 /// The user's paths that the service needs on Windows. Editors replace a file, so access to its directory lasts longer.
-fn shared(daemon: &Daemon) -> Vec<(String, Access)> {
+fn paths_to_share(daemon: &DaemonRunConfig) -> Vec<(String, Access)> {
     let mut paths = vec![(daemon.data_dir.clone(), Access::Full)];
     match &daemon.config_dir {
         Some(dir) if *dir == daemon.data_dir => {}
@@ -225,53 +225,53 @@ fn shared(daemon: &Daemon) -> Vec<(String, Access)> {
     paths
 }
 
-impl Step {
+impl InstallStep {
     /// The step as an imperative, for `--dry-run` and for errors.
     /// The alternate form, `{:#}`, leaves out a service's command, which is too long for the first line of an error.
-    pub(crate) fn describe<'a>(&'a self, layout: &'a Layout) -> impl fmt::Display + 'a {
-        let program = layout.program();
-        let daemon = Service::Daemon.name();
+    pub(crate) fn describe<'a>(&'a self, layout: &'a ServiceFileLayout) -> impl fmt::Display + 'a {
+        let program = layout.program_path();
+        let daemon = ServiceKind::Daemon.name();
         fmt::from_fn(move |f| match self {
-            Step::Save(_) => write!(f, "write {}", layout.record()),
-            Step::CopyProgram(_) => write!(f, "copy this program to {program}"),
-            Step::RemovePreviousProgram => write!(f, "remove {}", layout.previous_program()),
-            Step::CreateDaemonDir(_) => write!(f, "create {}", layout.daemon_dir()),
-            Step::Install { service, command, user } => {
+            InstallStep::Save(_) => write!(f, "write {}", layout.record_path()),
+            InstallStep::CopyProgram(_) => write!(f, "copy this program to {program}"),
+            InstallStep::RemovePreviousProgram => write!(f, "remove {}", layout.previous_program_path()),
+            InstallStep::CreateDaemonDir(_) => write!(f, "create {}", layout.daemon_dir()),
+            InstallStep::Install { service, command, user } => {
                 let account = match (layout.platform, service) {
-                    (Platform::Windows, Service::Daemon) => format!(r"NT SERVICE\{daemon}"),
-                    (Platform::Windows, Service::Routes) => "LocalSystem".to_owned(),
+                    (Platform::Windows, ServiceKind::Daemon) => format!(r"NT SERVICE\{daemon}"),
+                    (Platform::Windows, ServiceKind::Routes) => "LocalSystem".to_owned(),
                     _ => user.as_deref().unwrap_or("root").to_owned(),
                 };
                 write!(f, "install the service {} as {account}", service.name())?;
                 if f.alternate() { Ok(()) } else { write!(f, ": {}", command.join(" ")) }
             }
-            Step::Uninstall(service) => write!(f, "remove the service {}", service.name()),
-            Step::Start(service) => write!(f, "start the service {}", service.name()),
-            Step::Stop(service) => write!(f, "stop the service {}", service.name()),
-            Step::CreatePrivateDir(dir) => write!(f, "create {dir}"),
-            Step::SetAccess(path, Some(Access::Full)) => write!(f, "let the service use {path}"),
-            Step::SetAccess(path, Some(Access::ReadFiles)) => {
+            InstallStep::Uninstall(service) => write!(f, "remove the service {}", service.name()),
+            InstallStep::Start(service) => write!(f, "start the service {}", service.name()),
+            InstallStep::Stop(service) => write!(f, "stop the service {}", service.name()),
+            InstallStep::CreatePrivateDir(dir) => write!(f, "create {dir}"),
+            InstallStep::SetAccess(path, Some(Access::Full)) => write!(f, "let the service use {path}"),
+            InstallStep::SetAccess(path, Some(Access::ReadFiles)) => {
                 write!(f, "let the service read the files directly in {path}")
             }
-            Step::SetAccess(path, None) => write!(f, "remove the service's access to {path}"),
-            Step::OpenFirewall => {
+            InstallStep::SetAccess(path, None) => write!(f, "remove the service's access to {path}"),
+            InstallStep::OpenFirewall => {
                 write!(f, "allow inbound UDP, and TCP on private networks, to {program}")
             }
-            Step::CloseFirewall => f.write_str("remove the firewall rules"),
-            Step::StopUserDaemon(data_dir) => {
+            InstallStep::CloseFirewall => f.write_str("remove the firewall rules"),
+            InstallStep::StopUserDaemon(data_dir) => {
                 write!(f, "stop any other daemon of {data_dir}")
             }
-            Step::StartUserDaemon(User { name, .. }) => {
+            InstallStep::StartUserDaemon(SudoUser { name, .. }) => {
                 write!(f, "start the login daemon of {name}, if there is one")
             }
-            Step::AwaitDaemon => f.write_str("get a response from the service"),
-            Step::UpdateRoutes => f.write_str("update the routes"),
-            Step::RemoveRoutes => f.write_str("remove the routes"),
-            Step::RemoveEmptyTable if layout.platform == Platform::Windows => {
+            InstallStep::AwaitDaemon => f.write_str("get a response from the service"),
+            InstallStep::UpdateRoutes => f.write_str("update the routes"),
+            InstallStep::RemoveRoutes => f.write_str("remove the routes"),
+            InstallStep::RemoveEmptyTable if layout.platform == Platform::Windows => {
                 f.write_str("remove the registry key of the NRPT, if it is empty")
             }
-            Step::RemoveEmptyTable => f.write_str("remove /etc/resolver, if it is empty"),
-            Step::RemoveHome => write!(f, "remove {}", layout.home),
+            InstallStep::RemoveEmptyTable => f.write_str("remove /etc/resolver, if it is empty"),
+            InstallStep::RemoveHome => write!(f, "remove {}", layout.home),
         })
     }
 }
@@ -280,14 +280,14 @@ impl Step {
 mod tests {
     use super::*;
 
-    fn on_windows() -> (Layout, Record) {
-        let daemon = Daemon {
+    fn on_windows() -> (ServiceFileLayout, InstallRecord) {
+        let daemon = DaemonRunConfig {
             data_dir: r"C:\data".to_owned(),
             config: r"C:\config\djdns.toml".to_owned(),
             config_dir: Some(r"C:\config".to_owned()),
             user: None,
         };
-        let record = Record {
+        let record = InstallRecord {
             version: 1,
             is_complete: true,
             daemon,
@@ -295,10 +295,10 @@ mod tests {
             paused_until: None,
             is_table_new: false,
         };
-        (Layout { platform: Platform::Windows, home: r"C:\P".to_owned() }, record)
+        (ServiceFileLayout { platform: Platform::Windows, home: r"C:\P".to_owned() }, record)
     }
 
-    fn lines(layout: &Layout, steps: &[Step]) -> Vec<String> {
+    fn lines(layout: &ServiceFileLayout, steps: &[InstallStep]) -> Vec<String> {
         steps.iter().map(|step| step.describe(layout).to_string()).collect()
     }
 
@@ -306,7 +306,7 @@ mod tests {
     fn windows_prepares_before_the_user_daemon_stops() {
         let (layout, record) = on_windows();
         assert_eq!(
-            lines(&layout, &install(&layout, &record, PathBuf::new()))[5..15],
+            lines(&layout, &plan_install(&layout, &record, PathBuf::new()))[5..15],
             [
                 r"install the service djdns-routes as LocalSystem: C:\P\djdns.exe system routes -v",
                 r"install the service djdns as NT SERVICE\djdns: C:\P\djdns.exe serve -v --service C:\P\daemon --data-dir C:\data --config C:\config\djdns.toml",
@@ -326,7 +326,7 @@ mod tests {
     fn windows_removes_access_before_the_record() {
         let (layout, record) = on_windows();
         assert_eq!(
-            lines(&layout, &uninstall(Platform::Windows, Some(&record)))[1..],
+            lines(&layout, &plan_uninstall(Platform::Windows, Some(&record)))[1..],
             [
                 "stop the service djdns-routes",
                 "remove the routes",

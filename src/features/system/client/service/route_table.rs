@@ -2,67 +2,67 @@
 
 use std::{io, net::SocketAddr};
 
-use super::routes::{RULE_PREFIX, Rule, Table, suffix_of};
+use super::routes::{RULE_PREFIX, DnsRouteRule, DnsRouteTable, namespace_to_suffix};
 use crate::{
     client::{ClientError, Result},
-    features::system::client::files::{Root, Thing},
+    features::system::client::files::{FilesystemRoot, PathEntry},
     os::{nrpt, permissions, platform::Platform},
 };
 
-const RESOLVERS: &str = "/etc/resolver";
+const RESOLVER_DIR: &str = "/etc/resolver";
 
 /// The first line of the files that djdns may change and remove.
-const MARK: &str = "# Written by djdns. `djdns system disable` removes this file.";
+const GENERATED_FILE_MARKER: &str = "# Written by djdns. `djdns system disable` removes this file.";
 
 /// Without this line, configd lets a route have A or AAAA queries only while the Mac has a default route of that family.
-const FLAGS: &str = "flags a aaaa";
+const FLAGS_LINE: &str = "flags a aaaa";
 
 /// The name of the place that holds the routes, for messages.
-pub(crate) fn name(platform: Platform) -> &'static str {
-    if platform == Platform::Windows { "NRPT rules" } else { RESOLVERS }
+pub(crate) fn location_name(platform: Platform) -> &'static str {
+    if platform == Platform::Windows { "NRPT rules" } else { RESOLVER_DIR }
 }
 
 /// Whether the directory or registry key for the rules exists.
-pub(crate) fn exists(platform: Platform, root: &Root) -> bool {
-    if platform == Platform::Windows { nrpt::exists() } else { root.has(RESOLVERS) }
+pub(crate) fn exists(platform: Platform, root: &FilesystemRoot) -> bool {
+    if platform == Platform::Windows { nrpt::exists() } else { root.exists(RESOLVER_DIR) }
 }
 
 /// Removes the directory or registry key, if it is empty.
-pub(crate) fn remove_if_empty(platform: Platform, root: &Root) -> Result<()> {
+pub(crate) fn remove_if_empty(platform: Platform, root: &FilesystemRoot) -> Result<()> {
     match platform {
         Platform::Windows => nrpt::remove_if_empty().map_err(registry_error),
-        _ => root.remove_empty(RESOLVERS),
+        _ => root.remove_dir_if_empty(RESOLVER_DIR),
     }
 }
 
-pub(crate) fn read(platform: Platform, root: &Root) -> Result<Table> {
+pub(crate) fn read(platform: Platform, root: &FilesystemRoot) -> Result<DnsRouteTable> {
     if platform == Platform::Windows {
-        return nrpt::rules().map(of_nrpt).map_err(registry_error);
+        return nrpt::rules().map(from_nrpt_rules).map_err(registry_error);
     }
-    let mut table = Table::default();
-    for name in root.names(RESOLVERS) {
-        let thing = root.read(&format!("{RESOLVERS}/{name}"));
+    let mut table = DnsRouteTable::default();
+    for name in root.list_dir(RESOLVER_DIR) {
+        let thing = root.read(&format!("{RESOLVER_DIR}/{name}"));
         let lines = thing.map_or(Vec::new(), |thing| thing.lines());
-        if lines.first().is_some_and(|line| line == MARK) {
+        if lines.first().is_some_and(|line| line == GENERATED_FILE_MARKER) {
             let namespaces = vec![name.clone()];
-            let is_outdated = lines.last().is_none_or(|line| line != FLAGS);
-            table.own.push(Rule { name, server: server(&lines), namespaces, is_outdated });
+            let is_outdated = lines.last().is_none_or(|line| line != FLAGS_LINE);
+            table.own.push(DnsRouteRule { name, server: parse_resolver_server(&lines), namespaces, is_outdated });
         } else {
             // A `domain` line overrides the name of its file, but djdns must not replace that file either.
-            let domains = lines.iter().filter_map(|line| domain(line));
-            table.foreign.extend(domains.chain([name.as_str()]).map(suffix_of));
+            let domains = lines.iter().filter_map(|line| parse_domain_line(line));
+            table.foreign.extend(domains.chain([name.as_str()]).map(namespace_to_suffix));
         }
     }
     Ok(table)
 }
 
 /// Makes the rules of djdns equal to `wanted`.
-pub(crate) fn write(platform: Platform, root: &Root, table: &Table, wanted: &[Rule]) -> Result<()> {
-    let (stale, missing) = table.changes(wanted);
+pub(crate) fn write(platform: Platform, root: &FilesystemRoot, table: &DnsRouteTable, wanted: &[DnsRouteRule]) -> Result<()> {
+    let (stale, missing) = table.diff_rules(wanted);
     let missing = missing.into_iter().filter_map(|rule| Some((rule, rule.server?)));
     if platform == Platform::Windows {
         stale.into_iter().try_for_each(nrpt::remove).map_err(registry_error)?;
-        for (Rule { name, namespaces, .. }, server) in missing {
+        for (DnsRouteRule { name, namespaces, .. }, server) in missing {
             let key = name.clone();
             let namespaces = namespaces.clone();
             let rule = nrpt::Rule { key, namespaces, servers: server.ip().to_string() };
@@ -71,23 +71,23 @@ pub(crate) fn write(platform: Platform, root: &Root, table: &Table, wanted: &[Ru
         return Ok(());
     }
     for name in stale {
-        root.put(&format!("{RESOLVERS}/{name}"), &Thing::Absent)?;
+        root.replace_atomically(&format!("{RESOLVER_DIR}/{name}"), &PathEntry::Absent)?;
     }
     for (rule, server) in missing {
-        let dir = root.at(RESOLVERS);
+        let dir = root.real_path(RESOLVER_DIR);
         permissions::create_public_dirs(&dir)
             .map_err(|error| ClientError::from_file_error("created", &dir, &error))?;
-        root.put(&format!("{RESOLVERS}/{}", rule.name), &Thing::text(text(server)))?;
+        root.replace_atomically(&format!("{RESOLVER_DIR}/{}", rule.name), &PathEntry::from_text(format_resolver_file(server)))?;
     }
     Ok(())
 }
 
-fn text(server: SocketAddr) -> String {
-    format!("{MARK}\nnameserver {}\nport {}\n{FLAGS}\n", server.ip(), server.port())
+fn format_resolver_file(server: SocketAddr) -> String {
+    format!("{GENERATED_FILE_MARKER}\nnameserver {}\nport {}\n{FLAGS_LINE}\n", server.ip(), server.port())
 }
 
-/// The server in a file, if the file is as [`text`] writes it. Up to version 0.8, it had no flags.
-fn server(lines: &[String]) -> Option<SocketAddr> {
+/// The server in a file, if the file is as [`format_resolver_file`] writes it. Up to version 0.8, it had no flags.
+fn parse_resolver_server(lines: &[String]) -> Option<SocketAddr> {
     let ([_, ip, port] | [_, ip, port, _]) = lines else { return None };
     let ip = ip.strip_prefix("nameserver ")?;
     let port = port.strip_prefix("port ")?;
@@ -95,19 +95,19 @@ fn server(lines: &[String]) -> Option<SocketAddr> {
 }
 
 /// The name in a line such as `domain corp`.
-fn domain(line: &str) -> Option<&str> {
+fn parse_domain_line(line: &str) -> Option<&str> {
     let mut words = line.split_whitespace();
     words.next().filter(|word| *word == "domain").and(words.next())
 }
 
-fn of_nrpt(rules: Vec<nrpt::Rule>) -> Table {
-    let mut table = Table::default();
+fn from_nrpt_rules(rules: Vec<nrpt::Rule>) -> DnsRouteTable {
+    let mut table = DnsRouteTable::default();
     for nrpt::Rule { key, namespaces, servers } in rules {
         if key.strip_prefix(RULE_PREFIX).is_some_and(|number| number.parse::<u32>().is_ok()) {
             let server = servers.parse().ok().map(|ip| SocketAddr::new(ip, 53));
-            table.own.push(Rule { name: key, server, namespaces, is_outdated: false });
+            table.own.push(DnsRouteRule { name: key, server, namespaces, is_outdated: false });
         } else {
-            table.foreign.extend(namespaces.iter().map(|name| suffix_of(name)));
+            table.foreign.extend(namespaces.iter().map(|name| namespace_to_suffix(name)));
         }
     }
     table
@@ -130,7 +130,7 @@ mod tests {
         };
         let rules =
             vec![rule("djdns-route-1", ".ct"), rule("{5A}", ".Corp"), rule("djdns-route-x", ".x")];
-        let table = of_nrpt(rules);
+        let table = from_nrpt_rules(rules);
         assert_eq!(table.suffixes(), ["ct"]);
         assert_eq!(table.own[0].server, "127.0.0.1:53".parse().ok());
         assert_eq!(table.foreign, ["corp", "x"]);

@@ -3,8 +3,8 @@
 use std::path::{self, Path, PathBuf};
 
 use super::{
-    machine::Machine,
-    plan::{Daemon, User},
+    machine::ServiceMachineState,
+    plan::{DaemonRunConfig, SudoUser},
 };
 use crate::{
     client::{Client, ClientError, Result, session::read_env_var},
@@ -15,10 +15,10 @@ use crate::{
 };
 
 /// The group `staff`, to which macOS adds every user.
-const STAFF: u32 = 20;
+const STAFF_GROUP_ID: u32 = 20;
 
 /// The daemon for this command. `installed` stays, unless the command names another data directory or configuration.
-pub(crate) fn daemon(client: &Client, machine: &Machine, installed: Option<&Daemon>) -> Result<Daemon> {
+pub(crate) fn choose_daemon_config(client: &Client, machine: &ServiceMachineState, installed: Option<&DaemonRunConfig>) -> Result<DaemonRunConfig> {
     let config_file = client.options().config_file.as_deref();
     let names_data_dir = client.options().data_dir.is_some()
         || read_env_var("DJDNS_DATA_DIR").is_some_and(|dir| !dir.is_empty());
@@ -51,18 +51,18 @@ pub(crate) fn daemon(client: &Client, machine: &Machine, installed: Option<&Daem
         None => config::default_data_dir(&env).map_err(ClientError::refused)?,
     };
     let own_file = config::own_file(&env).map_err(ClientError::refused)?;
-    let daemon = Daemon {
-        data_dir: path_text(&data_dir)?,
-        config: path_text(config_file.unwrap_or(&own_file))?,
+    let daemon = DaemonRunConfig {
+        data_dir: path_to_argument(&data_dir)?,
+        config: path_to_argument(config_file.unwrap_or(&own_file))?,
         config_dir: own_file
             .parent()
             .filter(|_| config_file.is_none())
-            .map(path_text)
+            .map(path_to_argument)
             .transpose()?,
         user,
     };
     if machine.platform() == Platform::Windows
-        && client.key_dir().is_ok_and(|keys| resolved(&keys).starts_with(resolved(&data_dir)))
+        && client.key_dir().is_ok_and(|keys| canonicalize_path(&keys).starts_with(canonicalize_path(&data_dir)))
     {
         return Err(ClientError::refused(
             "your identity keys are inside the data directory, which the service can read\n\
@@ -73,10 +73,10 @@ pub(crate) fn daemon(client: &Client, machine: &Machine, installed: Option<&Daem
 }
 
 pub(crate) fn is_same_path(a: &Path, b: &Path) -> bool {
-    resolved(a) == resolved(b)
+    canonicalize_path(a) == canonicalize_path(b)
 }
 
-fn resolved(path: &Path) -> PathBuf {
+fn canonicalize_path(path: &Path) -> PathBuf {
     path.canonicalize().or_else(|_| path::absolute(path)).unwrap_or_else(|_| path.to_owned())
 }
 
@@ -93,7 +93,7 @@ pub(crate) fn check_data_dir(dir: &Path) -> Result<()> {
 }
 
 /// An absolute path as an argument of a service.
-pub(crate) fn path_text(path: &Path) -> Result<String> {
+pub(crate) fn path_to_argument(path: &Path) -> Result<String> {
     let text = path::absolute(path).ok().and_then(|path| path.into_os_string().into_string().ok());
     text.filter(|text| !text.contains(char::is_control)).ok_or_else(|| {
         ClientError::refused(format!(
@@ -104,11 +104,11 @@ pub(crate) fn path_text(path: &Path) -> Result<String> {
 }
 
 /// The user who ran `sudo`, or else the user of this process. Also returns the home directory, unless this is a test.
-fn sudo_user(machine: &Machine) -> Result<(User, Option<PathBuf>)> {
+fn sudo_user(machine: &ServiceMachineState) -> Result<(SudoUser, Option<PathBuf>)> {
     let variable = |name| read_env_var(name).and_then(|value| value.into_string().ok());
-    let group = variable("SUDO_GID").and_then(|id| id.parse().ok()).unwrap_or(STAFF);
+    let group = variable("SUDO_GID").and_then(|id| id.parse().ok()).unwrap_or(STAFF_GROUP_ID);
     let id = variable("SUDO_UID").unwrap_or_else(|| users::effective_id().to_string());
-    let (name, home) = match variable("SUDO_USER").filter(|_| !machine.root.is_real()) {
+    let (name, home) = match variable("SUDO_USER").filter(|_| !machine.root.is_real_machine()) {
         Some(name) => (Some(name), None),
         None => {
             users::find(|user| user.id.to_string() == id).map(|user| (user.name, user.home)).unzip()
@@ -116,7 +116,7 @@ fn sudo_user(machine: &Machine) -> Result<(User, Option<PathBuf>)> {
     };
     match (name, id.parse()) {
         (_, Ok(0)) => Err(SystemError::ServiceAsRoot.into()),
-        (Some(name), Ok(id)) => Ok((User { name, id, group }, home)),
+        (Some(name), Ok(id)) => Ok((SudoUser { name, id, group }, home)),
         _ => Err(ClientError::refused(format!("this machine has no user with the id {id}"))),
     }
 }

@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeMap, fs};
 
-use super::{plan::Daemon, *};
+use super::{plan::DaemonRunConfig, *};
 use crate::{
     client::Options,
-    features::system::{api::SystemState, daemon::FILE},
+    features::system::{api::SystemState, daemon::SUFFIX_LIST_FILE},
 };
 
 #[cfg(target_os = "linux")]
@@ -13,7 +13,7 @@ mod with_https;
 
 struct Mac {
     dir: tempfile::TempDir,
-    machine: Machine,
+    machine: ServiceMachineState,
     options: SystemOptions,
     client: Client,
 }
@@ -29,29 +29,29 @@ impl Mac {
         let program = dir.path().join("djdns");
         fs::write(&program, "version 1").unwrap();
         let options = SystemOptions { force: false, root: Some(root), program: Some(program) };
-        let machine = options.machine().unwrap().unwrap();
+        let machine = options.windows_or_macos_machine().unwrap().unwrap();
         Mac { dir, machine, options, client: Client::new(Options::default()) }
     }
 
     /// The steps of a first `enable`, whose user would come from the environment.
-    fn first_steps(&self) -> Vec<Step> {
-        let user = Some(plan::User { name: "ann".to_owned(), id: 501, group: 20 });
+    fn first_steps(&self) -> Vec<InstallStep> {
+        let user = Some(plan::SudoUser { name: "ann".to_owned(), id: 501, group: 20 });
         let data_dir = "/Users/ann/data".to_owned();
         let config = "/Users/ann/djdns.toml".to_owned();
-        let record = Record {
+        let record = InstallRecord {
             version: 1,
             is_complete: true,
-            daemon: Daemon { data_dir, config, config_dir: None, user },
+            daemon: DaemonRunConfig { data_dir, config, config_dir: None, user },
             allowed: Vec::new(),
             paused_until: None,
-            is_table_new: !self.machine.root.has("/etc/resolver"),
+            is_table_new: !self.machine.root.exists("/etc/resolver"),
         };
-        plan::install(&self.machine.layout, &record, program(&self.options).unwrap())
+        plan::plan_install(&self.machine.layout, &record, program_to_install(&self.options).unwrap())
     }
 
     fn installed() -> Mac {
         let mac = Mac::new();
-        apply::run(&mac.client, &mac.machine, &mac.first_steps()).unwrap();
+        apply::run_steps(&mac.client, &mac.machine, &mac.first_steps()).unwrap();
         mac
     }
 
@@ -65,9 +65,9 @@ impl Mac {
 
     /// Writes the daemon's list, and returns the suffixes that are then routed at this time.
     fn publish(&self, list: &str, now: u64) -> Vec<String> {
-        fs::write(self.machine.daemon_file(FILE), list).unwrap();
+        fs::write(self.machine.daemon_file(SUFFIX_LIST_FILE), list).unwrap();
         self.machine.update_routes(now).unwrap();
-        self.machine.table().unwrap().suffixes()
+        self.machine.read_route_table().unwrap().suffixes()
     }
 
     fn state(&self) -> SystemState {
@@ -75,13 +75,13 @@ impl Mac {
     }
 
     fn text(&self, path: &str) -> String {
-        fs::read_to_string(self.machine.root.at(path)).unwrap()
+        fs::read_to_string(self.machine.root.real_path(path)).unwrap()
     }
 
     /// Every path below the root, with the contents of the files.
     fn tree(&self) -> BTreeMap<PathBuf, Option<String>> {
         let mut tree = BTreeMap::new();
-        let mut open = vec![self.machine.root.at("/")];
+        let mut open = vec![self.machine.root.real_path("/")];
         while let Some(path) = open.pop() {
             open.extend(path.read_dir().into_iter().flatten().map(|entry| entry.unwrap().path()));
             tree.insert(path.clone(), fs::read_to_string(path).ok());
@@ -93,10 +93,10 @@ impl Mac {
 #[test]
 fn routes_follow_and_foreign_files_stay() {
     let mac = Mac::new();
-    fs::create_dir(mac.machine.root.at("/etc/resolver")).unwrap();
-    fs::write(mac.machine.root.at("/etc/resolver/Vpn"), "nameserver 192.0.2.1\n").unwrap();
+    fs::create_dir(mac.machine.root.real_path("/etc/resolver")).unwrap();
+    fs::write(mac.machine.root.real_path("/etc/resolver/Vpn"), "nameserver 192.0.2.1\n").unwrap();
     let before = mac.tree();
-    apply::run(&mac.client, &mac.machine, &mac.first_steps()).unwrap();
+    apply::run_steps(&mac.client, &mac.machine, &mac.first_steps()).unwrap();
     assert_eq!(mac.publish("127.0.0.1:5300\nct\nvpn\nclub1\n", 0), ["club1", "ct"]);
     assert_eq!(mac.publish("[::1]:53\nct\n", 0), ["ct"]);
     assert!(mac.text("/etc/resolver/ct").ends_with("\nnameserver ::1\nport 53\nflags a aaaa\n"));
@@ -113,8 +113,8 @@ fn a_route_of_0_8_is_recognised_and_updated() {
     mac.publish(list, 0);
     let current = mac.text("/etc/resolver/ct");
     let old = current.strip_suffix("flags a aaaa\n").unwrap();
-    fs::write(mac.machine.root.at("/etc/resolver/ct"), old).unwrap();
-    assert_eq!(mac.machine.table().unwrap().servers(), ["127.0.0.1:5300".parse().unwrap()]);
+    fs::write(mac.machine.root.real_path("/etc/resolver/ct"), old).unwrap();
+    assert_eq!(mac.machine.read_route_table().unwrap().servers(), ["127.0.0.1:5300".parse().unwrap()]);
 
     assert!(mac.machine.update_routes(0).unwrap());
     assert_eq!(mac.text("/etc/resolver/ct"), current);
@@ -125,8 +125,8 @@ fn a_route_of_0_8_is_recognised_and_updated() {
 fn a_foreign_file_can_name_another_domain() {
     let mac = Mac::installed();
     let text = "# domain ct\ndomain\tClub1.\nnameserver 192.0.2.1\n";
-    fs::create_dir_all(mac.machine.root.at("/etc/resolver")).unwrap();
-    fs::write(mac.machine.root.at("/etc/resolver/vpn"), text).unwrap();
+    fs::create_dir_all(mac.machine.root.real_path("/etc/resolver")).unwrap();
+    fs::write(mac.machine.root.real_path("/etc/resolver/vpn"), text).unwrap();
     assert_eq!(mac.publish("127.0.0.1:5300\nct\nvpn\nclub1\n", 0), ["ct"]);
 }
 
@@ -147,7 +147,7 @@ fn an_interrupted_enable_is_finished_or_undone() {
         let before = mac.tree();
         let first = mac.first_steps();
         mac.machine.root.fuse.set(Some(steps));
-        if apply::run(&mac.client, &mac.machine, &first).is_ok() {
+        if apply::run_steps(&mac.client, &mac.machine, &first).is_ok() {
             assert!(steps >= first.len());
             break;
         }
@@ -171,11 +171,11 @@ fn an_update_replaces_the_copy_or_rolls_back() {
     fs::write(mac.dir.path().join("djdns"), "version 2").unwrap();
     let before = mac.tree();
     let (previous, record, steps) =
-        enabling(&mac.client, &mac.machine, &NameserverOptions::default(), &mac.options).unwrap();
-    let started = steps.iter().position(|step| *step == Step::AwaitDaemon).unwrap();
-    apply::run(&mac.client, &mac.machine, &steps[..started]).unwrap();
+        prepare_enable_steps(&mac.client, &mac.machine, &NameserverOptions::default(), &mac.options).unwrap();
+    let started = steps.iter().position(|step| *step == InstallStep::AwaitDaemon).unwrap();
+    apply::run_steps(&mac.client, &mac.machine, &steps[..started]).unwrap();
     assert_eq!(mac.text(copy), "version 2");
-    assert_eq!(roll_back(&mac.client, &mac.machine, previous, &record), RollBack::RunsAsBefore);
+    assert_eq!(roll_back(&mac.client, &mac.machine, previous, &record), RollbackOutcome::RunsAsBefore);
     assert_eq!(mac.tree(), before);
     assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: false, .. })));
     assert_eq!(mac.text(copy), "version 2");
@@ -185,7 +185,7 @@ fn an_update_replaces_the_copy_or_rolls_back() {
 fn a_first_enable_that_fails_leaves_nothing() {
     let mac = Mac::new();
     let before = mac.tree();
-    apply::run(&mac.client, &mac.machine, &mac.first_steps()[..7]).unwrap();
+    apply::run_steps(&mac.client, &mac.machine, &mac.first_steps()[..7]).unwrap();
     fs::remove_file(mac.dir.path().join("djdns")).unwrap();
     let error = mac.enable().unwrap_err().to_string();
     assert!(error.starts_with("cannot copy this program"), "{error}");
@@ -196,7 +196,7 @@ fn a_first_enable_that_fails_leaves_nothing() {
 #[test]
 fn a_foreign_service_is_not_touched() {
     let mac = Mac::new();
-    fs::write(mac.machine.root.at("/Library/LaunchDaemons/djdns.plist"), "mine").unwrap();
+    fs::write(mac.machine.root.real_path("/Library/LaunchDaemons/djdns.plist"), "mine").unwrap();
     let before = mac.tree();
     assert!(mac.enable().unwrap_err().to_string().contains("did not install"));
     mac.client.system_disable(&mac.options).unwrap();
@@ -207,7 +207,7 @@ fn a_foreign_service_is_not_touched() {
 fn a_damaged_record_needs_force() {
     let mac = Mac::installed();
     mac.publish("127.0.0.1:5300\nct\n", 0);
-    fs::write(mac.machine.root.at(&mac.machine.layout.record()), "{").unwrap();
+    fs::write(mac.machine.root.real_path(&mac.machine.layout.record_path()), "{").unwrap();
     let error = mac.client.system_disable(&mac.options).unwrap_err().to_string();
     assert!(error.contains("disable --force"), "{error}");
     mac.client.system_disable(&SystemOptions { force: true, ..mac.options.clone() }).unwrap();
@@ -224,7 +224,7 @@ fn an_update_replaces_the_copy_and_keeps_a_pause() {
     fs::write(mac.dir.path().join("djdns"), "version 2").unwrap();
 
     assert!(mac.update().unwrap());
-    let copy = mac.machine.root.at(&mac.machine.layout.program());
+    let copy = mac.machine.root.real_path(&mac.machine.layout.program_path());
     assert_eq!(fs::read_to_string(copy).unwrap(), "version 2");
-    assert_eq!(mac.machine.record().unwrap().unwrap().paused_until, Some(until));
+    assert_eq!(mac.machine.load_record().unwrap().unwrap().paused_until, Some(until));
 }

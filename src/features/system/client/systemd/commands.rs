@@ -4,21 +4,21 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
 
-use crate::features::system::client::files::Root;
+use crate::features::system::client::files::FilesystemRoot;
 
 /// Runs `systemctl`. It waits until a unit has started or stopped.
 pub(crate) fn systemctl(arguments: &[&str]) -> anyhow::Result<()> {
-    run(Command::new("systemctl").args(arguments))
+    run_command(Command::new("systemctl").args(arguments))
         .with_context(|| format!("`systemctl {}` failed", arguments.join(" ")))
 }
 
-pub(crate) fn is_shutting_down(root: &Root) -> bool {
+pub(crate) fn is_shutting_down(root: &FilesystemRoot) -> bool {
     let state = || Command::new("systemctl").arg("is-system-running").output();
-    root.is_real() && state().is_ok_and(|state| state.stdout.trim_ascii() == b"stopping")
+    root.is_real_machine() && state().is_ok_and(|state| state.stdout.trim_ascii() == b"stopping")
 }
 
 /// Runs a command. The error has what it has printed.
-pub(crate) fn run(command: &mut Command) -> anyhow::Result<()> {
+pub(crate) fn run_command(command: &mut Command) -> anyhow::Result<()> {
     let output = command.stdin(Stdio::null()).output()?;
     if !output.status.success() {
         bail!("{}", String::from_utf8_lossy(&output.stderr).trim());
@@ -27,7 +27,7 @@ pub(crate) fn run(command: &mut Command) -> anyhow::Result<()> {
 }
 
 /// The output of a program that may hang. `None` if it fails, or does not end in time.
-pub(crate) fn output_within(seconds: u32, command: &[&str]) -> Option<String> {
+pub(crate) fn output_with_timeout(seconds: u32, command: &[&str]) -> Option<String> {
     let mut timeout = Command::new("timeout");
     timeout.args(["--signal=KILL", &seconds.to_string()]).args(command).stdin(Stdio::null());
 
@@ -41,8 +41,8 @@ pub(crate) fn output_within(seconds: u32, command: &[&str]) -> Option<String> {
 }
 
 /// Runs a command whose arguments have no spaces.
-pub(crate) fn run_line(line: &str) -> anyhow::Result<()> {
+pub(crate) fn run_command_line(line: &str) -> anyhow::Result<()> {
     let words: Vec<&str> = line.split(' ').collect();
-    run(Command::new(words[0]).args(&words[1..]))
+    run_command(Command::new(words[0]).args(&words[1..]))
         .with_context(|| format!("`{} {}` failed", words[0], words[1]))
 }

@@ -15,10 +15,10 @@ use sha2::{Digest, Sha256};
 use crate::{
     client::{ClientError, Result},
     features::system::client::{
-        detect::{Governor, OPENRESOLV_HEAD, RESOLV_CONF},
-        files::{Root, Thing},
-        plan::MARK,
-        record::{Change, RECORD, Record},
+        detect::{ResolvConfManager, OPENRESOLV_HEADER, RESOLV_CONF},
+        files::{FilesystemRoot, PathEntry},
+        plan::GENERATED_FILE_MARKER,
+        record::{RecordedFileChange, RECORD_FILE, ChangeRecord},
     },
     os::file_system,
     text::shell_word::shell_quote,
@@ -30,7 +30,7 @@ pub(crate) const SCRIPT: &str = "/var/lib/djdns-system/fallback.sh";
 const BLOCKED_SCRIPT: &str = "/var/lib/djdns-system/fallback.sh.off";
 
 /// `is_ours` leaves a file that another program has replaced. `keep_edits` copies a file that a person has edited.
-const FUNCTIONS: &str = r#"is_ours() { [ ! -s "$1" ] || grep -qF "$mark" "$1" || { [ ! -L "$1" ] && grep -qxF "$server" "$1"; }; }
+const SHELL_FUNCTIONS: &str = r#"is_ours() { [ ! -s "$1" ] || grep -qF "$mark" "$1" || { [ ! -L "$1" ] && grep -qxF "$server" "$1"; }; }
 keep_edits() {
     [ -s "$1" ] && [ "$(sha256sum < "$1")" != "$2  -" ] || return 0
     edited=$1.djdns-edited-$(date +%Y%m%d-%H%M%S)
@@ -43,44 +43,44 @@ restore() { [ ! -e "$2" ] && [ ! -L "$2" ] || mv -f "$2" "$1" || cat "$2" > "$1"
 "#;
 
 /// Whether a script is ready, and the machine may run it by itself.
-pub(crate) fn is_allowed(root: &Root) -> bool {
-    root.has(SCRIPT)
+pub(crate) fn is_allowed(root: &FilesystemRoot) -> bool {
+    root.exists(SCRIPT)
 }
 
-pub(crate) fn is_prepared(root: &Root) -> bool {
-    root.has(SCRIPT) || root.has(BLOCKED_SCRIPT)
+pub(crate) fn is_prepared(root: &FilesystemRoot) -> bool {
+    root.exists(SCRIPT) || root.exists(BLOCKED_SCRIPT)
 }
 
 /// Prepares the undoing of a record. This comes before its files are changed.
-pub(crate) fn prepare(root: &Root, record: &Record, is_allowed: bool) -> Result<()> {
-    for change in record.changes.iter().filter(|change| change.before != Thing::Absent) {
-        root.put(&spare(&change.path), &change.before)?;
-        file_system::copy_label(&root.at(&change.path), &root.at(&spare(&change.path)));
+pub(crate) fn prepare_script(root: &FilesystemRoot, record: &ChangeRecord, is_allowed: bool) -> Result<()> {
+    for change in record.changes.iter().filter(|change| change.before != PathEntry::Absent) {
+        root.replace_atomically(&backup_path(&change.path), &change.before)?;
+        file_system::copy_label(&root.real_path(&change.path), &root.real_path(&backup_path(&change.path)));
     }
 
-    allow(root, is_allowed)?;
+    set_allowed(root, is_allowed)?;
     let path = if is_allowed { SCRIPT } else { BLOCKED_SCRIPT };
-    root.put(path, &Thing::text(script(root, record)))
+    root.replace_atomically(path, &PathEntry::from_text(build_script(root, record)))
 }
 
 /// Allows or blocks a prepared script. A full disk does not prevent that.
-pub(crate) fn allow(root: &Root, is_allowed: bool) -> Result<()> {
+pub(crate) fn set_allowed(root: &FilesystemRoot, is_allowed: bool) -> Result<()> {
     let [from, to] = if is_allowed { [BLOCKED_SCRIPT, SCRIPT] } else { [SCRIPT, BLOCKED_SCRIPT] };
-    if !root.has(from) {
+    if !root.exists(from) {
         return Ok(());
     }
 
-    let from = root.at(from);
-    fs::rename(&from, root.at(to)).map_err(|error| ClientError::from_file_error("renamed", &from, &error))
+    let from = root.real_path(from);
+    fs::rename(&from, root.real_path(to)).map_err(|error| ClientError::from_file_error("renamed", &from, &error))
 }
 
 /// Runs the script, even if it is blocked. Returns false if none is prepared, or if another program has resolv.conf.
-pub(crate) fn run(root: &Root) -> Result<bool> {
-    let Some(script) = [SCRIPT, BLOCKED_SCRIPT].into_iter().find(|path| root.has(path)) else {
+pub(crate) fn run_script(root: &FilesystemRoot) -> Result<bool> {
+    let Some(script) = [SCRIPT, BLOCKED_SCRIPT].into_iter().find(|path| root.exists(path)) else {
         return Ok(false);
     };
 
-    let output = Command::new("/bin/sh").arg(root.at(script)).stdin(Stdio::null()).output();
+    let output = Command::new("/bin/sh").arg(root.real_path(script)).stdin(Stdio::null()).output();
     let cause = match output {
         Ok(output) if output.status.success() => return Ok(!is_prepared(root)),
         Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
@@ -90,7 +90,7 @@ pub(crate) fn run(root: &Root) -> Result<bool> {
 }
 
 /// systemd refuses the sixth start of a unit within ten seconds, and the machine would then have no resolver. This resets the count.
-pub(crate) fn with_resets(commands: &[Vec<String>]) -> Vec<Vec<String>> {
+pub(crate) fn add_reset_failed_commands(commands: &[Vec<String>]) -> Vec<Vec<String>> {
     let mut all = Vec::new();
     for command in commands {
         if let [program, verb, unit] = &command[..]
@@ -104,62 +104,62 @@ pub(crate) fn with_resets(commands: &[Vec<String>]) -> Vec<Vec<String>> {
 }
 
 /// Where the previous version of a file waits. No resolver reads a hidden file with this suffix.
-fn spare(path: &str) -> String {
+fn backup_path(path: &str) -> String {
     let (dir, name) = path.rsplit_once('/').unwrap_or(("", path));
     format!("{dir}/.{name}.djdns-spare")
 }
 
-fn script(root: &Root, record: &Record) -> String {
-    let quoted = |path: &str| shell_quote(root.at(path).display());
+fn build_script(root: &FilesystemRoot, record: &ChangeRecord) -> String {
+    let quoted = |path: &str| shell_quote(root.real_path(path).display());
     let server = record.desired.addresses.first().map(|address| address.ip().to_string());
     let server = format!("nameserver {}", server.unwrap_or_default());
     let mut lines = vec![
-        format!("# {MARK}. Restores the previous nameservers."),
-        format!("mark='{MARK}' server='{server}'"),
-        FUNCTIONS.to_owned(),
+        format!("# {GENERATED_FILE_MARKER}. Restores the previous nameservers."),
+        format!("mark='{GENERATED_FILE_MARKER}' server='{server}'"),
+        SHELL_FUNCTIONS.to_owned(),
     ];
 
-    if record.desired.by_link && root.is_real() {
-        lines.push(format!("ip link delete {} 2> /dev/null", super::link::NAME));
+    if record.desired.by_link && root.is_real_machine() {
+        lines.push(format!("ip link delete {} 2> /dev/null", super::link::LINK_NAME));
     }
     let file = quoted(RESOLV_CONF);
-    if record.manager == Governor::Openresolv.name() {
-        lines.push(format!("if is_taken {file} /dev/null && ! grep -qxF '{OPENRESOLV_HEAD}' {file}; then exit 0; fi"));
-    } else if record.resolv_conf().is_some_and(|change| change.after.content().contains(MARK)) {
-        let original = quoted(&spare(RESOLV_CONF));
+    if record.manager == ResolvConfManager::Openresolv.name() {
+        lines.push(format!("if is_taken {file} /dev/null && ! grep -qxF '{OPENRESOLV_HEADER}' {file}; then exit 0; fi"));
+    } else if record.resolv_conf_change().is_some_and(|change| change.after.to_text().contains(GENERATED_FILE_MARKER)) {
+        let original = quoted(&backup_path(RESOLV_CONF));
         lines.push(format!("if is_taken {file} {original}; then exit 0; fi"));
     }
 
     // resolv.conf comes first, because the copy of its old servers goes too.
-    let mut changes: Vec<&Change> = record.changes.iter().collect();
+    let mut changes: Vec<&RecordedFileChange> = record.changes.iter().collect();
     changes.sort_by_key(|change| change.path != RESOLV_CONF);
     for change in changes {
-        lines.push(undo_line(change, &quoted(&change.path), &quoted(&spare(&change.path))));
+        lines.push(format_undo_line(change, &quoted(&change.path), &quoted(&backup_path(&change.path))));
     }
     for directory in record.directories.iter().map(|directory| quoted(directory)) {
         lines.push(format!("rmdir {directory} 2> /dev/null"));
     }
 
     // A command fails if its service does not run, as during boot and shutdown. That service reads the files when it starts.
-    for command in with_resets(&record.commands).iter().filter(|_| root.is_real()) {
+    for command in add_reset_failed_commands(&record.commands).iter().filter(|_| root.is_real_machine()) {
         lines.push(command.iter().map(shell_quote).collect::<Vec<_>>().join(" "));
     }
 
-    lines.push(format!("rm -f {}", [RECORD, SCRIPT, BLOCKED_SCRIPT].map(quoted).join(" ")));
+    lines.push(format!("rm -f {}", [RECORD_FILE, SCRIPT, BLOCKED_SCRIPT].map(quoted).join(" ")));
     lines.join("\n") + "\n"
 }
 
-fn undo_line(change: &Change, file: &str, spare: &str) -> String {
+fn format_undo_line(change: &RecordedFileChange, file: &str, spare: &str) -> String {
     let undo = match change.before {
-        Thing::Absent => format!("rm -f {file}"),
+        PathEntry::Absent => format!("rm -f {file}"),
         _ => format!("restore {file} {spare}"),
     };
     let written = match &change.after {
-        Thing::File { content, .. } => content.bytes(),
+        PathEntry::File { content, .. } => content.bytes(),
         _ => Vec::new(),
     };
 
-    if !String::from_utf8_lossy(&written).contains(MARK) {
+    if !String::from_utf8_lossy(&written).contains(GENERATED_FILE_MARKER) {
         return format!("{undo}; rm -f {spare}");
     }
 

@@ -12,9 +12,9 @@ use std::{fs, net::SocketAddr, time::SystemTime};
 use super::{
     commands, containers, fallback, household, link,
     record::ServiceRecord,
-    reports::{self, Heartbeat, heartbeat},
+    reports::{self, Heartbeat, read_heartbeat},
     units::GUARD_DIR,
-    vpn::{self, Forwarder},
+    vpn::{self, ForwardingProbe},
 };
 use crate::{
     client::{ClientError, Result},
@@ -24,33 +24,33 @@ use crate::{
     features::system::{
         api::FileState,
         client::{
-            apply::{self, Due},
+            apply::{self, ResumeAction},
             detect::RESOLV_CONF,
             engines,
-            files::{Root, Thing},
-            firefox::Follower,
+            files::{FilesystemRoot, PathEntry},
+            firefox::FirefoxPolicyUpdater,
             plan::DesiredSetup,
             probe,
-            record::{Change, Phase, RECORD, Record},
+            record::{RecordedFileChange, ChangePhase, RECORD_FILE, ChangeRecord},
         },
         daemon::{ERROR_FILE, SuffixList, write_public},
         limits::{
             BOOT_TIMEOUT, GUARD_MISSES_MAX, GUARD_PROBE_INTERVALS, GUARD_PROBE_TIMEOUT,
-            GUARD_RETRY_INTERVALS, ROUTES_INTERVAL, SERVICE_POLL_INTERVAL,
+            GUARD_RETRY_INTERVALS, ROUTES_UPDATE_INTERVAL, SERVICE_POLL_INTERVAL,
         },
     },
 };
 
 /// Decides whether the daemon answers. A query every second would fill the query log, so a renewed list mostly stands in for it.
 #[derive(Default)]
-pub(crate) struct Monitor {
+pub(crate) struct DaemonHealthMonitor {
     renewed: Option<SystemTime>,
     /// The checks since the last response. `None` while the daemon counts as silent.
     since_response: Option<u32>,
     misses: u32,
 }
 
-impl Monitor {
+impl DaemonHealthMonitor {
     /// Returns the daemon's list while the daemon counts as answering.
     pub(crate) fn check(
         &mut self,
@@ -58,7 +58,7 @@ impl Monitor {
         responds: impl FnOnce(SocketAddr) -> bool,
     ) -> Option<SuffixList> {
         let Some((list, renewed)) = heartbeat else {
-            *self = Monitor::default();
+            *self = DaemonHealthMonitor::default();
             return None;
         };
         let is_renewed = self.renewed.replace(renewed) != Some(renewed);
@@ -78,14 +78,14 @@ impl Monitor {
     }
 
     /// Whether a query was just lost, so that the next check should follow at once.
-    fn is_in_doubt(&self) -> bool {
+    fn has_recent_miss(&self) -> bool {
         self.since_response.is_some() && self.misses > 0
     }
 }
 
 /// The state in which the machine should be.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Goal {
+pub(crate) enum NameserverGoal {
     Djdns {
         desired: DesiredSetup,
         may_fall_back: bool,
@@ -100,110 +100,110 @@ pub(crate) enum Goal {
     Reclaim,
 }
 
-impl Goal {
+impl NameserverGoal {
     /// The goal beside a VPN. With `is_held` the VPN has resolv.conf, and with `forwards` its resolver forwards to djdns.
-    pub(crate) fn beside_vpn(self, root: &Root, is_held: bool, forwards: bool) -> Goal {
+    pub(crate) fn adjust_for_vpn(self, root: &FilesystemRoot, is_held: bool, forwards: bool) -> NameserverGoal {
         let has_own_file =
-            matches!(Record::load(root), Ok(Some(held)) if vpn::own_file(&held).is_some());
+            matches!(ChangeRecord::load(root), Ok(Some(held)) if vpn::djdns_resolv_conf(&held).is_some());
         let is_protected = match self {
-            Goal::Djdns { may_fall_back, .. } => !may_fall_back,
-            Goal::Fallback => !fallback::is_allowed(root),
+            NameserverGoal::Djdns { may_fall_back, .. } => !may_fall_back,
+            NameserverGoal::Fallback => !fallback::is_allowed(root),
             _ => false,
         };
 
         match self {
             // Programs have to ask the VPN's resolver first, because djdns cannot.
-            Goal::Djdns { .. } if !is_held && forwards && !is_protected => Goal::Previous,
+            NameserverGoal::Djdns { .. } if !is_held && forwards && !is_protected => NameserverGoal::Previous,
             goal if !is_held => goal,
-            Goal::Djdns { .. } if forwards || !has_own_file => Goal::Yield,
+            NameserverGoal::Djdns { .. } if forwards || !has_own_file => NameserverGoal::Yield,
             goal if !has_own_file => goal,
             // A user who has refused the fallback has also refused a VPN's servers. A forwarder needs the daemon.
-            _ if is_protected != forwards => Goal::Reclaim,
-            _ => Goal::Yield,
+            _ if is_protected != forwards => NameserverGoal::Reclaim,
+            _ => NameserverGoal::Yield,
         }
     }
 }
 
-pub(crate) fn goal(record: &ServiceRecord, answering: Option<&SuffixList>, now: u64) -> Goal {
+pub(crate) fn choose_goal(record: &ServiceRecord, answering: Option<&SuffixList>, now: u64) -> NameserverGoal {
     match answering {
-        _ if record.is_paused(now) => Goal::Previous,
+        _ if record.is_paused(now) => NameserverGoal::Previous,
         Some(list) => {
-            Goal::Djdns { desired: record.desired(list), may_fall_back: record.may_fall_back(list) }
+            NameserverGoal::Djdns { desired: record.desired_setup(list), may_fall_back: record.may_fall_back(list) }
         }
-        None if record.fallback == Some(true) => Goal::Previous,
-        None => Goal::Fallback,
+        None if record.fallback == Some(true) => NameserverGoal::Previous,
+        None => NameserverGoal::Fallback,
     }
 }
 
 /// Changes the machine if it is not in this state. Returns whether it did.
-pub(crate) fn reach(root: &Root, goal: &Goal) -> Result<bool> {
-    vpn::repair(root)?;
+pub(crate) fn apply_goal(root: &FilesystemRoot, goal: &NameserverGoal) -> Result<bool> {
+    vpn::repair_stale_resolv_conf(root)?;
 
     match goal {
-        Goal::Djdns { desired, may_fall_back } => {
-            let is_changed = take_over(root, desired, *may_fall_back)?;
-            link::apply(root, desired).map_err(super::refused)?;
+        NameserverGoal::Djdns { desired, may_fall_back } => {
+            let is_changed = make_djdns_nameserver(root, desired, *may_fall_back)?;
+            link::apply(root, desired).map_err(super::to_client_error)?;
             if is_changed {
-                vpn::give_back(root)?;
+                vpn::return_resolv_conf_to_vpn(root)?;
             }
             Ok(is_changed)
         }
-        Goal::Fallback if !fallback::is_allowed(root) => Ok(false),
+        NameserverGoal::Fallback if !fallback::is_allowed(root) => Ok(false),
         // The set-up stays for the next boot.
-        Goal::Previous | Goal::Fallback if root.has(RECORD) && commands::is_shutting_down(root) => {
+        NameserverGoal::Previous | NameserverGoal::Fallback if root.exists(RECORD_FILE) && commands::is_shutting_down(root) => {
             Ok(false)
         }
-        Goal::Previous | Goal::Fallback => {
+        NameserverGoal::Previous | NameserverGoal::Fallback => {
             // A DHCP client may have written the file since the script was prepared.
-            if matches!(apply::due(root, clock::now()), Ok(Due::Enable(_))) {
-                let _ = vpn::renew_fallback(root).inspect_err(|error| tracing::warn!("{error}"));
+            if matches!(apply::next_resume_action(root, clock::now()), Ok(ResumeAction::Enable(_))) {
+                let _ = vpn::regenerate_fallback_script(root).inspect_err(|error| tracing::warn!("{error}"));
             }
-            fallback::run(root)
+            fallback::run_script(root)
         }
-        Goal::Yield => Ok(false),
-        Goal::Reclaim => vpn::reclaim(root).map(|()| false),
+        NameserverGoal::Yield => Ok(false),
+        NameserverGoal::Reclaim => vpn::reclaim_resolv_conf(root).map(|()| false),
     }
 }
 
 /// Whether the machine has these settings. A person's edits do not count, but a file that a program has replaced does.
-pub(crate) fn is_applied(root: &Root, desired: &DesiredSetup) -> Result<bool> {
-    let Some(held) = Record::load(root)? else { return Ok(false) };
-    Ok(held.desired == *desired && fallback::is_prepared(root) && is_intact(root, &held)?)
+pub(crate) fn is_applied(root: &FilesystemRoot, desired: &DesiredSetup) -> Result<bool> {
+    let Some(held) = ChangeRecord::load(root)? else { return Ok(false) };
+    Ok(held.desired == *desired && fallback::is_prepared(root) && are_files_intact(root, &held)?)
 }
 
-fn is_intact(root: &Root, held: &Record) -> Result<bool> {
-    let is_restored = held.standings(root)?.iter().any(|(.., state)| *state == FileState::AsBefore);
-    Ok(held.phase == Phase::Enabled
+fn are_files_intact(root: &FilesystemRoot, held: &ChangeRecord) -> Result<bool> {
+    let is_restored = held.file_states(root)?.iter().any(|(.., state)| *state == FileState::AsBefore);
+    Ok(held.phase == ChangePhase::Enabled
         && !is_restored
-        && apply::due(root, clock::now())? == Due::Nothing)
+        && apply::next_resume_action(root, clock::now())? == ResumeAction::Nothing)
 }
 
 /// Whether a link has replaced the resolv.conf of djdns, as when systemd-resolved is installed.
-fn has_new_manager(root: &Root) -> Result<bool> {
-    let Some(held) = Record::load(root)? else { return Ok(false) };
+fn has_new_manager(root: &FilesystemRoot) -> Result<bool> {
+    let Some(held) = ChangeRecord::load(root)? else { return Ok(false) };
 
-    let standings = held.standings(root)?;
+    let standings = held.file_states(root)?;
     Ok(standings.iter().any(|(change, now, state)| {
         change.path == RESOLV_CONF
             && *state == FileState::Edited
-            && matches!(now, Thing::Symlink { .. })
+            && matches!(now, PathEntry::Symlink { .. })
     }))
 }
 
-fn take_over(root: &Root, desired: &DesiredSetup, may_fall_back: bool) -> Result<bool> {
+fn make_djdns_nameserver(root: &FilesystemRoot, desired: &DesiredSetup, may_fall_back: bool) -> Result<bool> {
     // The script needs no record, and removes a damaged record.
     if has_new_manager(root).unwrap_or(true) {
-        fallback::run(root)?;
+        fallback::run_script(root)?;
     }
-    fallback::allow(root, may_fall_back)?;
+    fallback::set_allowed(root, may_fall_back)?;
     if is_applied(root, desired)? {
         return Ok(false);
     }
 
-    apply::adopt(root, false)?;
-    let held = Record::load(root)?;
-    let (planned, _) = apply::planned(root, desired)?;
-    fallback::prepare(root, &planned, may_fall_back)?;
+    apply::adopt_resolv_conf(root, false)?;
+    let held = ChangeRecord::load(root)?;
+    let (planned, _) = apply::plan_enable(root, desired)?;
+    fallback::prepare_script(root, &planned, may_fall_back)?;
 
     // Undoing and redoing the whole set-up would send a few queries to the previous nameservers.
     if let Some(held) = held
@@ -211,16 +211,16 @@ fn take_over(root: &Root, desired: &DesiredSetup, may_fall_back: bool) -> Result
     {
         planned.save(root)?;
         for change in outdated {
-            root.put(&change.path, &change.after)?;
+            root.replace_atomically(&change.path, &change.after)?;
         }
-        return Record { phase: Phase::Enabled, ..planned }.save(root).map(|()| true);
+        return ChangeRecord { phase: ChangePhase::Enabled, ..planned }.save(root).map(|()| true);
     }
 
     // A manager whose files go has to read its settings again too.
-    let mut undoing = Record::load(root)?.map_or(Vec::new(), |held| held.commands);
+    let mut undoing = ChangeRecord::load(root)?.map_or(Vec::new(), |held| held.commands);
     undoing.retain(|command| !planned.commands.contains(command));
-    let mut run = |commands: &[Vec<String>]| match root.is_real() {
-        true => probe::run(&fallback::with_resets(&[&undoing, commands].concat())),
+    let mut run = |commands: &[Vec<String>]| match root.is_real_machine() {
+        true => probe::run_commands(&fallback::add_reset_failed_commands(&[&undoing, commands].concat())),
         false => Vec::new(),
     };
     for failure in apply::enable(root, desired, false, &mut run)?.failed {
@@ -232,16 +232,16 @@ fn take_over(root: &Root, desired: &DesiredSetup, may_fall_back: bool) -> Result
 
 /// The files to write after a new page or in a new network. `None` if a manager has to read its settings again.
 fn outdated_files<'r>(
-    root: &Root,
-    held: &Record,
-    planned: &'r Record,
-) -> Result<Option<Vec<&'r Change>>> {
-    if held.phase != Phase::Enabled || held.changes.len() != planned.changes.len() {
+    root: &FilesystemRoot,
+    held: &ChangeRecord,
+    planned: &'r ChangeRecord,
+) -> Result<Option<Vec<&'r RecordedFileChange>>> {
+    if held.phase != ChangePhase::Enabled || held.changes.len() != planned.changes.len() {
         return Ok(None);
     }
 
     let mut outdated = Vec::new();
-    for ((old, _, state), new) in held.standings(root)?.into_iter().zip(&planned.changes) {
+    for ((old, _, state), new) in held.file_states(root)?.into_iter().zip(&planned.changes) {
         if old == new && state != FileState::AsBefore {
             continue;
         }
@@ -257,14 +257,14 @@ fn outdated_files<'r>(
 }
 
 /// Keeps the set-up of the last boot while the daemon starts, so that no page name goes to the network.
-fn await_daemon(root: &Root) {
-    let held = Record::load(root).unwrap_or_default();
+fn await_daemon(root: &FilesystemRoot) {
+    let held = ChangeRecord::load(root).unwrap_or_default();
     let start = clock::tick();
 
     while clock::tick().since(start) < BOOT_TIMEOUT && !reports::has_daemon_ended(root) {
         // This fails until systemd-resolved runs.
         let has_link = held.as_ref().is_none_or(|held| link::apply(root, &held.desired).is_ok());
-        if has_link && reports::answering(root).is_some() {
+        if has_link && reports::suffix_list_if_responding(root).is_some() {
             return;
         }
         clock::pause(SERVICE_POLL_INTERVAL);
@@ -272,7 +272,7 @@ fn await_daemon(root: &Root) {
 }
 
 /// Runs until it is killed.
-pub(crate) fn run(root: &Root) -> Result<()> {
+pub(crate) fn run_guard_loop(root: &FilesystemRoot) -> Result<()> {
     let load = || {
         ServiceRecord::load(root)?.ok_or_else(|| {
             ClientError::refused("the guard has nothing to do, because the service is not set up")
@@ -282,17 +282,17 @@ pub(crate) fn run(root: &Root) -> Result<()> {
         await_daemon(root);
     }
 
-    let mut monitor = Monitor::default();
-    let mut forwarder = Forwarder::default();
-    let mut firefox = Follower::default();
+    let mut monitor = DaemonHealthMonitor::default();
+    let mut forwarder = ForwardingProbe::default();
+    let mut firefox = FirefoxPolicyUpdater::default();
     let mut is_ready = false;
     let mut has_engine = engines::is_any_installed(root);
     // The goal that was not reached, and the checks since then.
-    let mut failed: Option<(Goal, u32)> = None;
+    let mut failed: Option<(NameserverGoal, u32)> = None;
 
     loop {
         let record = load()?;
-        if let Err(error) = link::publish_others(root) {
+        if let Err(error) = link::publish_other_links(root) {
             tracing::debug!("cannot publish the links of systemd-resolved: {error}");
         }
 
@@ -303,25 +303,25 @@ pub(crate) fn run(root: &Root) -> Result<()> {
         }
 
         let responds = |address| probe::responds_within(address, GUARD_PROBE_TIMEOUT);
-        let answering = monitor.check(heartbeat(root), responds);
+        let answering = monitor.check(read_heartbeat(root), responds);
         // Behind another server, the machine cannot use the daemon.
-        let usable = answering.as_ref().filter(|list| !household::is_behind(root, list.address));
-        let holder = vpn::holder(root, &record).unwrap_or_default();
-        if let Err(error) = vpn::remember(root, holder.is_some()) {
+        let usable = answering.as_ref().filter(|list| !household::is_behind_other_server(root, list.address));
+        let holder = vpn::active_vpn_server(root, &record).unwrap_or_default();
+        if let Err(error) = vpn::save_vpn_resolv_conf(root, holder.is_some()) {
             tracing::debug!("{error}");
         }
-        let forwards = forwarder.check(root, holder.as_deref(), usable.is_some());
-        let goal = goal(&record, usable, clock::now()).beside_vpn(root, holder.is_some(), forwards);
+        let forwards = forwarder.check_forwards_to_djdns(root, holder.as_deref(), usable.is_some());
+        let goal = choose_goal(&record, usable, clock::now()).adjust_for_vpn(root, holder.is_some(), forwards);
 
         failed = match failed {
             Some((last, checks)) if last == goal && checks < GUARD_RETRY_INTERVALS => {
                 Some((last, checks + 1))
             }
-            _ => (!reach_and_report(root, &goal)).then_some((goal, 0)),
+            _ => (!apply_goal_and_log(root, &goal)).then_some((goal, 0)),
         };
 
         if let Some(list) = &answering {
-            firefox.check(root, record.desired(list).domains);
+            firefox.update_if_needed(root, record.desired_setup(list).domains);
         }
 
         // Services that wait for nss-lookup.target start now.
@@ -329,21 +329,21 @@ pub(crate) fn run(root: &Root) -> Result<()> {
             notify::report_ready("watching the daemon");
         }
         notify::ping_watchdog();
-        if !monitor.is_in_doubt() {
-            clock::pause(ROUTES_INTERVAL);
+        if !monitor.has_recent_miss() {
+            clock::pause(ROUTES_UPDATE_INTERVAL);
         }
     }
 }
 
 /// Logs a change, and leaves the cause of a failure for `status`. Returns false after a failure.
-fn reach_and_report(root: &Root, goal: &Goal) -> bool {
-    let report = root.at(GUARD_DIR).join(ERROR_FILE);
+fn apply_goal_and_log(root: &FilesystemRoot, goal: &NameserverGoal) -> bool {
+    let report = root.real_path(GUARD_DIR).join(ERROR_FILE);
 
-    match reach(root, goal) {
+    match apply_goal(root, goal) {
         Ok(is_changed) => {
             match goal {
                 _ if !is_changed => {}
-                Goal::Djdns { desired, .. } => {
+                NameserverGoal::Djdns { desired, .. } => {
                     tracing::info!(domains = %desired.domains.join(" "), "this machine uses djdns");
                 }
                 _ => tracing::warn!("this machine uses its previous nameservers"),
@@ -360,14 +360,14 @@ fn reach_and_report(root: &Root, goal: &Goal) -> bool {
                 let _ = write_public(&report, &error);
             }
             if fallback::is_allowed(root) && is_half_applied(root) {
-                let _ = fallback::run(root).inspect_err(|error| tracing::warn!("{error}"));
+                let _ = fallback::run_script(root).inspect_err(|error| tracing::warn!("{error}"));
             }
             false
         }
     }
 }
 
-fn is_half_applied(root: &Root) -> bool {
-    let is_enabled = matches!(Record::load(root), Ok(Some(held)) if held.phase == Phase::Enabled);
-    root.has(RECORD) && !is_enabled
+fn is_half_applied(root: &FilesystemRoot) -> bool {
+    let is_enabled = matches!(ChangeRecord::load(root), Ok(Some(held)) if held.phase == ChangePhase::Enabled);
+    root.exists(RECORD_FILE) && !is_enabled
 }

@@ -14,12 +14,12 @@ use crate::{
         api::other_server::OtherServerProblem,
         client::{
             SystemChange,
-            detect::{Governor, RESOLV_CONF, Sight, detect, nameservers},
-            files::Root,
-            other_server::{OtherServer, Target, has_port_53},
+            detect::{ResolvConfManager, RESOLV_CONF, OriginalFiles, detect_resolver_setup, parse_nameservers},
+            files::FilesystemRoot,
+            other_server::{OtherServer, ForwardingTarget, is_port_53_bound},
             probe,
-            record::Record,
-            service::check::missed_name,
+            record::ChangeRecord,
+            service::check::find_unresolved_name,
         },
         daemon::{COMMON_SUFFIX, SuffixList},
     },
@@ -27,35 +27,35 @@ use crate::{
 };
 
 /// Whether this machine's programs cannot ask djdns at this address. Only systemd-resolved can use another port than 53.
-pub(crate) fn is_behind(root: &Root, address: SocketAddr) -> bool {
-    address.port() != 53 && !programs_ask_resolved(root)
+pub(crate) fn is_behind_other_server(root: &FilesystemRoot, address: SocketAddr) -> bool {
+    address.port() != 53 && !programs_use_systemd_resolved(root)
 }
 
 /// Whether the service runs, and is behind another server.
-pub(crate) fn is_service_behind(root: &Root) -> bool {
-    reports::heartbeat(root).is_some_and(|(list, _)| is_behind(root, list.address))
+pub(crate) fn is_service_behind_other_server(root: &FilesystemRoot) -> bool {
+    reports::read_heartbeat(root).is_some_and(|(list, _)| is_behind_other_server(root, list.address))
 }
 
-fn programs_ask_resolved(root: &Root) -> bool {
-    let held = Record::load(root).unwrap_or_default();
-    let Ok(found) = detect(root, &Sight::new(root, held.as_ref())) else { return false };
-    if found.manager != Governor::Resolved {
+fn programs_use_systemd_resolved(root: &FilesystemRoot) -> bool {
+    let held = ChangeRecord::load(root).unwrap_or_default();
+    let Ok(found) = detect_resolver_setup(root, &OriginalFiles::new(root, held.as_ref())) else { return false };
+    if found.manager != ResolvConfManager::Resolved {
         return false;
     }
 
     // Without the stub, resolv.conf lists the servers of `DNS=`. It would lose them when djdns replaces that setting.
-    nameservers(&found.text).contains(&"127.0.0.53")
-        || (asks_resolved(&root.text("/etc/nsswitch.conf"))
-            && ResolvedConf::read(&root.at("/")).servers.is_empty())
+    parse_nameservers(&found.text).contains(&"127.0.0.53")
+        || (asks_resolved(&root.read_text("/etc/nsswitch.conf"))
+            && ResolvedConf::read(&root.real_path("/")).servers.is_empty())
 }
 
 /// The address that a service will get when it starts for the first time.
-pub(crate) fn expected_address(root: &Root, record: &ServiceRecord) -> SocketAddr {
-    let dns = probe::status_at(record.data_dir.as_ref()).map_or(Vec::new(), |status| status.dns);
+pub(crate) fn expected_address(root: &FilesystemRoot, record: &ServiceRecord) -> SocketAddr {
+    let dns = probe::status_for_data_dir(record.data_dir.as_ref()).map_or(Vec::new(), |status| status.dns);
     let is_own = dns.iter().any(|address| address.ends_with(":53"));
     let candidates = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
 
-    match root.is_real() && !is_own && candidates.into_iter().all(|ip| has_port_53(ip.into())) {
+    match root.is_real_machine() && !is_own && candidates.into_iter().all(|ip| is_port_53_bound(ip.into())) {
         true => DNS_FALLBACK,
         false => SocketAddr::from((Ipv4Addr::LOCALHOST, 53)),
     }
@@ -63,61 +63,61 @@ pub(crate) fn expected_address(root: &Root, record: &ServiceRecord) -> SocketAdd
 
 /// When to check a server on which this machine does not depend.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Check {
+pub(crate) enum OtherServerCheckMode {
     Always,
     /// Only after the user has begun to forward names. She may not want page names in the household.
     IfSetUp,
 }
 
 /// Why the household, or this machine behind the other server, does not get page names.
-pub(crate) fn problem(
-    root: &Root,
+pub(crate) fn diagnose_other_server(
+    root: &FilesystemRoot,
     record: &ServiceRecord,
     list: &SuffixList,
-    check: Check,
+    check: OtherServerCheckMode,
 ) -> Option<OtherServerProblem> {
-    if !root.is_real() {
+    if !root.is_real_machine() {
         return None;
     }
-    let target = target(record, list);
+    let target = forwarding_target(record, list);
 
-    problem_of(root, &target, OtherServer::find(root, &target).as_ref(), check)
+    diagnose_for_target(root, &target, OtherServer::find(root, &target).as_ref(), check)
 }
 
 /// Whether this machine has another DNS server that probably runs in a container.
-pub(crate) fn has_server_in_container(root: &Root, record: &ServiceRecord, list: &SuffixList) -> bool {
-    let target = target(record, list);
+pub(crate) fn has_server_in_container(root: &FilesystemRoot, record: &ServiceRecord, list: &SuffixList) -> bool {
+    let target = forwarding_target(record, list);
     OtherServer::find(root, &target).is_some_and(|server| !server.has_local_settings(root))
 }
 
-fn target<'a>(record: &'a ServiceRecord, list: &SuffixList) -> Target<'a> {
-    Target::new(record.data_dir.as_ref(), list.address, &list.suffixes, &record.domains)
+fn forwarding_target<'a>(record: &'a ServiceRecord, list: &SuffixList) -> ForwardingTarget<'a> {
+    ForwardingTarget::new(record.data_dir.as_ref(), list.address, &list.suffixes, &record.domains)
 }
 
-fn problem_of(
-    root: &Root,
-    target: &Target<'_>,
+fn diagnose_for_target(
+    root: &FilesystemRoot,
+    target: &ForwardingTarget<'_>,
     server: Option<&OtherServer>,
-    check: Check,
+    check: OtherServerCheckMode,
 ) -> Option<OtherServerProblem> {
-    let is_behind = is_behind(root, target.address);
+    let is_behind = is_behind_other_server(root, target.address);
     let Some(server) = server else {
         return is_behind.then_some(OtherServerProblem::Stopped { address: target.address });
     };
 
     if is_behind {
-        return server.problem(root, target).or_else(|| not_asked(root, target, server));
+        return server.diagnose_forwarding(root, target).or_else(|| diagnose_bypassed_server(root, target, server));
     }
-    if check == Check::IfSetUp && !server.is_set_up(root, target) {
+    if check == OtherServerCheckMode::IfSetUp && !server.has_forwarding_set_up(root, target) {
         return None;
     }
-    server.problem(root, target)
+    server.diagnose_forwarding(root, target)
 }
 
 /// The problem of a machine that asks another machine, such as the router. That machine may in turn ask this server.
-fn not_asked(root: &Root, target: &Target<'_>, server: &OtherServer) -> Option<OtherServerProblem> {
-    let text = root.text(RESOLV_CONF);
-    let servers = nameservers(&text);
+fn diagnose_bypassed_server(root: &FilesystemRoot, target: &ForwardingTarget<'_>, server: &OtherServer) -> Option<OtherServerProblem> {
+    let text = root.read_text(RESOLV_CONF);
+    let servers = parse_nameservers(&text);
     if interfaces::is_local(servers.first()?.split('%').next()?.parse().ok()?) {
         return None;
     }
@@ -125,7 +125,7 @@ fn not_asked(root: &Root, target: &Target<'_>, server: &OtherServer) -> Option<O
     // With this suffix, the first query has no name of a page.
     let mut suffixes = target.domains.clone();
     suffixes.push(COMMON_SUFFIX.to_owned());
-    missed_name(target.data_dir, target.address, &suffixes, &[])?;
+    find_unresolved_name(target.data_dir, target.address, &suffixes, &[])?;
 
     Some(OtherServerProblem::NotAsked {
         program: server.program.clone(),
@@ -135,17 +135,17 @@ fn not_asked(root: &Root, target: &Target<'_>, server: &OtherServer) -> Option<O
 }
 
 /// Tells the user of `enable` what the other server needs, or that it works. Returns the result for a service behind that server.
-pub(crate) fn report(
+pub(crate) fn report_other_server(
     client: &Client,
-    root: &Root,
+    root: &FilesystemRoot,
     record: &ServiceRecord,
     list: &SuffixList,
     already: bool,
 ) -> SystemChange {
-    let target = target(record, list);
+    let target = forwarding_target(record, list);
     let server = OtherServer::find(root, &target);
 
-    if let Some(problem) = problem_of(root, &target, server.as_ref(), Check::Always) {
+    if let Some(problem) = diagnose_for_target(root, &target, server.as_ref(), OtherServerCheckMode::Always) {
         client.warn(problem);
         return SystemChange::Enabled { addresses: Vec::new(), domains: Vec::new(), already };
     }
@@ -156,14 +156,14 @@ pub(crate) fn report(
 }
 
 /// What the other server keeps of the service after its removal.
-pub(crate) fn leftover(root: &Root, record: &ServiceRecord) -> Option<OtherServerProblem> {
-    let address = reports::heartbeat(root).map(|(list, _)| list.address).or(record.address)?;
-    let target = Target::new(record.data_dir.as_ref(), address, &[], &[]);
+pub(crate) fn find_leftover_settings(root: &FilesystemRoot, record: &ServiceRecord) -> Option<OtherServerProblem> {
+    let address = reports::read_heartbeat(root).map(|(list, _)| list.address).or(record.address)?;
+    let target = ForwardingTarget::new(record.data_dir.as_ref(), address, &[], &[]);
 
-    OtherServer::find(root, &target)?.leftover(root, &target)
+    OtherServer::find(root, &target)?.find_leftover_settings(root, &target)
 }
 
 /// The domains that the other server forwards when all is well.
-pub(crate) fn domains(record: &ServiceRecord, list: &SuffixList) -> Vec<String> {
-    target(record, list).domains
+pub(crate) fn expected_forwarded_domains(record: &ServiceRecord, list: &SuffixList) -> Vec<String> {
+    forwarding_target(record, list).domains
 }

@@ -2,7 +2,7 @@
 
 use super::{
     containers, fallback,
-    household::{self, Check},
+    household::{self, OtherServerCheckMode},
     record::{ServiceRecord, is_at_or_below},
     reports, vpn,
 };
@@ -15,53 +15,53 @@ use crate::{
     features::system::{
         api::NameserverProblem,
         client::{
-            detect::{RESOLV_CONF, nameservers},
-            files::Root,
+            detect::{RESOLV_CONF, parse_nameservers},
+            files::FilesystemRoot,
             plain, probe,
-            record::Record,
-            service::check::missed_name,
+            record::ChangeRecord,
+            service::check::find_unresolved_name,
         },
         daemon::COMMON_SUFFIX,
     },
 };
 
 /// The first obstacle. Known obstacles come before the lookup of a page name, which would send that name to another server.
-pub(crate) fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
-    let (list, _) = reports::heartbeat(root).filter(|_| root.is_real())?;
-    if let Some(problem) = household::problem(root, record, &list, Check::IfSetUp) {
+pub(crate) fn diagnose_resolution(root: &FilesystemRoot, record: &ServiceRecord) -> Option<NameserverProblem> {
+    let (list, _) = reports::read_heartbeat(root).filter(|_| root.is_real_machine())?;
+    if let Some(problem) = household::diagnose_other_server(root, record, &list, OtherServerCheckMode::IfSetUp) {
         return Some(NameserverProblem::OtherServer(problem));
     }
-    if !probe::has_other_names() {
-        if let Some(circle) = containers::circle(root)
+    if !probe::can_resolve_external_names() {
+        if let Some(circle) = containers::detect_forwarding_loop(root)
             && household::has_server_in_container(root, record, &list)
         {
             return Some(circle);
         }
-        let servers = nameservers(&root.text(RESOLV_CONF)).join(", ");
-        let is_taken = vpn::holder(root, record).is_ok_and(|holder| holder.is_some());
+        let servers = parse_nameservers(&root.read_text(RESOLV_CONF)).join(", ");
+        let is_taken = vpn::active_vpn_server(root, record).is_ok_and(|holder| holder.is_some());
         return Some(
-            earlier_servers(root).unwrap_or(NameserverProblem::NoOtherNames { servers, is_taken }),
+            find_pre_vpn_servers(root).unwrap_or(NameserverProblem::NoOtherNames { servers, is_taken }),
         );
     }
-    if let Some(problem) = taken_by_vpn(root, record) {
+    if let Some(problem) = diagnose_vpn_takeover(root, record) {
         return Some(problem);
     }
 
     // The guard routes a new page within a second.
-    let held = Record::load(root).ok()?;
+    let held = ChangeRecord::load(root).ok()?;
     let mut domains =
         held.as_ref().map_or(list.suffixes.clone(), |held| held.desired.domains.clone());
     let is_page = |domain: &String| domains.iter().any(|page| is_at_or_below(domain, page));
-    if let Some(domain) = link_domains(root).into_iter().find(is_page) {
+    if let Some(domain) = domains_of_other_links(root).into_iter().find(is_page) {
         return Some(NameserverProblem::DomainOfLink { domain, is_page: true });
     }
 
     // Newer versions of systemd-resolved forward no name below `alt`.
     domains.retain(|domain| domain != COMMON_SUFFIX);
-    if let Some(name) = missed_name(record.data_dir.as_ref(), list.address, &domains, &[]) {
-        let switch = root.text("/etc/nsswitch.conf");
+    if let Some(name) = find_unresolved_name(record.data_dir.as_ref(), list.address, &domains, &[]) {
+        let switch = root.read_text("/etc/nsswitch.conf");
         let sources = switch.lines().find_map(|line| line.strip_prefix("hosts:")).unwrap_or("dns");
-        let servers = nameservers(&root.text(RESOLV_CONF)).join(", ");
+        let servers = parse_nameservers(&root.read_text(RESOLV_CONF)).join(", ");
         return Some(NameserverProblem::NotFound {
             name,
             sources: sources.trim().to_owned(),
@@ -72,17 +72,17 @@ pub(crate) fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverP
     // A company's own domain is normal, but a whole top-level domain defeats the user's protection.
     let is_top_level = |domain: &String| icann::is_delegated(domain.as_bytes());
     if list.needs.is_protected
-        && let Some(domain) = link_domains(root).into_iter().find(is_top_level)
+        && let Some(domain) = domains_of_other_links(root).into_iter().find(is_top_level)
     {
         return Some(NameserverProblem::DomainOfLink { domain, is_page: false });
     }
     if let Some(server) = vpn::displaced_server(root) {
         return Some(NameserverProblem::VpnBypassed { server });
     }
-    if list.needs.wants_all_names && !record.is_split(&list) && has_full_vpn(root) {
+    if list.needs.wants_all_names && !record.is_split_dns(&list) && has_full_vpn(root) {
         return Some(NameserverProblem::SharedWithVpn);
     }
-    if record.is_split(&list) && record.wants_all_names(&list) {
+    if record.is_split_dns(&list) && record.wants_all_names(&list) {
         return Some(NameserverProblem::SettingsNeedTls);
     }
 
@@ -91,23 +91,23 @@ pub(crate) fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverP
 }
 
 /// Why programs do not ask djdns for a name.
-pub(crate) fn obstacle_for(
-    root: &Root,
+pub(crate) fn find_blocker_for_name(
+    root: &FilesystemRoot,
     record: &ServiceRecord,
     name: &str,
     is_page: bool,
 ) -> Option<NameserverProblem> {
-    if let Some(problem) = taken_by_vpn(root, record) {
+    if let Some(problem) = diagnose_vpn_takeover(root, record) {
         return Some(problem);
     }
 
     // systemd-resolved asks the links with the longest matching domain.
-    let desired = Record::load(root).ok()??.desired;
+    let desired = ChangeRecord::load(root).ok()??.desired;
     let longest = |domains: Vec<String>| {
         domains.into_iter().filter(|domain| is_at_or_below(name, domain)).max_by_key(String::len)
     };
     let own = longest(desired.domains).unwrap_or_default();
-    match longest(link_domains(root)) {
+    match longest(domains_of_other_links(root)) {
         _ if desired.split && own.is_empty() => Some(NameserverProblem::NotRouted),
         Some(domain) if domain.len() >= own.len() => {
             Some(NameserverProblem::DomainOfLink { domain, is_page })
@@ -117,36 +117,36 @@ pub(crate) fn obstacle_for(
     }
 }
 
-pub(crate) fn taken_by_vpn(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
-    let server = vpn::holder(root, record).ok()??;
+pub(crate) fn diagnose_vpn_takeover(root: &FilesystemRoot, record: &ServiceRecord) -> Option<NameserverProblem> {
+    let server = vpn::active_vpn_server(root, record).ok()??;
     (!probe::forwards_to_djdns(&server)).then_some(NameserverProblem::Taken { server })
 }
 
 /// Names the servers from before a VPN, if the machine has no names because version 0.5 has kept the VPN's servers.
-pub(crate) fn lost_original(root: &Root) -> Option<NameserverProblem> {
-    earlier_servers(root).filter(|_| !probe::has_other_names())
+pub(crate) fn diagnose_lost_nameservers(root: &FilesystemRoot) -> Option<NameserverProblem> {
+    find_pre_vpn_servers(root).filter(|_| !probe::can_resolve_external_names())
 }
 
 /// That version took the file that the VPN had put back for an edit, and kept a copy.
-fn earlier_servers(root: &Root) -> Option<NameserverProblem> {
+fn find_pre_vpn_servers(root: &FilesystemRoot) -> Option<NameserverProblem> {
     let copy = root
-        .names("/etc")
+        .list_dir("/etc")
         .into_iter()
         .rfind(|name| name.starts_with("resolv.conf.djdns-edited-"))?;
-    let original = plain::original_of(&root.text(&format!("/etc/{copy}")))?;
-    let present = root.text(if root.has(REPLACED) { REPLACED } else { RESOLV_CONF });
+    let original = plain::recover_original_text(&root.read_text(&format!("/etc/{copy}")))?;
+    let present = root.read_text(if root.exists(REPLACED) { REPLACED } else { RESOLV_CONF });
 
-    let server = (*nameservers(&original).first()?).to_owned();
-    (!nameservers(&present).contains(&&*server))
+    let server = (*parse_nameservers(&original).first()?).to_owned();
+    (!parse_nameservers(&present).contains(&&*server))
         .then_some(NameserverProblem::LostOriginal { server })
 }
 
 /// Whether another link of systemd-resolved takes all names.
-fn has_full_vpn(root: &Root) -> bool {
-    !nameservers(&root.text(RESOLVED_LINKS)).is_empty()
+fn has_full_vpn(root: &FilesystemRoot) -> bool {
+    !parse_nameservers(&root.read_text(RESOLVED_LINKS)).is_empty()
 }
 
 /// The domains that systemd-resolved routes to other links.
-fn link_domains(root: &Root) -> Vec<String> {
-    ResolvConf::parse(&root.text(RESOLVED_LINKS).to_lowercase()).search
+fn domains_of_other_links(root: &FilesystemRoot) -> Vec<String> {
+    ResolvConf::parse(&root.read_text(RESOLVED_LINKS).to_lowercase()).search
 }

@@ -7,36 +7,36 @@ use std::net::IpAddr;
 
 use serde::Deserialize;
 
-use super::{commands::output_within, record::ServiceRecord, relay};
+use super::{commands::output_with_timeout, record::ServiceRecord, relay};
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     config::system_dns::REPLACED,
     features::system::{
-        api::{Advice, Barrier, ContainerNetwork, CutOff, Engine, NameserverProblem},
+        api::{SystemAdvice, RelayBarrier, BlockedContainerNetwork, CutOffNetworks, ContainerEngine, NameserverProblem},
         client::{
             apply,
-            detect::{Governor, RESOLV_CONF, nameservers},
-            engines::{self, Installation},
-            files::Root,
+            detect::{ResolvConfManager, RESOLV_CONF, parse_nameservers},
+            engines::{self, EngineInstallation},
+            files::FilesystemRoot,
             plan::DesiredSetup,
         },
-        limits::{ENGINE_COMMAND_SECONDS, ENGINE_NETWORKS_MAX},
+        limits::{ENGINE_COMMAND_TIMEOUT_SECONDS, ENGINE_NETWORKS_MAX},
     },
     os::{interfaces, privileges, systemd},
 };
 
 /// Podman has a file for each network of root, except for the default network. Rootless containers cannot join the LAN.
-const PODMAN_NETWORKS: &str = "/etc/containers/networks";
+const PODMAN_NETWORKS_DIR: &str = "/etc/containers/networks";
 
 /// From this version on, Docker asks the servers of the host's resolv.conf from the host's network (moby's `TransformForIntNS`).
-const DOCKER_ASKS_FROM_HOST: u32 = 28;
+const DOCKER_HOST_DNS_VERSION_MIN: u32 = 28;
 
 /// The network whose containers ask their nameservers themselves. In a named network, Docker asks for them.
 const DOCKER_DEFAULT_BRIDGE: &str = "bridge";
 
 /// A network as its engine describes it.
 #[derive(Deserialize)]
-struct Network {
+struct EngineNetwork {
     name: String,
     driver: String,
     /// Its containers have no way out, also without djdns.
@@ -45,15 +45,15 @@ struct Network {
 }
 
 /// Whether resolv.conf lists the relay now.
-pub(crate) fn lists_relay(root: &Root) -> bool {
-    nameservers(&root.text(RESOLV_CONF)).contains(&CONTAINER_NAMESERVER.to_string().as_str())
+pub(crate) fn resolv_conf_lists_relay(root: &FilesystemRoot) -> bool {
+    parse_nameservers(&root.read_text(RESOLV_CONF)).contains(&CONTAINER_NAMESERVER.to_string().as_str())
 }
 
 /// Whether resolv.conf lists the relay once the machine has these settings.
-pub(crate) fn would_list_relay(root: &Root, desired: &DesiredSetup) -> bool {
+pub(crate) fn would_list_relay(root: &FilesystemRoot, desired: &DesiredSetup) -> bool {
     let has_resolved = || {
-        apply::planned(root, desired)
-            .is_ok_and(|(held, _)| held.manager == Governor::Resolved.name())
+        apply::plan_enable(root, desired)
+            .is_ok_and(|(held, _)| held.manager == ResolvConfManager::Resolved.name())
     };
     desired.with_relay && !has_resolved()
 }
@@ -61,64 +61,64 @@ pub(crate) fn would_list_relay(root: &Root, desired: &DesiredSetup) -> bool {
 /// The networks that are cut off. `is_listed` says whether resolv.conf lists the relay. Only root finds all of them.
 ///
 /// An engine that is stopped, or does not respond, keeps the networks that the `previous` record has for it.
-pub(crate) fn find(
-    root: &Root,
+pub(crate) fn find_blocked_networks(
+    root: &FilesystemRoot,
     is_listed: bool,
     previous: Option<&ServiceRecord>,
-) -> Vec<ContainerNetwork> {
-    let mut found = in_podman_files(root);
+) -> Vec<BlockedContainerNetwork> {
+    let mut found = read_podman_network_files(root);
 
-    if root.is_real() && privileges::is_root() {
-        for installation in giving_relay(root, is_listed) {
-            let networks = ask_engine(root, &installation)
-                .unwrap_or_else(|| recorded(previous, installation.engine));
-            add_new(&mut found, networks);
+    if root.is_real_machine() && privileges::is_root() {
+        for installation in engines_using_relay(root, is_listed) {
+            let networks = query_blocked_networks(root, &installation)
+                .unwrap_or_else(|| recorded_networks(previous, installation.engine));
+            add_missing_networks(&mut found, networks);
         }
     }
-    let by_engine = by_engine(root, &found, is_listed);
+    let by_engine = group_by_engine(root, &found, is_listed);
     by_engine.into_iter().flat_map(|cut_off| cut_off.networks).collect()
 }
 
 /// Groups networks by their engine, and leaves out the engines that do not give the relay to all containers.
-pub(crate) fn by_engine(root: &Root, networks: &[ContainerNetwork], is_listed: bool) -> Vec<CutOff> {
+pub(crate) fn group_by_engine(root: &FilesystemRoot, networks: &[BlockedContainerNetwork], is_listed: bool) -> Vec<CutOffNetworks> {
     let mut groups = Vec::new();
 
-    for installation in giving_relay(root, is_listed) {
+    for installation in engines_using_relay(root, is_listed) {
         let engine = installation.engine;
         let networks: Vec<_> = networks.iter().filter(|network| network.engine == engine).cloned().collect();
         if networks.is_empty() {
             continue;
         }
 
-        let settings = installation.names_relay(root).then(|| installation.settings.to_owned());
-        groups.push(CutOff { engine, networks, settings, server: outside_server(root) });
+        let settings = installation.is_configured_for_relay(root).then(|| installation.settings.to_owned());
+        groups.push(CutOffNetworks { engine, networks, settings, server: find_external_nameserver(root) });
     }
     groups
 }
 
 /// The networks that `enable` has not named. This asks no engine, so that it is quick and needs no privileges.
-pub(crate) fn problem(root: &Root, record: &ServiceRecord) -> Option<NameserverProblem> {
+pub(crate) fn diagnose_new_blocked_networks(root: &FilesystemRoot, record: &ServiceRecord) -> Option<NameserverProblem> {
     let mut networks = record.found_networks.clone();
-    add_new(&mut networks, in_podman_files(root));
+    add_missing_networks(&mut networks, read_podman_network_files(root));
     networks.retain(|network| !record.reported_networks.contains(network));
 
-    let cut_off = by_engine(root, &networks, lists_relay(root)).into_iter().next()?;
+    let cut_off = group_by_engine(root, &networks, resolv_conf_lists_relay(root)).into_iter().next()?;
     Some(NameserverProblem::NetworksCutOff(Box::new(cut_off)))
 }
 
 /// What `enable` has said about networks, as far as it still applies.
-pub(crate) fn reminders(root: &Root, record: &ServiceRecord) -> Vec<Advice> {
-    let groups = by_engine(root, &record.reported_networks, lists_relay(root));
-    groups.into_iter().map(Advice::NetworksCutOff).collect()
+pub(crate) fn repeat_network_advice(root: &FilesystemRoot, record: &ServiceRecord) -> Vec<SystemAdvice> {
+    let groups = group_by_engine(root, &record.reported_networks, resolv_conf_lists_relay(root));
+    groups.into_iter().map(SystemAdvice::NetworksCutOff).collect()
 }
 
-fn recorded(record: Option<&ServiceRecord>, engine: Engine) -> Vec<ContainerNetwork> {
+fn recorded_networks(record: Option<&ServiceRecord>, engine: ContainerEngine) -> Vec<BlockedContainerNetwork> {
     let Some(record) = record else { return Vec::new() };
     let networks = record.reported_networks.iter().chain(&record.found_networks);
     networks.filter(|network| network.engine == engine).cloned().collect()
 }
 
-fn add_new(networks: &mut Vec<ContainerNetwork>, more: Vec<ContainerNetwork>) {
+fn add_missing_networks(networks: &mut Vec<BlockedContainerNetwork>, more: Vec<BlockedContainerNetwork>) {
     for network in more {
         if !networks.contains(&network) {
             networks.push(network);
@@ -127,76 +127,76 @@ fn add_new(networks: &mut Vec<ContainerNetwork>, more: Vec<ContainerNetwork>) {
 }
 
 /// The engines that give the relay to every container without the option `--dns`.
-fn giving_relay(root: &Root, is_listed: bool) -> Vec<Installation> {
-    let mut installed = engines::installed(root);
+fn engines_using_relay(root: &FilesystemRoot, is_listed: bool) -> Vec<EngineInstallation> {
+    let mut installed = engines::find_installed_engines(root);
     installed.retain(|installation| {
-        let has_own = installation.chosen_servers(root).is_some_and(|own| !own.is_empty());
-        installation.names_relay(root) || is_listed && !has_own
+        let has_own = installation.configured_nameservers(root).is_some_and(|own| !own.is_empty());
+        installation.is_configured_for_relay(root) || is_listed && !has_own
     });
     installed
 }
 
 /// The machine's previous nameserver, unless that runs on this machine, or else the router.
-fn outside_server(root: &Root) -> Option<IpAddr> {
-    let text = root.text(if root.has(REPLACED) { REPLACED } else { RESOLV_CONF });
-    let mut servers = nameservers(&text).into_iter().filter_map(|server| server.parse::<IpAddr>().ok());
+fn find_external_nameserver(root: &FilesystemRoot) -> Option<IpAddr> {
+    let text = root.read_text(if root.exists(REPLACED) { REPLACED } else { RESOLV_CONF });
+    let mut servers = parse_nameservers(&text).into_iter().filter_map(|server| server.parse::<IpAddr>().ok());
     let is_outside = |ip: &IpAddr| *ip != CONTAINER_NAMESERVER && !interfaces::is_local(*ip);
 
     servers.find(is_outside).or_else(|| interfaces::default_routes()[0]?.gateway)
 }
 
-impl Network {
+impl EngineNetwork {
     /// Checks this network. `is_blocked` decides for a bridge.
-    fn cut_off(
+    fn check_blocked(
         self,
-        engine: Engine,
+        engine: ContainerEngine,
         mut is_blocked: impl FnMut(&str) -> bool,
-    ) -> Option<ContainerNetwork> {
+    ) -> Option<BlockedContainerNetwork> {
         let barrier = match self.driver.as_str() {
             _ if self.internal => return None,
-            "macvlan" => Barrier::Macvlan,
-            "ipvlan" => Barrier::Ipvlan,
-            "bridge" if is_blocked(&self.name) => Barrier::Firewall,
+            "macvlan" => RelayBarrier::Macvlan,
+            "ipvlan" => RelayBarrier::Ipvlan,
+            "bridge" if is_blocked(&self.name) => RelayBarrier::Firewall,
             _ => return None,
         };
-        Some(ContainerNetwork { engine, name: self.name, barrier })
+        Some(BlockedContainerNetwork { engine, name: self.name, barrier })
     }
 }
 
-fn in_podman_files(root: &Root) -> Vec<ContainerNetwork> {
+fn read_podman_network_files(root: &FilesystemRoot) -> Vec<BlockedContainerNetwork> {
     let read = |file: &String| {
-        let text = root.text(&format!("{PODMAN_NETWORKS}/{file}"));
-        serde_json::from_str::<Network>(&text).ok()?.cut_off(Engine::Podman, |_| false)
+        let text = root.read_text(&format!("{PODMAN_NETWORKS_DIR}/{file}"));
+        serde_json::from_str::<EngineNetwork>(&text).ok()?.check_blocked(ContainerEngine::Podman, |_| false)
     };
-    root.names(PODMAN_NETWORKS).iter().filter_map(read).take(ENGINE_NETWORKS_MAX).collect()
+    root.list_dir(PODMAN_NETWORKS_DIR).iter().filter_map(read).take(ENGINE_NETWORKS_MAX).collect()
 }
 
-fn ask_engine(root: &Root, installation: &Installation) -> Option<Vec<ContainerNetwork>> {
+fn query_blocked_networks(root: &FilesystemRoot, installation: &EngineInstallation) -> Option<Vec<BlockedContainerNetwork>> {
     let engine = installation.engine;
 
     // A command would start a stopped Docker with its containers, and would make files for a Podman that root does not use.
     let program: &[&str] = match engine {
-        Engine::Docker if !systemd::is_active("docker.service") => return None,
-        Engine::Docker => &["docker", "--host=unix:///run/docker.sock"],
-        Engine::DockerSnap => &["/snap/bin/docker", "--host=unix:///run/docker.sock"],
-        Engine::Podman if !root.has("/run/containers/storage") => return Some(Vec::new()),
-        Engine::Podman => &["podman"],
+        ContainerEngine::Docker if !systemd::is_active("docker.service") => return None,
+        ContainerEngine::Docker => &["docker", "--host=unix:///run/docker.sock"],
+        ContainerEngine::DockerSnap => &["/snap/bin/docker", "--host=unix:///run/docker.sock"],
+        ContainerEngine::Podman if !root.exists("/run/containers/storage") => return Some(Vec::new()),
+        ContainerEngine::Podman => &["podman"],
     };
-    let ask = |words: &[&str]| output_within(ENGINE_COMMAND_SECONDS, &[program, words].concat());
+    let ask = |words: &[&str]| output_with_timeout(ENGINE_COMMAND_TIMEOUT_SECONDS, &[program, words].concat());
 
     // A silent relay is a problem of its own.
-    let can_probe = relay::is_running(root) && relay::answers();
+    let can_probe = relay::is_running(root) && relay::is_responding();
 
-    let networks = exposed_networks(&ask, engine, installation.names_relay(root))?;
+    let networks = networks_querying_relay(&ask, engine, installation.is_configured_for_relay(root))?;
 
     // Only a probe takes time, so a macvlan network is found wherever it is in the list.
     let mut bridges = 0;
     let mut is_blocked = |network: &str| {
         bridges += 1;
-        can_probe && bridges <= ENGINE_NETWORKS_MAX && reaches_relay(&ask, network) == Some(false)
+        can_probe && bridges <= ENGINE_NETWORKS_MAX && probe_relay_from_network(&ask, network) == Some(false)
     };
-    let found = networks.into_iter().filter_map(|network| network.cut_off(engine, &mut is_blocked));
-    let found: Vec<ContainerNetwork> = found.take(ENGINE_NETWORKS_MAX).collect();
+    let found = networks.into_iter().filter_map(|network| network.check_blocked(engine, &mut is_blocked));
+    let found: Vec<BlockedContainerNetwork> = found.take(ENGINE_NETWORKS_MAX).collect();
 
     if bridges > ENGINE_NETWORKS_MAX || found.len() == ENGINE_NETWORKS_MAX {
         tracing::warn!(
@@ -208,22 +208,22 @@ fn ask_engine(root: &Root, installation: &Installation) -> Option<Vec<ContainerN
 }
 
 /// The networks from within which the relay is asked. `names_relay` says whether it comes from the engine's settings.
-fn exposed_networks(
+fn networks_querying_relay(
     ask: &dyn Fn(&[&str]) -> Option<String>,
-    engine: Engine,
+    engine: ContainerEngine,
     names_relay: bool,
-) -> Option<Vec<Network>> {
+) -> Option<Vec<EngineNetwork>> {
     let listing = ask(&["network", "ls", "--format={{.Name}} {{.Driver}} {{.Internal}}"])?;
     let parse = |line: &str| {
         let [name, driver, internal] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
-        Some(Network { name: name.into(), driver: driver.into(), internal: internal == "true" })
+        Some(EngineNetwork { name: name.into(), driver: driver.into(), internal: internal == "true" })
     };
-    let mut networks: Vec<Network> = listing.lines().filter_map(parse).collect();
+    let mut networks: Vec<EngineNetwork> = listing.lines().filter_map(parse).collect();
 
     // Every version asks the servers of its own settings from the container's network.
-    let asks_from_host = engine != Engine::Podman
+    let asks_from_host = engine != ContainerEngine::Podman
         && !names_relay
-        && docker_version(ask).is_some_and(|version| version >= DOCKER_ASKS_FROM_HOST);
+        && docker_version(ask).is_some_and(|version| version >= DOCKER_HOST_DNS_VERSION_MIN);
     if asks_from_host {
         networks.retain(|network| network.name == DOCKER_DEFAULT_BRIDGE);
     }
@@ -238,38 +238,38 @@ fn docker_version(ask: &dyn Fn(&[&str]) -> Option<String>) -> Option<u32> {
 
 /// Queries the relay from a container in this network, because a firewall's rules cannot be judged by reading them. `None` if no
 /// container runs there.
-fn reaches_relay(ask: &dyn Fn(&[&str]) -> Option<String>, network: &str) -> Option<bool> {
+fn probe_relay_from_network(ask: &dyn Fn(&[&str]) -> Option<String>, network: &str) -> Option<bool> {
     let containers = ask(&["ps", "--quiet", &format!("--filter=network={network}")])?;
     let process = ask(&["inspect", "--format={{.State.Pid}}", containers.lines().next()?])?;
     let target = format!("--target={}", process.trim().parse::<u32>().ok()?);
 
     let program = std::env::current_exe().ok()?;
     let check = ["nsenter", &target, "--net", program.to_str()?, "system", "relay", "--check"];
-    output_within(ENGINE_COMMAND_SECONDS, &check)?.trim().parse().ok()
+    output_with_timeout(ENGINE_COMMAND_TIMEOUT_SECONDS, &check)?.trim().parse().ok()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn exposed(engine: Engine, version: &str, names_relay: bool) -> Vec<String> {
+    fn exposed(engine: ContainerEngine, version: &str, names_relay: bool) -> Vec<String> {
         let ask = |words: &[&str]| match words[0] {
             "version" => Some(format!("{version}\n")),
             _ => Some("bridge bridge false\nlan macvlan false\nweb bridge false\n".to_owned()),
         };
-        let networks = exposed_networks(&ask, engine, names_relay).unwrap();
+        let networks = networks_querying_relay(&ask, engine, names_relay).unwrap();
         networks.into_iter().map(|network| network.name).collect()
     }
 
     #[test]
     fn docker_28_asks_for_its_named_networks() {
-        assert_eq!(exposed(Engine::Docker, "28.0.0", false), ["bridge"]);
-        assert_eq!(exposed(Engine::DockerSnap, "29.1.3", false), ["bridge"]);
+        assert_eq!(exposed(ContainerEngine::Docker, "28.0.0", false), ["bridge"]);
+        assert_eq!(exposed(ContainerEngine::DockerSnap, "29.1.3", false), ["bridge"]);
 
         let all = ["bridge", "lan", "web"];
-        assert_eq!(exposed(Engine::Docker, "28.0.0", true), all);
-        assert_eq!(exposed(Engine::Docker, "26.1.5+dfsg1", false), all);
-        assert_eq!(exposed(Engine::Docker, "dev", false), all);
-        assert_eq!(exposed(Engine::Podman, "28.0.0", false), all);
+        assert_eq!(exposed(ContainerEngine::Docker, "28.0.0", true), all);
+        assert_eq!(exposed(ContainerEngine::Docker, "26.1.5+dfsg1", false), all);
+        assert_eq!(exposed(ContainerEngine::Docker, "dev", false), all);
+        assert_eq!(exposed(ContainerEngine::Podman, "28.0.0", false), all);
     }
 }

@@ -11,11 +11,11 @@ use crate::{
     client::Result,
     config::file,
     features::system::{
-        api::{ContainerNetwork, SystemError},
+        api::{BlockedContainerNetwork, SystemError},
         client::{
-            files::Root,
+            files::FilesystemRoot,
             plan::DesiredSetup,
-            record::json,
+            record::to_json_file,
             service::{is_routable, is_same_path},
         },
         daemon::{COMMON_SUFFIX, SuffixList},
@@ -33,7 +33,7 @@ pub(crate) struct ServiceRecord {
     /// The program of which the service has a copy. The installers update the service only for this program.
     pub program: String,
     pub data_dir: String,
-    pub daemon: Daemon,
+    pub daemon: DaemonUnitKind,
     /// Where the daemon answered at its first start. It must not take another resolver's address by starting earlier.
     pub address: Option<SocketAddr>,
     /// Whether only page names go to the daemon.
@@ -61,16 +61,16 @@ pub(crate) struct ServiceRecord {
     pub paused_until: Option<u64>,
     /// The networks without a way to the relay that `enable` has named. Only root can ask the engines for them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub reported_networks: Vec<ContainerNetwork>,
+    pub reported_networks: Vec<BlockedContainerNetwork>,
     /// The same for the last update, whose output the user may not have seen.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub found_networks: Vec<ContainerNetwork>,
+    pub found_networks: Vec<BlockedContainerNetwork>,
 }
 
 /// What runs the daemon.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
-pub(crate) enum Daemon {
+pub(crate) enum DaemonUnitKind {
     /// A unit that djdns writes. It runs the copy of the program, with these further options of `serve`.
     Own { user: u32, group: u32, options: Vec<String> },
     /// A unit that existed before, such as the Debian package's unit.
@@ -78,9 +78,9 @@ pub(crate) enum Daemon {
 }
 
 impl ServiceRecord {
-    pub(crate) fn load(root: &Root) -> Result<Option<ServiceRecord>> {
-        let path = root.at(SERVICE_CHANGES_FILE);
-        if !root.has(SERVICE_CHANGES_FILE) {
+    pub(crate) fn load(root: &FilesystemRoot) -> Result<Option<ServiceRecord>> {
+        let path = root.real_path(SERVICE_CHANGES_FILE);
+        if !root.exists(SERVICE_CHANGES_FILE) {
             return Ok(None);
         }
 
@@ -91,19 +91,19 @@ impl ServiceRecord {
         }
     }
 
-    pub(crate) fn save(&self, root: &Root) -> Result<()> {
-        root.put(SERVICE_CHANGES_FILE, &json(self)?)
+    pub(crate) fn save(&self, root: &FilesystemRoot) -> Result<()> {
+        root.replace_atomically(SERVICE_CHANGES_FILE, &to_json_file(self)?)
     }
 
     /// The unit of the daemon.
-    pub(crate) fn unit(&self) -> &str {
+    pub(crate) fn unit_name(&self) -> &str {
         match &self.daemon {
-            Daemon::Own { .. } => USER_SERVICE,
-            Daemon::Existing { unit } => unit,
+            DaemonUnitKind::Own { .. } => USER_SERVICE,
+            DaemonUnitKind::Existing { unit } => unit,
         }
     }
 
-    pub(crate) fn serves(&self, data_dir: &Path) -> bool {
+    pub(crate) fn serves_data_dir(&self, data_dir: &Path) -> bool {
         is_same_path(self.data_dir.as_ref(), data_dir)
     }
 
@@ -118,19 +118,19 @@ impl ServiceRecord {
     }
 
     /// Whether only page names go to a daemon with this list.
-    pub(crate) fn is_split(&self, list: &SuffixList) -> bool {
+    pub(crate) fn is_split_dns(&self, list: &SuffixList) -> bool {
         let loses_tls = self.keeps_tls && !list.needs.is_encrypted;
         self.split && (!self.wants_all_names(list) || loses_tls)
     }
 
     /// Whether the previous nameservers may replace the daemon. That would give up its protection, so the user has to agree.
     pub(crate) fn may_fall_back(&self, list: &SuffixList) -> bool {
-        self.fallback.unwrap_or(self.is_split(list) || !list.needs.is_protected)
+        self.fallback.unwrap_or(self.is_split_dns(list) || !list.needs.is_protected)
     }
 
     /// The machine's settings for a daemon with this list. Its user needs no privileges to change the list, so a public domain in
     /// it counts only if the administrator has allowed it.
-    pub(crate) fn desired(&self, list: &SuffixList) -> DesiredSetup {
+    pub(crate) fn desired_setup(&self, list: &SuffixList) -> DesiredSetup {
         let listed = list.suffixes.iter().filter(|suffix| *suffix != COMMON_SUFFIX);
         let listed = listed.filter(|suffix| is_routable(suffix, &self.domains));
 
@@ -147,7 +147,7 @@ impl ServiceRecord {
         search.retain(|name| domains.iter().any(|domain| is_at_or_below(name, domain)));
 
         // Any account could take another port while the daemon is down.
-        let split = self.is_split(list);
+        let split = self.is_split_dns(list);
         let by_link = split && self.by_link && list.address.port() == 53;
         let with_relay = list.with_relay && !split;
         DesiredSetup { addresses: vec![list.address], split, domains, by_link, search, with_relay }

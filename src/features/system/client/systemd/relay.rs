@@ -23,14 +23,14 @@ use tokio::{
     time::timeout,
 };
 
-use super::commands::run_line;
+use super::commands::run_command_line;
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     config::system_dns,
     daemon::systemd::notify,
     discovery::is_on_container_bridge,
     features::system::{
-        client::{detect::Governor, files::Root, probe, record::Record},
+        client::{detect::ResolvConfManager, files::FilesystemRoot, probe, record::ChangeRecord},
         limits::{
             GUARD_PROBE_TIMEOUT, RELAY_CONNECTION_TIME_MAX, RELAY_CONNECTIONS_MAX,
             RELAY_DATAGRAM_BYTES_MAX, RELAY_QUERIES_MAX, RELAY_SERVER_TIMEOUT,
@@ -41,10 +41,10 @@ use crate::{
 };
 
 /// The machine's end of the veth pair. Network managers are told to ignore `veth*` on a machine with containers.
-pub(crate) const LINK: &str = "vethdjdns";
+pub(crate) const HOST_VETH_NAME: &str = "vethdjdns";
 
 /// The address of that end. Engines masquerade their containers with it.
-const MACHINE_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 19, 0, 54);
+const HOST_VETH_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 19, 0, 54);
 
 /// The header of a message, the flags in its third and fourth byte, and a response code (RFC 1035 section 4.1.1).
 const HEADER_BYTES: usize = 12;
@@ -53,15 +53,15 @@ const RECURSION_AVAILABLE_FLAG: u8 = 0x80;
 const SERVFAIL: u8 = 2;
 
 /// Whether the relay runs. Its link ends with it.
-pub(crate) fn is_running(root: &Root) -> bool {
-    root.has(&format!("{INTERFACES_DIR}/{LINK}"))
+pub(crate) fn is_running(root: &FilesystemRoot) -> bool {
+    root.exists(&format!("{INTERFACES_DIR}/{HOST_VETH_NAME}"))
 }
 
 /// Whether the relay answers in the network namespace of this process.
-pub(crate) fn answers() -> bool {
+pub(crate) fn is_responding() -> bool {
     // The relay is only as fast as the machine's nameserver, so one lost query proves nothing.
     let address = (CONTAINER_NAMESERVER, 53).into();
-    probe::responds_within(address, GUARD_PROBE_TIMEOUT) || probe::silence(address).is_none()
+    probe::responds_within(address, GUARD_PROBE_TIMEOUT) || probe::diagnose_no_response(address).is_none()
 }
 
 /// Runs until it is killed.
@@ -71,9 +71,9 @@ pub(crate) fn run() -> anyhow::Result<()> {
 
     // Before the network is up, pasta would copy a link with a route in the main table into a rootless container, which then never
     // gets a default route. The local table needs no rule, and the route ends with the link.
-    run_line(&format!("ip address add {MACHINE_ADDRESS}/30 dev {LINK} noprefixroute"))?;
-    run_line(&format!("ip link set {LINK} multicast off up"))?;
-    run_line(&format!("ip route add {CONTAINER_NAMESERVER} dev {LINK} table local"))?;
+    run_command_line(&format!("ip address add {HOST_VETH_ADDRESS}/30 dev {HOST_VETH_NAME} noprefixroute"))?;
+    run_command_line(&format!("ip link set {HOST_VETH_NAME} multicast off up"))?;
+    run_command_line(&format!("ip route add {CONTAINER_NAMESERVER} dev {HOST_VETH_NAME} table local"))?;
 
     // Capabilities belong to threads, so this comes before `notify` starts its thread.
     privileges::give_up()?;
@@ -90,10 +90,10 @@ pub(crate) fn run() -> anyhow::Result<()> {
 fn open_sockets() -> anyhow::Result<(std::net::UdpSocket, std::net::TcpListener)> {
     // The process id stands for the main thread, which stays in the machine's namespace.
     let process = std::process::id();
-    run_line(&format!("ip link add name eth0 type veth peer name {LINK} netns {process}"))?;
-    run_line(&format!("ip address add {CONTAINER_NAMESERVER}/30 dev eth0"))?;
-    run_line("ip link set eth0 up")?;
-    run_line(&format!("ip route add default via {MACHINE_ADDRESS}"))?;
+    run_command_line(&format!("ip link add name eth0 type veth peer name {HOST_VETH_NAME} netns {process}"))?;
+    run_command_line(&format!("ip address add {CONTAINER_NAMESERVER}/30 dev eth0"))?;
+    run_command_line("ip link set eth0 up")?;
+    run_command_line(&format!("ip route add default via {HOST_VETH_ADDRESS}"))?;
 
     let udp = std::net::UdpSocket::bind((CONTAINER_NAMESERVER, 53))?;
     udp.set_nonblocking(true)?;
@@ -103,20 +103,20 @@ fn open_sockets() -> anyhow::Result<(std::net::UdpSocket, std::net::TcpListener)
 }
 
 /// Whether a client is this machine or one of its containers. A machine with an engine also forwards packets from the LAN.
-fn is_allowed(client: SocketAddr) -> bool {
+fn is_allowed_client(client: SocketAddr) -> bool {
     // A firewall's reload can remove the engine's masquerading.
-    client.ip() == MACHINE_ADDRESS || is_on_container_bridge(client.ip())
+    client.ip() == HOST_VETH_ADDRESS || is_on_container_bridge(client.ip())
 }
 
 /// The servers to ask, in their order.
-fn servers(root: &Root) -> Vec<SocketAddr> {
+fn upstream_servers(root: &FilesystemRoot) -> Vec<SocketAddr> {
     // A VPN that has taken resolv.conf may forward to the servers that it found there, and so back to the relay. Asking the daemon
     // first avoids that loop. The daemon knows the VPN's servers.
-    let held = Record::load(root).unwrap_or_default();
-    let held = held.filter(|held| held.manager != Governor::Resolved.name());
+    let held = ChangeRecord::load(root).unwrap_or_default();
+    let held = held.filter(|held| held.manager != ResolvConfManager::Resolved.name());
     let mut servers = held.map_or(Vec::new(), |held| held.desired.addresses);
 
-    for server in system_dns::listed_servers(&root.at("/")) {
+    for server in system_dns::listed_servers(&root.real_path("/")) {
         if !servers.contains(&server) {
             servers.push(server);
         }
@@ -124,8 +124,8 @@ fn servers(root: &Root) -> Vec<SocketAddr> {
     servers
 }
 
-fn present_servers() -> Vec<SocketAddr> {
-    servers(&Root::new(Path::new("/")))
+fn current_upstream_servers() -> Vec<SocketAddr> {
+    upstream_servers(&FilesystemRoot::new(Path::new("/")))
 }
 
 async fn serve_udp(socket: UdpSocket) -> io::Result<Infallible> {
@@ -136,14 +136,14 @@ async fn serve_udp(socket: UdpSocket) -> io::Result<Infallible> {
     loop {
         let (length, client) = socket.recv_from(&mut buffer).await?;
         let query = buffer[..length].to_vec();
-        if !is_query(&query) || !is_allowed(client) {
+        if !is_query(&query) || !is_allowed_client(client) {
             continue;
         }
         let Ok(place) = places.clone().try_acquire_owned() else { continue };
 
         let socket = socket.clone();
         runtime::spawn(async move {
-            let response = resolve(query, &present_servers()).await;
+            let response = forward_query(query, &current_upstream_servers()).await;
             // The client asks again if the response is lost.
             let _ = socket.send_to(&response, client).await;
             drop(place);
@@ -156,9 +156,9 @@ fn is_query(message: &[u8]) -> bool {
 }
 
 /// The first response of any server. SERVFAIL counts as a response, because asking the next server would defeat validation.
-async fn resolve(mut query: Vec<u8>, servers: &[SocketAddr]) -> Vec<u8> {
+async fn forward_query(mut query: Vec<u8>, servers: &[SocketAddr]) -> Vec<u8> {
     for server in servers {
-        if let Ok(Ok(response)) = timeout(RELAY_SERVER_TIMEOUT, exchange(&query, *server)).await {
+        if let Ok(Ok(response)) = timeout(RELAY_SERVER_TIMEOUT, query_upstream(&query, *server)).await {
             return response;
         }
     }
@@ -169,7 +169,7 @@ async fn resolve(mut query: Vec<u8>, servers: &[SocketAddr]) -> Vec<u8> {
     query
 }
 
-async fn exchange(query: &[u8], server: SocketAddr) -> io::Result<Vec<u8>> {
+async fn query_upstream(query: &[u8], server: SocketAddr) -> io::Result<Vec<u8>> {
     let any = match server {
         SocketAddr::V4(_) => IpAddr::V4(Ipv4Addr::UNSPECIFIED),
         SocketAddr::V6(_) => IpAddr::V6(Ipv6Addr::UNSPECIFIED),
@@ -194,19 +194,19 @@ async fn serve_tcp(listener: TcpListener) {
 
     while let Ok(place) = places.clone().acquire_owned().await {
         let Ok((stream, client)) = listener.accept().await else { continue };
-        if !is_allowed(client) {
+        if !is_allowed_client(client) {
             continue;
         }
 
         runtime::spawn(async move {
-            let _ = timeout(RELAY_CONNECTION_TIME_MAX, connect(stream, &present_servers())).await;
+            let _ = timeout(RELAY_CONNECTION_TIME_MAX, proxy_tcp_connection(stream, &current_upstream_servers())).await;
             drop(place);
         });
     }
 }
 
 /// Joins a client's connection to the first server that accepts a connection.
-async fn connect(mut client: TcpStream, servers: &[SocketAddr]) {
+async fn proxy_tcp_connection(mut client: TcpStream, servers: &[SocketAddr]) {
     for server in servers {
         if let Ok(Ok(mut stream)) = timeout(RELAY_SERVER_TIMEOUT, TcpStream::connect(*server)).await
         {
@@ -244,16 +244,16 @@ mod tests {
     async fn only_a_silent_server_is_passed_over() {
         let closed = UdpSocket::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
 
-        let response = resolve(QUERY.to_vec(), &[closed, server(0).await]).await;
+        let response = forward_query(QUERY.to_vec(), &[closed, server(0).await]).await;
         assert_eq!(response[..4], [0x12, 0x34, 0x81, 0]);
 
-        let response = resolve(QUERY.to_vec(), &[server(SERVFAIL).await, server(0).await]).await;
+        let response = forward_query(QUERY.to_vec(), &[server(SERVFAIL).await, server(0).await]).await;
         assert_eq!(response[3], SERVFAIL);
     }
 
     #[tokio::test]
     async fn without_a_server_the_query_fails() {
-        let response = resolve(QUERY.to_vec(), &[]).await;
+        let response = forward_query(QUERY.to_vec(), &[]).await;
 
         assert_eq!(response[..4], [0x12, 0x34, 0x81, 0x82]);
         assert_eq!(response[4..], QUERY[4..]);

@@ -9,9 +9,9 @@ use super::{
 use crate::{
     config::file,
     features::system::{
-        api::Outage,
-        client::{files::Root, probe},
-        daemon::{ENDED_FILE, ERROR_FILE, FILE, SuffixList},
+        api::OutageCause,
+        client::{files::FilesystemRoot, probe},
+        daemon::{ENDED_FILE, ERROR_FILE, SUFFIX_LIST_FILE, SuffixList},
         limits::{GUARD_PROBE_TIMEOUT, SERVICE_REPORT_BYTES_MAX, SUFFIX_LIST_BYTES_MAX},
     },
     text::plain_text::sanitize,
@@ -21,8 +21,8 @@ use crate::{
 pub(crate) type Heartbeat = (SuffixList, SystemTime);
 
 /// `None` if the daemon does not run, or this user cannot read its directory.
-pub(crate) fn heartbeat(root: &Root) -> Option<Heartbeat> {
-    let path = root.at(DAEMON_DIR).join(FILE);
+pub(crate) fn read_heartbeat(root: &FilesystemRoot) -> Option<Heartbeat> {
+    let path = root.real_path(DAEMON_DIR).join(SUFFIX_LIST_FILE);
     let mut list = SuffixList::parse(&file::read_unless_link(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
 
     // A dead address would leave the containers of the default bridge without any nameserver.
@@ -31,44 +31,44 @@ pub(crate) fn heartbeat(root: &Root) -> Option<Heartbeat> {
 }
 
 /// The daemon's list, if the daemon answers now.
-pub(crate) fn answering(root: &Root) -> Option<SuffixList> {
-    let (list, _) = heartbeat(root)?;
+pub(crate) fn suffix_list_if_responding(root: &FilesystemRoot) -> Option<SuffixList> {
+    let (list, _) = read_heartbeat(root)?;
     probe::responds_within(list.address, GUARD_PROBE_TIMEOUT).then_some(list)
 }
 
 /// A short file of the daemon or the guard.
-fn report(root: &Root, dir: &str, name: &str) -> Option<String> {
-    let path = root.at(dir).join(name);
+fn read_report_file(root: &FilesystemRoot, dir: &str, name: &str) -> Option<String> {
+    let path = root.real_path(dir).join(name);
     let bytes = file::read_unless_link(&path, SERVICE_REPORT_BYTES_MAX).ok()?;
     Some(sanitize(String::from_utf8_lossy(&bytes).trim()))
 }
 
 /// Why the daemon has failed or waits.
-pub(crate) fn daemon_error(root: &Root) -> Option<String> {
-    report(root, DAEMON_DIR, ERROR_FILE)
+pub(crate) fn daemon_error(root: &FilesystemRoot) -> Option<String> {
+    read_report_file(root, DAEMON_DIR, ERROR_FILE)
 }
 
 /// Whether the daemon has failed, waits or has ended since the boot.
-pub(crate) fn has_daemon_ended(root: &Root) -> bool {
-    daemon_error(root).is_some() || last_end(root).is_some()
+pub(crate) fn has_daemon_ended(root: &FilesystemRoot) -> bool {
+    daemon_error(root).is_some() || read_last_outage(root).is_some()
 }
 
 /// Why the guard cannot change the machine's nameserver.
-pub(crate) fn guard_error(root: &Root) -> Option<String> {
-    report(root, GUARD_DIR, ERROR_FILE)
+pub(crate) fn guard_error(root: &FilesystemRoot) -> Option<String> {
+    read_report_file(root, GUARD_DIR, ERROR_FILE)
 }
 
 /// How the daemon has last ended, and when.
-pub(crate) fn last_end(root: &Root) -> Option<(Outage, u64)> {
-    let text = report(root, DAEMON_DIR, ENDED_FILE)?;
-    let modified = root.at(DAEMON_DIR).join(ENDED_FILE).metadata().ok()?.modified().ok()?;
+pub(crate) fn read_last_outage(root: &FilesystemRoot) -> Option<(OutageCause, u64)> {
+    let text = read_report_file(root, DAEMON_DIR, ENDED_FILE)?;
+    let modified = root.real_path(DAEMON_DIR).join(ENDED_FILE).metadata().ok()?.modified().ok()?;
 
     // $SERVICE_RESULT and $EXIT_STATUS of systemd.exec(5).
     let outage = match text.split_once(' ').unwrap_or((&text, "")) {
-        ("success", _) => Outage::Stopped,
-        ("watchdog" | "timeout", _) => Outage::Hung,
-        ("signal" | "core-dump", signal) => Outage::Killed { signal: signal.to_owned() },
-        _ => Outage::Failed { cause: format!("systemd reports `{text}`") },
+        ("success", _) => OutageCause::Stopped,
+        ("watchdog" | "timeout", _) => OutageCause::Hung,
+        ("signal" | "core-dump", signal) => OutageCause::Killed { signal: signal.to_owned() },
+        _ => OutageCause::Failed { cause: format!("systemd reports `{text}`") },
     };
     Some((outage, modified.duration_since(UNIX_EPOCH).ok()?.as_secs()))
 }

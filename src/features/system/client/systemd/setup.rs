@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::record::{Daemon, ServiceRecord};
+use super::record::{DaemonUnitKind, ServiceRecord};
 use crate::{
     client::{
         Client, ClientError, Result,
@@ -13,10 +13,10 @@ use crate::{
     features::system::{
         api::SystemError,
         client::{
-            files::Root,
+            files::FilesystemRoot,
             probe,
-            record::Record,
-            service::{check_data_dir, path_text},
+            record::ChangeRecord,
+            service::{check_data_dir, path_to_argument},
         },
     },
     os::{
@@ -32,22 +32,22 @@ const REPLACED_OPTIONS: [&str; 3] = ["--data-dir", "--config", "--service"];
 const DROPPED_FLAGS: [&str; 5] = ["serve", "--background", "--json", "--quiet", "-q"];
 
 /// The data directory and the daemon for this command. An installed service stays as it is.
-pub(crate) fn choose(
+pub(crate) fn choose_daemon(
     client: &Client,
-    root: &Root,
+    root: &FilesystemRoot,
     installed: Option<&ServiceRecord>,
-) -> Result<(String, Daemon)> {
+) -> Result<(String, DaemonUnitKind)> {
     let is_named = client.options().data_dir.is_some()
         || read_env_var("DJDNS_DATA_DIR").is_some_and(|dir| !dir.is_empty());
-    let config = client.options().config_file.as_deref().map(path_text).transpose()?;
+    let config = client.options().config_file.as_deref().map(path_to_argument).transpose()?;
 
     if let Some(installed) = installed {
-        if is_named && !installed.serves(&client.data_dir()?) {
+        if is_named && !installed.serves_data_dir(&client.data_dir()?) {
             let data_dir = installed.data_dir.clone();
             return Err(SystemError::OtherDataDir { data_dir }.into());
         }
         let mut daemon = installed.daemon.clone();
-        if let (Daemon::Own { options, .. }, Some(_)) = (&mut daemon, &config) {
+        if let (DaemonUnitKind::Own { options, .. }, Some(_)) = (&mut daemon, &config) {
             *options = service_options(options, config);
         }
         return Ok((installed.data_dir.clone(), daemon));
@@ -60,13 +60,13 @@ pub(crate) fn choose(
         }
         false => probe::callers_data_dir(client)?,
     };
-    let process = probe::status_at(&data_dir).and_then(|status| status.daemon);
-    if let Some(unit) = existing_unit(root, &data_dir, process) {
-        return Ok((path_text(&data_dir)?, Daemon::Existing { unit }));
+    let process = probe::status_for_data_dir(&data_dir).and_then(|status| status.daemon);
+    if let Some(unit) = find_existing_unit(root, &data_dir, process) {
+        return Ok((path_to_argument(&data_dir)?, DaemonUnitKind::Existing { unit }));
     }
 
     check_data_dir(&data_dir)?;
-    let (user, group) = owner(&data_dir)?;
+    let (user, group) = data_dir_owner(&data_dir)?;
     let owned_by_user = |file: &String| {
         Path::new(file).metadata().is_ok_and(|file| permissions::owner(&file).0 != 0)
     };
@@ -75,39 +75,39 @@ pub(crate) fn choose(
     }
 
     let options = match process.and_then(|process| launcher::invocation_of(process, user)) {
-        Some(invocation) => running_options(&invocation, config)?,
+        Some(invocation) => running_daemon_options(&invocation, config)?,
         None => service_options(&[], config),
     };
-    Ok((path_text(&data_dir)?, Daemon::Own { user, group, options }))
+    Ok((path_to_argument(&data_dir)?, DaemonUnitKind::Own { user, group, options }))
 }
 
 /// Whether an earlier set-up has made the package's daemon the nameserver. That choice stays, also for a user with her own node.
-fn is_package_nameserver(root: &Root) -> Result<bool> {
-    let Some(held) = Record::load(root)? else { return Ok(false) };
-    let dns = probe::status_at(SERVICE_DIR.as_ref()).map_or(Vec::new(), |status| status.dns);
+fn is_package_nameserver(root: &FilesystemRoot) -> Result<bool> {
+    let Some(held) = ChangeRecord::load(root)? else { return Ok(false) };
+    let dns = probe::status_for_data_dir(SERVICE_DIR.as_ref()).map_or(Vec::new(), |status| status.dns);
 
-    Ok(held.desired.addresses.iter().any(|address| probe::is_among(*address, &dns)))
+    Ok(held.desired.addresses.iter().any(|address| probe::is_listening_on(*address, &dns)))
 }
 
 /// The lasting system unit that runs the daemon of a data directory.
-fn existing_unit(root: &Root, data_dir: &Path, process: Option<u32>) -> Option<String> {
+fn find_existing_unit(root: &FilesystemRoot, data_dir: &Path, process: Option<u32>) -> Option<String> {
     let unit = match process.map(launcher::find) {
         Some(Launcher::Unit(unit)) if !unit.is_of_user => unit.name,
         None if data_dir == Path::new(SERVICE_DIR) => SYSTEM_SERVICE.to_owned(),
         _ => return None,
     };
 
-    systemd::is_installed(&root.at("/"), &unit).then_some(unit)
+    systemd::is_installed(&root.real_path("/"), &unit).then_some(unit)
 }
 
 /// The user and group of a data directory. A new directory will belong to the user who ran `sudo`, or else to its parent's owner.
-fn owner(data_dir: &Path) -> Result<(u32, u32)> {
+fn data_dir_owner(data_dir: &Path) -> Result<(u32, u32)> {
     let id = |name| read_env_var(name)?.to_str()?.parse::<u32>().ok();
     if let Some(caller) = id("SUDO_UID").zip(id("SUDO_GID")).filter(|_| !data_dir.exists()) {
         return Ok(caller);
     }
 
-    let path = PathBuf::from(path_text(data_dir)?);
+    let path = PathBuf::from(path_to_argument(data_dir)?);
     let existing = path.ancestors().find_map(|dir| dir.metadata().ok());
     existing.as_ref().map(permissions::owner).ok_or_else(|| {
         ClientError::refused(format!("cannot find the owner of {}", data_dir.display()))
@@ -115,7 +115,7 @@ fn owner(data_dir: &Path) -> Result<(u32, u32)> {
 }
 
 /// The options of a daemon that the service replaces. They may turn off peers or choose encrypted upstreams, so they stay.
-fn running_options(invocation: &Invocation, config: Option<String>) -> Result<Vec<String>> {
+fn running_daemon_options(invocation: &Invocation, config: Option<String>) -> Result<Vec<String>> {
     if !invocation.arguments.iter().any(|word| word == "serve") {
         return Err(SystemError::EmbeddedDaemon.into());
     }
@@ -135,7 +135,7 @@ fn running_options(invocation: &Invocation, config: Option<String>) -> Result<Ve
         config::own_file(&|name| invocation.variable(name)).ok().filter(|file| file.is_file())
     });
     let own = invocation.option("--config").map(|file| invocation.directory.join(file));
-    let own = own.or(of_variable).as_deref().map(path_text).transpose()?;
+    let own = own.or(of_variable).as_deref().map(path_to_argument).transpose()?;
     Ok(service_options(&invocation.arguments, config.or(own)))
 }
 
@@ -158,36 +158,36 @@ fn service_options(arguments: &[String], config: Option<String>) -> Vec<String> 
 
 /// What a daemon's settings protect.
 #[derive(Default)]
-pub(crate) struct Protection {
+pub(crate) struct UpstreamProtection {
     pub is_encrypted: bool,
     is_validated: bool,
 }
 
-impl Protection {
-    pub(crate) fn is_any(&self) -> bool {
+impl UpstreamProtection {
+    pub(crate) fn is_any_enabled(&self) -> bool {
         self.is_encrypted || self.is_validated
     }
 }
 
 /// Reads the settings that the daemon will have. Once it runs, it reports its protection itself.
-pub(crate) fn protection(daemon: &Daemon) -> Protection {
+pub(crate) fn read_upstream_protection(daemon: &DaemonUnitKind) -> UpstreamProtection {
     let (home, arguments) = match daemon {
-        Daemon::Own { user, options, .. } => (home(*user), options.clone()),
-        Daemon::Existing { .. } => (None, Vec::new()),
+        DaemonUnitKind::Own { user, options, .. } => (home_dir(*user), options.clone()),
+        DaemonUnitKind::Existing { .. } => (None, Vec::new()),
     };
     let environment = home.map(|home| ("HOME".into(), home.into())).into_iter().collect();
     let invocation = Invocation { arguments, directory: PathBuf::new(), environment };
     let env = |name: &str| invocation.variable(name);
 
     let Ok(config) = Config::load(invocation.option("--config").map(Path::new), &env) else {
-        return Protection::default();
+        return UpstreamProtection::default();
     };
     let upstreams = match invocation.option("--upstream") {
         Some(upstream) => upstream.parse().into_iter().collect(),
         None => config.upstreams.clone(),
     };
 
-    Protection {
+    UpstreamProtection {
         is_encrypted: upstreams
             .iter()
             .any(|upstream: &Upstream| upstream.transport != Transport::Plain),
@@ -200,7 +200,7 @@ pub(crate) fn account_name(user: u32) -> String {
         .map_or(user.to_string(), |account| account.name)
 }
 
-pub(crate) fn home(user: u32) -> Option<PathBuf> {
+pub(crate) fn home_dir(user: u32) -> Option<PathBuf> {
     users::find(|account| account.id.to_string() == user.to_string()).map(|account| account.home)
 }
 

@@ -7,26 +7,26 @@ use crate::{features::gateway::limits::public::PUBLIC_CONNECTIONS_MAX, key::Secr
 
 /// A schedule, with its open requests in the order in which they began.
 struct Run {
-    schedule: Schedule,
-    open: VecDeque<Number>,
-    refused: Vec<Number>,
+    schedule: RequestScheduler,
+    open: VecDeque<RequestId>,
+    refused: Vec<RequestId>,
 }
 
 impl Run {
     fn new(connections: usize) -> Run {
-        Run { schedule: Schedule::new(connections), open: VecDeque::new(), refused: Vec::new() }
+        Run { schedule: RequestScheduler::new(connections), open: VecDeque::new(), refused: Vec::new() }
     }
 
-    fn note(&mut self, decisions: Decisions) {
+    fn note(&mut self, decisions: AdmissionDecisions) {
         self.open.extend(decisions.begun);
         self.refused.extend(decisions.refused);
     }
 
-    fn send(&mut self, client: Client, target: &Target, count: usize) -> Vec<Number> {
+    fn send(&mut self, client: RequestSender, target: &RequestTarget, count: usize) -> Vec<RequestId> {
         let mut numbers = Vec::new();
         for _ in 0..count {
             let (number, decisions) =
-                self.schedule.enter(Flow { client, target: target.clone() }, 1);
+                self.schedule.add_request(RequestFlow { client, target: target.clone() }, 1);
             self.note(decisions);
             numbers.push(number);
         }
@@ -34,7 +34,7 @@ impl Run {
     }
 
     /// Sends requests whose responses become event streams.
-    fn listen(&mut self, client: Client, target: &Target, count: usize) -> Vec<Number> {
+    fn listen(&mut self, client: RequestSender, target: &RequestTarget, count: usize) -> Vec<RequestId> {
         let mut numbers = Vec::new();
         for _ in 0..count {
             let number = self.send(client, target, 1)[0];
@@ -45,38 +45,38 @@ impl Run {
         numbers
     }
 
-    fn finish_oldest(&mut self) -> Option<Number> {
+    fn finish_oldest(&mut self) -> Option<RequestId> {
         let number = self.open.pop_front()?;
-        let decisions = self.schedule.leave(number);
+        let decisions = self.schedule.finish_request(number);
         self.note(decisions);
         Some(number)
     }
 
-    fn open_among(&self, numbers: &[Number]) -> usize {
+    fn open_among(&self, numbers: &[RequestId]) -> usize {
         numbers.iter().filter(|number| self.open.contains(number)).count()
     }
 
-    fn begins_at_once(&mut self, client: Client, target: &Target) -> bool {
+    fn begins_at_once(&mut self, client: RequestSender, target: &RequestTarget) -> bool {
         let numbers = self.send(client, target, 1);
         self.open_among(&numbers) == 1
     }
 }
 
-fn guest(number: u8) -> Client {
-    Client::Guest([192, 0, 2, number].into())
+fn guest(number: u8) -> RequestSender {
+    RequestSender::Guest([192, 0, 2, number].into())
 }
 
-fn member() -> Client {
-    Client::Member(SecretKey::from_seed(&[1; 32]).public())
+fn member() -> RequestSender {
+    RequestSender::Member(SecretKey::from_seed(&[1; 32]).public())
 }
 
-fn site() -> Target {
-    Target::Site(Arc::new(Name::parse("www.club").unwrap()))
+fn site() -> RequestTarget {
+    RequestTarget::Site(Arc::new(Name::parse("www.club").unwrap()))
 }
 
-fn service(name: &str, is_upload: bool) -> Target {
+fn service(name: &str, is_upload: bool) -> RequestTarget {
     let name = Arc::new(Name::parse(name).unwrap());
-    Target::Service { name, machine: RawKey([7; 32]), is_upload }
+    RequestTarget::Service { name, machine: RawKey([7; 32]), is_upload }
 }
 
 #[test]
@@ -87,11 +87,11 @@ fn twenty_albums_load_without_a_refusal() {
             for phone in 0..20 {
                 run.send(guest(phone % addresses), &target, 200);
             }
-            assert!(run.open.len() <= PUBLIC_TURNS.all);
+            assert!(run.open.len() <= PUBLIC_TURNS_MAX.all);
 
             assert_eq!(std::iter::from_fn(|| run.finish_oldest()).count(), 4000);
             assert!(run.refused.is_empty());
-            let Schedule { requests, flows, counts, .. } = run.schedule;
+            let RequestScheduler { requests, flows, counts, .. } = run.schedule;
             assert!(requests.is_empty() && flows.is_empty() && counts.is_empty());
         }
     }
@@ -143,7 +143,7 @@ fn uploads_do_not_hold_up_other_requests() {
     let mut run = Run::new(PUBLIC_CONNECTIONS_MAX);
     let uploads = run.listen(guest(1), &service("files.club", true), 100);
 
-    assert!(run.open_among(&uploads) < PUBLIC_MACHINE_UPLOADS.guests);
+    assert!(run.open_among(&uploads) < PUBLIC_MACHINE_UPLOADS_MAX.guests);
     assert!(run.begins_at_once(guest(1), &service("files.club", false)));
     assert!(run.begins_at_once(guest(2), &service("files.club", true)));
 }
@@ -166,9 +166,9 @@ fn many_addresses_do_not_shut_members_out() {
     let mut run = Run::new(1024);
     for number in 0..=255 {
         run.send(guest(number), &site(), 8);
-        run.send(guest(number), &Target::Check, 8);
+        run.send(guest(number), &RequestTarget::Check, 8);
     }
-    assert!(run.begins_at_once(Client::MemberAddress([192, 0, 2, 1].into()), &Target::Check));
+    assert!(run.begins_at_once(RequestSender::MemberAddress([192, 0, 2, 1].into()), &RequestTarget::Check));
 
     let album = run.send(member(), &site(), 200);
     assert!(run.open_among(&album) >= PUBLIC_FLOW_OPEN_MIN);
@@ -179,9 +179,9 @@ fn many_addresses_do_not_shut_members_out() {
 fn long_heads_take_more_places() {
     let mut run = Run::new(PUBLIC_CONNECTIONS_MAX);
     run.send(guest(1), &site(), 100);
-    let flow = Flow { client: guest(1), target: site() };
+    let flow = RequestFlow { client: guest(1), target: site() };
 
-    let (number, decisions) = run.schedule.enter(flow, PUBLIC_CLIENT_WAITING_MAX);
+    let (number, decisions) = run.schedule.add_request(flow, PUBLIC_CLIENT_WAITING_MAX);
     assert_eq!(decisions.refused, [number]);
 }
 
@@ -191,14 +191,14 @@ fn only_a_stuck_flow_gives_up_waiting() {
     let album = run.send(guest(1), &site(), 200);
     let flood = run.send(guest(2), &site(), 1000);
     let streams = run.listen(guest(3), &service("chat.club", false), 300);
-    assert!(run.schedule.is_worth_waiting(album[199]));
-    assert!(!run.schedule.is_worth_waiting(flood[999]));
-    assert!(!run.schedule.is_worth_waiting(streams[299]));
+    assert!(run.schedule.should_keep_waiting(album[199]));
+    assert!(!run.schedule.should_keep_waiting(flood[999]));
+    assert!(!run.schedule.should_keep_waiting(streams[299]));
 
     for number in &flood[..100] {
-        run.schedule.leave(*number);
+        run.schedule.finish_request(*number);
     }
-    assert!(run.schedule.is_worth_waiting(flood[998]));
+    assert!(run.schedule.should_keep_waiting(flood[998]));
 }
 
 #[test]
@@ -206,11 +206,11 @@ fn a_response_yields_only_to_a_starved_client() {
     let mut run = Run::new(1024);
     let of_guest = run.send(guest(0), &site(), 200)[0];
     let of_member = run.send(member(), &site(), 200)[0];
-    assert!(!run.schedule.is_in_the_way(of_guest));
+    assert!(!run.schedule.is_blocking_others(of_guest));
 
     for number in 1..100 {
         run.send(guest(number), &site(), 4);
     }
-    assert!(run.schedule.is_in_the_way(of_guest));
-    assert!(!run.schedule.is_in_the_way(of_member));
+    assert!(run.schedule.is_blocking_others(of_guest));
+    assert!(!run.schedule.is_blocking_others(of_member));
 }

@@ -8,19 +8,19 @@ use std::net::Ipv4Addr;
 use crate::{
     features::{
         gateway::daemon::https::{
-            authority::Authority,
-            settings::{DIR_NAME, SETTINGS_NAME, Settings},
+            authority::LabelAuthority,
+            settings::{DIR_NAME, SETTINGS_NAME, HttpsSettings},
         },
-        system::{api::Advice, client::service::plan::Layout},
+        system::{api::SystemAdvice, client::service::plan::ServiceFileLayout},
     },
     util::sort::Order as _,
 };
 
-/// What a machine has. Keys and roots are listed by [`Authority::name`].
+/// What a machine has. Keys and roots are listed by [`LabelAuthority::file_stem`].
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Present {
+pub(crate) struct CurrentHttpsState {
     /// `None` if they are missing or damaged.
-    pub settings: Option<Settings>,
+    pub settings: Option<HttpsSettings>,
     /// The address that the machine may have.
     pub address: Option<Ipv4Addr>,
     pub has_ports: bool,
@@ -31,12 +31,12 @@ pub(crate) struct Present {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
-    Trust(Authority),
+pub(crate) enum HttpsSetupStep {
+    Trust(LabelAuthority),
     /// Restores the file of a root, by which the root is removed.
-    WriteRoot(Authority),
+    WriteRoot(LabelAuthority),
     WriteKey(String),
-    Save(Settings),
+    Save(HttpsSettings),
     OpenPorts(Ipv4Addr),
     ClosePorts(Ipv4Addr),
     RemoveKey(String),
@@ -48,69 +48,69 @@ pub(crate) enum Step {
 /// The steps that lead to these settings, or that turn https off.
 ///
 /// A new root comes first, because the user may refuse it. An old root goes last: without its key it is harmless.
-pub(crate) fn steps(present: &Present, wanted: Option<&Settings>) -> Vec<Step> {
-    let is_lost = |authority: &&Authority| {
-        !present.roots.contains(&authority.name())
+pub(crate) fn plan_steps(present: &CurrentHttpsState, wanted: Option<&HttpsSettings>) -> Vec<HttpsSetupStep> {
+    let is_lost = |authority: &&LabelAuthority| {
+        !present.roots.contains(&authority.file_stem())
             && wanted.is_none_or(|wanted| !wanted.authorities.contains(authority))
     };
-    let lost: Vec<&Authority> = present.authorities().iter().filter(is_lost).collect();
+    let lost: Vec<&LabelAuthority> = present.authorities().iter().filter(is_lost).collect();
     let mut restored = present.clone();
-    restored.roots.extend(lost.iter().map(|authority| authority.name()));
-    lost.into_iter().cloned().map(Step::WriteRoot).chain(changes(&restored, wanted)).collect()
+    restored.roots.extend(lost.iter().map(|authority| authority.file_stem()));
+    lost.into_iter().cloned().map(HttpsSetupStep::WriteRoot).chain(plan_setting_changes(&restored, wanted)).collect()
 }
 
 /// The steps that turn labels off. They do not restore the root of another label, which the user may have removed on purpose.
-pub(crate) fn removal(present: &Present, kept: Option<&Settings>) -> Vec<Step> {
-    let mut steps = steps(present, kept);
-    steps.retain(|step| !matches!(step, Step::Trust(_)));
+pub(crate) fn plan_removal(present: &CurrentHttpsState, kept: Option<&HttpsSettings>) -> Vec<HttpsSetupStep> {
+    let mut steps = plan_steps(present, kept);
+    steps.retain(|step| !matches!(step, HttpsSetupStep::Trust(_)));
     steps
 }
 
-fn changes(present: &Present, wanted: Option<&Settings>) -> Vec<Step> {
+fn plan_setting_changes(present: &CurrentHttpsState, wanted: Option<&HttpsSettings>) -> Vec<HttpsSetupStep> {
     let Some(wanted) = wanted else {
-        let mut steps = Vec::from_iter(present.keys.iter().cloned().map(Step::RemoveKey));
-        steps.extend(present.address.map(Step::ClosePorts));
-        steps.extend(present.address.map(|_| Step::RemoveSettings));
-        steps.extend(present.roots.iter().cloned().map(Step::Distrust));
-        steps.push(Step::RemoveDir);
+        let mut steps = Vec::from_iter(present.keys.iter().cloned().map(HttpsSetupStep::RemoveKey));
+        steps.extend(present.address.map(HttpsSetupStep::ClosePorts));
+        steps.extend(present.address.map(|_| HttpsSetupStep::RemoveSettings));
+        steps.extend(present.roots.iter().cloned().map(HttpsSetupStep::Distrust));
+        steps.push(HttpsSetupStep::RemoveDir);
         return steps;
     };
-    let untrusted = wanted.authorities.iter().filter(|authority| !present.trusted.contains(&authority.name()));
-    let mut steps = Vec::from_iter(untrusted.cloned().map(Step::Trust));
+    let untrusted = wanted.authorities.iter().filter(|authority| !present.trusted.contains(&authority.file_stem()));
+    let mut steps = Vec::from_iter(untrusted.cloned().map(HttpsSetupStep::Trust));
     let new = wanted.authorities.iter().filter(|authority| !present.authorities().contains(authority));
-    steps.extend(new.map(|authority| Step::WriteKey(authority.name())));
+    steps.extend(new.map(|authority| HttpsSetupStep::WriteKey(authority.file_stem())));
     let moved_from = present.address.filter(|address| *address != wanted.address);
-    steps.extend(moved_from.map(Step::ClosePorts));
-    steps.extend((present.settings.as_ref() != Some(wanted)).then(|| Step::Save(wanted.clone())));
+    steps.extend(moved_from.map(HttpsSetupStep::ClosePorts));
+    steps.extend((present.settings.as_ref() != Some(wanted)).then(|| HttpsSetupStep::Save(wanted.clone())));
     if moved_from.is_some() || !present.has_ports {
-        steps.push(Step::OpenPorts(wanted.address));
+        steps.push(HttpsSetupStep::OpenPorts(wanted.address));
     }
-    steps.extend(present.unused(&wanted.authorities));
+    steps.extend(present.plan_unused_removal(&wanted.authorities));
     steps
 }
 
 /// Removes what a failed change has added before it saved its settings.
-pub(crate) fn remove_unused(present: &Present) -> Vec<Step> {
+pub(crate) fn plan_cleanup(present: &CurrentHttpsState) -> Vec<HttpsSetupStep> {
     match &present.settings {
-        Some(settings) => present.unused(&settings.authorities),
-        None => steps(present, None),
+        Some(settings) => present.plan_unused_removal(&settings.authorities),
+        None => plan_steps(present, None),
     }
 }
 
-impl Present {
-    fn authorities(&self) -> &[Authority] {
+impl CurrentHttpsState {
+    fn authorities(&self) -> &[LabelAuthority] {
         self.settings.as_ref().map_or(&[], |settings| &settings.authorities)
     }
 
     /// Removes the keys and roots of all other authorities.
-    fn unused(&self, used: &[Authority]) -> Vec<Step> {
-        let is_unused = |name: &&String| !used.iter().any(|authority| authority.name() == **name);
-        let keys = self.keys.iter().filter(is_unused).cloned().map(Step::RemoveKey);
-        keys.chain(self.roots.iter().filter(is_unused).cloned().map(Step::Distrust)).collect()
+    fn plan_unused_removal(&self, used: &[LabelAuthority]) -> Vec<HttpsSetupStep> {
+        let is_unused = |name: &&String| !used.iter().any(|authority| authority.file_stem() == **name);
+        let keys = self.keys.iter().filter(is_unused).cloned().map(HttpsSetupStep::RemoveKey);
+        keys.chain(self.roots.iter().filter(is_unused).cloned().map(HttpsSetupStep::Distrust)).collect()
     }
 
     /// The settings without these labels, or without all labels. Also returns the labels that lose their roots.
-    pub(crate) fn without(&self, labels: &[String]) -> (Option<Settings>, Vec<String>) {
+    pub(crate) fn settings_without_labels(&self, labels: &[String]) -> (Option<HttpsSettings>, Vec<String>) {
         let kept = self.settings.clone().map(|mut kept| {
             kept.authorities.retain(|authority| !labels.is_empty() && !labels.contains(&authority.label));
             kept
@@ -126,57 +126,57 @@ impl Present {
     }
 
     /// Why the setup is not whole.
-    pub(crate) fn fault(&self) -> Option<Advice> {
-        let labels = self.settings.as_ref().map_or(Vec::new(), Settings::labels);
+    pub(crate) fn diagnose_incomplete_setup(&self) -> Option<SystemAdvice> {
+        let labels = self.settings.as_ref().map_or(Vec::new(), HttpsSettings::labels);
         let lacks =
-            |names: &[String]| self.authorities().iter().any(|authority| !names.contains(&authority.name()));
-        if !remove_unused(self).is_empty() {
-            Some(Advice::HttpsInterrupted { labels })
+            |names: &[String]| self.authorities().iter().any(|authority| !names.contains(&authority.file_stem()));
+        if !plan_cleanup(self).is_empty() {
+            Some(SystemAdvice::HttpsInterrupted { labels })
         } else if lacks(&self.keys) || lacks(&self.roots) {
-            Some(Advice::HttpsFilesRemoved { labels })
+            Some(SystemAdvice::HttpsFilesRemoved { labels })
         } else if lacks(&self.trusted) {
-            Some(Advice::HttpsUntrusted { labels })
+            Some(SystemAdvice::HttpsUntrusted { labels })
         } else {
-            (!self.has_ports).then_some(Advice::HttpsPortsMissing { labels })
+            (!self.has_ports).then_some(SystemAdvice::HttpsPortsMissing { labels })
         }
     }
 }
 
-impl Step {
+impl HttpsSetupStep {
     /// The step as an imperative, for `--dry-run` and for errors.
-    pub(crate) fn describe(&self, layout: &Layout) -> String {
-        let dir = Layout { home: layout.file(DIR_NAME), ..layout.clone() };
+    pub(crate) fn describe(&self, layout: &ServiceFileLayout) -> String {
+        let dir = ServiceFileLayout { home: layout.file_path(DIR_NAME), ..layout.clone() };
         match self {
-            Step::Trust(one) => {
+            HttpsSetupStep::Trust(one) => {
                 format!("trust a root that can sign only names below {}", one.label)
             }
-            Step::WriteRoot(one) => format!("write {}.crt", dir.file(&one.name())),
-            Step::WriteKey(name) => format!("write {}.key", dir.file(name)),
-            Step::Save(_) => format!("write {}", dir.file(SETTINGS_NAME)),
-            Step::OpenPorts(address) => {
+            HttpsSetupStep::WriteRoot(one) => format!("write {}.crt", dir.file_path(&one.file_stem())),
+            HttpsSetupStep::WriteKey(name) => format!("write {}.key", dir.file_path(name)),
+            HttpsSetupStep::Save(_) => format!("write {}", dir.file_path(SETTINGS_NAME)),
+            HttpsSetupStep::OpenPorts(address) => {
                 format!("add the loopback address {address} for the service")
             }
-            Step::ClosePorts(address) => format!("remove the loopback address {address}"),
-            Step::RemoveKey(name) => format!("remove {}.key", dir.file(name)),
-            Step::RemoveSettings => format!("remove {}", dir.file(SETTINGS_NAME)),
-            Step::Distrust(name) => format!("remove the root {name} from the trusted roots"),
-            Step::RemoveDir => format!("remove {}", dir.home),
+            HttpsSetupStep::ClosePorts(address) => format!("remove the loopback address {address}"),
+            HttpsSetupStep::RemoveKey(name) => format!("remove {}.key", dir.file_path(name)),
+            HttpsSetupStep::RemoveSettings => format!("remove {}", dir.file_path(SETTINGS_NAME)),
+            HttpsSetupStep::Distrust(name) => format!("remove the root {name} from the trusted roots"),
+            HttpsSetupStep::RemoveDir => format!("remove {}", dir.home),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Step::*, *};
+    use super::{HttpsSetupStep::*, *};
 
     const ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 53);
 
-    fn settings(names: &[&str]) -> Settings {
+    fn settings(names: &[&str]) -> HttpsSettings {
         let authority = |name: &&str| {
             let (label, id) = name.rsplit_once('-').unwrap();
             let root = String::new();
             let intermediate = String::new();
-            Authority {
+            LabelAuthority {
                 label: label.into(),
                 id: id.into(),
                 expires: Default::default(),
@@ -185,7 +185,7 @@ mod tests {
             }
         };
         let authorities = names.iter().map(authority).collect();
-        Settings {
+        HttpsSettings {
             address: ADDRESS,
             is_redirected: false,
             keeps_addresses: false,
@@ -195,9 +195,9 @@ mod tests {
         }
     }
 
-    fn whole(names: &[&str]) -> Present {
+    fn whole(names: &[&str]) -> CurrentHttpsState {
         let files: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-        Present {
+        CurrentHttpsState {
             settings: Some(settings(names)),
             address: Some(ADDRESS),
             has_ports: true,
@@ -211,12 +211,12 @@ mod tests {
     fn a_root_is_renewed_before_the_old_root_goes() {
         let present = whole(&["our-club-1"]);
         let new = settings(&["our-club-2"]);
-        assert_eq!(steps(&present, present.settings.as_ref()), []);
+        assert_eq!(plan_steps(&present, present.settings.as_ref()), []);
         let old = "our-club-1".to_owned();
         let name = "our-club-2".to_owned();
         let trust = Trust(new.authorities[0].clone());
         assert_eq!(
-            steps(&present, Some(&new)),
+            plan_steps(&present, Some(&new)),
             [trust, WriteKey(name), Save(new), RemoveKey(old.clone()), Distrust(old)]
         );
     }
@@ -224,14 +224,14 @@ mod tests {
     #[test]
     fn the_settings_name_the_address_while_it_exists() {
         let address = Ipv4Addr::new(198, 18, 0, 54);
-        let moved = Settings { address, ..settings(&["ct-1"]) };
+        let moved = HttpsSettings { address, ..settings(&["ct-1"]) };
         assert_eq!(
-            steps(&whole(&["ct-1"]), Some(&moved)),
+            plan_steps(&whole(&["ct-1"]), Some(&moved)),
             [ClosePorts(ADDRESS), Save(moved), OpenPorts(address)]
         );
         let name = || "ct-1".to_owned();
         assert_eq!(
-            steps(&whole(&["ct-1"]), None),
+            plan_steps(&whole(&["ct-1"]), None),
             [RemoveKey(name()), ClosePorts(ADDRESS), RemoveSettings, Distrust(name()), RemoveDir]
         );
     }
@@ -242,18 +242,18 @@ mod tests {
         present.trusted.clear();
         let kept = settings(&["our-club-2"]);
         let name = || "ct-1".to_owned();
-        let steps = removal(&present, Some(&kept));
+        let steps = plan_removal(&present, Some(&kept));
         assert_eq!(steps, [Save(kept), RemoveKey(name()), Distrust(name())]);
     }
 
     #[test]
     fn a_root_without_settings_is_found_and_removed() {
         let mut present = whole(&["ct-1", "our-club-2"]);
-        assert!(present.fault().is_none());
+        assert!(present.diagnose_incomplete_setup().is_none());
         present.settings = Some(settings(&["ct-1"]));
-        assert!(matches!(present.fault(), Some(Advice::HttpsInterrupted { .. })));
-        let (kept, removed) = present.without(&["our-club".to_owned()]);
+        assert!(matches!(present.diagnose_incomplete_setup(), Some(SystemAdvice::HttpsInterrupted { .. })));
+        let (kept, removed) = present.settings_without_labels(&["our-club".to_owned()]);
         assert_eq!((kept, removed), (present.settings.clone(), vec!["our-club".to_owned()]));
-        assert_eq!(present.without(&[]), (None, vec!["ct".to_owned(), "our-club".to_owned()]));
+        assert_eq!(present.settings_without_labels(&[]), (None, vec!["ct".to_owned(), "our-club".to_owned()]));
     }
 }

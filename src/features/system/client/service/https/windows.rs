@@ -6,14 +6,14 @@ use std::{net::Ipv4Addr, path::Path};
 
 use anyhow::ensure;
 
-use super::{Host, RootCertificate};
+use super::{HttpsPlatform, RootCertificate};
 use crate::{
     features::system::{
-        api::Advice,
+        api::SystemAdvice,
         client::service::{
             apply::wait_until,
-            machine::{Machine, run_windows_program},
-            plan::{Daemon, Service},
+            machine::{ServiceMachineState, run_windows_program},
+            plan::{DaemonRunConfig, ServiceKind},
         },
         limits::SERVICE_SETTLE_TIMEOUT,
     },
@@ -24,56 +24,56 @@ use crate::{
 };
 
 /// The index of "Loopback Pseudo-Interface 1". Its name may be translated.
-const LOOPBACK: u32 = 1;
+const LOOPBACK_INTERFACE_INDEX: u32 = 1;
 
-pub(crate) struct Windows;
+pub(crate) struct WindowsHttps;
 
-impl Host for Windows {
-    fn trust(&self, _: &Machine, root: &RootCertificate) -> anyhow::Result<()> {
+impl HttpsPlatform for WindowsHttps {
+    fn trust_root(&self, _: &ServiceMachineState, root: &RootCertificate) -> anyhow::Result<()> {
         Ok(root_store::add(&root.der)?)
     }
 
-    fn distrust(&self, _: &Machine, root: &RootCertificate) -> anyhow::Result<()> {
+    fn distrust_root(&self, _: &ServiceMachineState, root: &RootCertificate) -> anyhow::Result<()> {
         Ok(root_store::remove(&root.der)?)
     }
 
-    fn is_trusted(&self, _: &Machine, root: &RootCertificate) -> bool {
+    fn is_trusted(&self, _: &ServiceMachineState, root: &RootCertificate) -> bool {
         root_store::has(&root.der)
     }
 
-    fn share_key(&self, _: &Machine, file: &Path, _: &Daemon) -> anyhow::Result<()> {
-        Ok(windows_services::set_access(Service::Daemon.name(), file, Some(Access::Full))?)
+    fn grant_key_access(&self, _: &ServiceMachineState, file: &Path, _: &DaemonRunConfig) -> anyhow::Result<()> {
+        Ok(windows_services::set_access(ServiceKind::Daemon.name(), file, Some(Access::Full))?)
     }
 
-    fn open_ports(&self, _: &Machine, address: Ipv4Addr) -> anyhow::Result<()> {
-        set_address(address, true)
+    fn open_ports(&self, _: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()> {
+        add_or_remove_address(address, true)
     }
 
-    fn close_ports(&self, _: &Machine, address: Ipv4Addr) -> anyhow::Result<()> {
-        set_address(address, false)
+    fn close_ports(&self, _: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()> {
+        add_or_remove_address(address, false)
     }
 
-    fn has_ports(&self, _: &Machine, address: Ipv4Addr) -> bool {
+    fn has_ports(&self, _: &ServiceMachineState, address: Ipv4Addr) -> bool {
         has_address(address)
     }
 
-    fn notes(&self) -> Vec<Advice> {
-        vec![Advice::FirefoxNeedsRestart, Advice::CurlWantsRevocationList]
+    fn post_install_advice(&self) -> Vec<SystemAdvice> {
+        vec![SystemAdvice::FirefoxNeedsRestart, SystemAdvice::CurlWantsRevocationList]
     }
 }
 
 fn has_address(address: Ipv4Addr) -> bool {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    interfaces.iter().any(|interface| interface.index == Some(LOOPBACK) && interface.ip() == address)
+    interfaces.iter().any(|interface| interface.index == Some(LOOPBACK_INTERFACE_INDEX) && interface.ip() == address)
 }
 
 /// Adds or removes the address. The result is checked, because netsh also fails if only its stored setting needed no change.
-fn set_address(address: Ipv4Addr, is_wanted: bool) -> anyhow::Result<()> {
+fn add_or_remove_address(address: Ipv4Addr, is_wanted: bool) -> anyhow::Result<()> {
     if has_address(address) == is_wanted {
         return Ok(());
     }
     let (verb, mask) = if is_wanted { ("add", " 255.255.255.255") } else { ("delete", "") };
-    let line = format!("interface ipv4 {verb} address {LOOPBACK} {address}{mask}");
+    let line = format!("interface ipv4 {verb} address {LOOPBACK_INTERFACE_INDEX} {address}{mask}");
     let ran = run_windows_program("netsh", &line.split(' ').collect::<Vec<_>>());
     let is_done = wait_until(SERVICE_SETTLE_TIMEOUT, || Ok(has_address(address) == is_wanted))?;
     let result = ran.map_or_else(|error| error.to_string(), |()| "it had no effect".to_owned());

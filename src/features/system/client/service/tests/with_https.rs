@@ -9,15 +9,15 @@ impl Mac {
         let mac = Mac::installed();
         let mock = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/mock-macos");
         for program in ["/usr/bin/security", "/bin/launchctl", "/sbin/ifconfig"] {
-            let link = mac.machine.root.at(program);
+            let link = mac.machine.root.real_path(program);
             fs::create_dir_all(link.parent().unwrap()).unwrap();
             file_system::create_link(&mock, &link).unwrap();
         }
         let data_dir = mac.dir.path().join("data");
-        let mut record = mac.machine.record().unwrap().unwrap();
+        let mut record = mac.machine.load_record().unwrap().unwrap();
         fs::create_dir_all(data_dir.join("pages/x")).unwrap();
         record.daemon.data_dir = data_dir.display().to_string();
-        apply::run(&mac.client, &mac.machine, &[Step::Save(record)]).unwrap();
+        apply::run_steps(&mac.client, &mac.machine, &[InstallStep::Save(record)]).unwrap();
         Mac { client: Client::new(Options::default().data_dir(data_dir)), ..mac }
     }
 
@@ -45,7 +45,7 @@ fn an_interrupted_change_is_finished_or_undone() {
         fuse.set(None);
         if steps % 2 == 0 {
             mac.https_on().unwrap();
-            assert_eq!((mac.counts(), https::status(&mac.machine).1), ([1; 4], Vec::new()));
+            assert_eq!((mac.counts(), https::read_https_status(&mac.machine).1), ([1; 4], Vec::new()));
         }
         fuse.set(Some(steps));
         let is_off = off().is_ok();
@@ -64,8 +64,8 @@ fn damaged_settings_are_removed_by_force() {
     let mac = Mac::with_programs();
     let before = mac.tree();
     mac.https_on().unwrap();
-    fs::write(mac.machine.root.at("/Library/djdns-service/https/gateway.json"), "{").unwrap();
-    assert!(https::status(&mac.machine).1[0].contains("--off --force"));
+    fs::write(mac.machine.root.real_path("/Library/djdns-service/https/gateway.json"), "{").unwrap();
+    assert!(https::read_https_status(&mac.machine).1[0].contains("--off --force"));
     assert!(mac.client.system_disable(&mac.options).is_err());
     let removed = https::disable(&mac.client, &mac.machine, &[], true).unwrap();
     assert_eq!((removed, mac.counts(), mac.tree()), (vec!["ourclub".to_owned()], [0; 4], before));
@@ -79,7 +79,7 @@ fn a_root_is_removed_even_without_its_file() {
     files
         .filter(|file| file.extension() == Some("crt".as_ref()))
         .for_each(|file| fs::remove_file(file).unwrap());
-    assert!(https::status(&mac.machine).1[0].starts_with("files for https were removed"));
+    assert!(https::read_https_status(&mac.machine).1[0].starts_with("files for https were removed"));
     mac.client.system_disable(&mac.options).unwrap();
     assert_eq!(mac.counts(), [0; 4]);
 }
