@@ -46,7 +46,7 @@ use crate::{
         control_socket,
         interfaces::NetworkChanges,
         open_files,
-        signals::{Hangup, Request, Signals},
+        signals::{HangupHandler, SignalRequest, SignalHandlers},
     },
     peers::{self, PeersService, handle::PeersHandle},
     random,
@@ -123,7 +123,7 @@ pub struct ServeOptions {
 /// for large pages.
 pub struct Startup {
     runtime: Runtime,
-    hangup: Hangup,
+    hangup: HangupHandler,
 }
 
 impl Startup {
@@ -137,7 +137,7 @@ impl Startup {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.thread_name("dns").enable_all().build();
         let runtime = runtime.context("starting the DNS runtime")?;
-        let hangup = Hangup::listen().context("listening for signals")?;
+        let hangup = HangupHandler::listen().context("listening for signals")?;
         Ok(Startup { runtime, hangup })
     }
 
@@ -267,7 +267,7 @@ pub(crate) fn serve_until_shutdown(
         std::thread::spawn(move || load_in_background(&loaded, &notified, setup, &started_peers));
         // Signals are handled before readiness is announced, because a client may stop the daemon
         // at once.
-        let mut signals = Signals::listen(hangup).context("listening for signals")?;
+        let mut signals = SignalHandlers::listen(hangup).context("listening for signals")?;
         if let Some(certificate) = &certificate {
             shared.spawn(maintain_certificate(config.clone(), certificate.clone()));
         }
@@ -291,7 +291,7 @@ pub(crate) fn serve_until_shutdown(
                     break;
                 }
             };
-            if request != Request::Reload {
+            if request != SignalRequest::Reload {
                 break;
             }
 

@@ -13,9 +13,9 @@ pub(crate) mod port_search;
 
 use std::{net::SocketAddr, sync::Arc};
 
-use crate::{beacon::Beacon, os::refused_sends::Refusal, runtime, sync::How};
+use crate::{beacon::Beacon, os::refused_sends::SendRefusal, runtime, sync::How};
 
-pub(crate) use crate::os::interfaces::{NetworkChanges, Route, default_routes};
+pub(crate) use crate::os::interfaces::{NetworkChanges, DefaultRoute, default_routes};
 pub use interfaces::own_addresses;
 pub(crate) use interfaces::{beacon_addresses, is_on_container_bridge, publishable_addresses, public_ipv6};
 
@@ -107,7 +107,7 @@ impl Discovery {
     }
 
     /// The system's refusal of the last broadcast. The library for DNS-SD does not report its errors.
-    pub(crate) fn last_broadcast_refusal(&self) -> Option<Refusal> {
+    pub(crate) fn last_broadcast_refusal(&self) -> Option<SendRefusal> {
         self.broadcast.as_ref()?.last_send_refusal()
     }
 

@@ -42,7 +42,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    os::confinement::Gap,
+    os::confinement::ConfinementGap,
     page::name::Name,
     store::files::FileLossKind,
     time::Timestamp,
@@ -237,7 +237,7 @@ pub enum ProblemKind {
     /// The service answers this name, but the system's resolver does not find it.
     RoutesIgnored { name: String },
     /// The system cannot confine a part of what the programs of agents do.
-    AgentsUnconfined(Gap),
+    AgentsUnconfined(ConfinementGap),
     /// Standard error is not read, so log lines were dropped.
     LogLinesDropped { count: u64 },
     /// Every query is logged.

@@ -14,7 +14,7 @@ use crate::{
     http::{Admits, Http, Serving},
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
     os::{
-        browser::{self, FindsLocalhost},
+        browser::{self, LocalhostSupport},
         process::start_browser,
     },
     page::name::Name,
@@ -106,19 +106,19 @@ impl OpenCommand {
     /// Opens a site in a browser that finds it, or says what to do. `url` has a name below `localhost`.
     fn open_site(&self, context: &mut CommandContext, name: &Name, url: &str) -> Result<()> {
         let finds =
-            if self.print { FindsLocalhost::Yes } else { browser::default_finds_localhost() };
+            if self.print { LocalhostSupport::Yes } else { browser::default_finds_localhost() };
         let https =
-            if finds == FindsLocalhost::Yes { None } else { Features::https_url(context, name)? };
+            if finds == LocalhostSupport::Yes { None } else { Features::https_url(context, name)? };
         context.disconnect();
         if let Some(https) = https {
             return self.open_or_print_url(context, &https).map(drop);
         }
-        if finds == FindsLocalhost::No {
-            let other = browser::start_other(url);
+        if finds == LocalhostSupport::No {
+            let other = browser::open_in_alternative_browser(url);
             context.show_note(describe_safari_workaround(name, other));
             return if other.is_some() { Ok(()) } else { output::print(&format!("{url}\n")) };
         }
-        if self.open_or_print_url(context, url)? && finds == FindsLocalhost::Unknown {
+        if self.open_or_print_url(context, url)? && finds == LocalhostSupport::Unknown {
             context.show_note(format!(
                 "note: if the browser does not find the name, open {url} in Firefox or Chrome"
             ));

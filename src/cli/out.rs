@@ -9,7 +9,7 @@ use std::{
 use super::output;
 use crate::{
     client::{ClientError, Result},
-    os::pending_file::{PendingFile, create_ordinary, leads_to_stdout},
+    os::pending_file::{PendingFile, create_with_default_mode, leads_to_stdout},
 };
 
 /// The destination of an output.
@@ -53,7 +53,7 @@ impl OutputDestination {
             _ => {}
         }
 
-        let file = PendingFile::begin_version(path, create_ordinary).map_err(failed)?;
+        let file = PendingFile::begin_replacement(path, create_with_default_mode).map_err(failed)?;
         Ok(OutputDestination::File { path: path.to_owned(), file: BufWriter::new(file), replaces: true })
     }
 
@@ -62,7 +62,7 @@ impl OutputDestination {
     /// # Errors
     /// When it cannot be written.
     pub(crate) fn create_new(path: &Path) -> Result<OutputDestination> {
-        let file = PendingFile::begin(path, create_ordinary)
+        let file = PendingFile::begin(path, create_with_default_mode)
             .map_err(|error| ClientError::from_file_error("written", path, &error))?;
         Ok(OutputDestination::File { path: path.to_owned(), file: BufWriter::new(file), replaces: false })
     }

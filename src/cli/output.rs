@@ -20,7 +20,7 @@ use crate::{
     client::{self, ClientError, Result, json},
     daemon::{log_buffer::LogBuffer, log_output::LogOutput},
     node::flow,
-    os::{platform::Platform, process, stdio, terminal::Screen},
+    os::{platform::Platform, process, stdio, terminal::TerminalOutput},
     text::{shell_word::shell_quote, truncate_with_length},
 };
 
@@ -61,7 +61,7 @@ impl TerminalStyle {
     }
 
     /// The style of a stream.
-    fn for_stream(stream: &impl Screen) -> TerminalStyle {
+    fn for_stream(stream: &impl TerminalOutput) -> TerminalStyle {
         let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
         let dumb = set("TERM").is_some_and(|term| term == "dumb");
         TerminalStyle {
@@ -96,12 +96,12 @@ impl TerminalStyle {
 }
 
 /// The columns of the terminal, if the stream is one.
-fn terminal_width(stream: &impl Screen) -> Option<usize> {
+fn terminal_width(stream: &impl TerminalOutput) -> Option<usize> {
     Some(stream.size()?.columns).filter(|columns| *columns > 0)
 }
 
 /// On a terminal, the text is wrapped between words, and its commands name the program as this user's shell finds it.
-fn fit_to_terminal(text: &str, stream: &impl Screen) -> String {
+fn fit_to_terminal(text: &str, stream: &impl TerminalOutput) -> String {
     let Some(width) = terminal_width(stream) else { return text.to_owned() };
 
     match &*PROGRAM_OUTSIDE_PATH {

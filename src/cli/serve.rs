@@ -184,7 +184,7 @@ fn wait_for_disk(context: &CommandContext, data_dir: &Path) {
 
 /// Starts this command line again, without `--background`, as a process that outlives the terminal.
 fn start_in_background(context: &CommandContext, data_dir: &Path) -> Result<()> {
-    let mut command = process::without_terminal(beginning::current_exe_path()?);
+    let mut command = process::command_without_terminal(beginning::current_exe_path()?);
     command.args(env::args_os().skip(1).filter(|word| word != "--background"));
 
     let process = background::start_daemon(command, data_dir)?;

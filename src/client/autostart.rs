@@ -16,8 +16,8 @@ use crate::{
     clock,
     hooks::Features,
     os::{
-        autostart::{self, Autostart, Condition, Program, Start},
-        launcher::{self, Launcher},
+        autostart::{self, AutostartEntry, RequiredLogin, AutostartProgram, StartOutcome},
+        launcher::{self, ProcessLauncher},
     },
     text::{settings_file::late_disk_advice, shell_word::shell_quote},
 };
@@ -59,16 +59,16 @@ impl Client {
         // The daemon needs the lock of the data directory.
         self.disconnect();
         let log_start = read_launch_agent_log().len();
-        let entry = self.enable_login_entry(Program::Daemon, &command, true).map_err(start_failed_error)?;
+        let entry = self.enable_login_entry(AutostartProgram::Daemon, &command, true).map_err(start_failed_error)?;
 
-        if entry.start == Start::Begun {
+        if entry.start == StartOutcome::Begun {
             self.wait_for_managed_daemon(&entry.file, log_start)?;
         } else {
             // If systemd has failed, this start shows why.
             let command = autostart::detached(&command).map_err(start_failed_error)?;
             background::start_daemon(command, &location.data_dir)?;
         }
-        if let Start::Failed { cause } = &entry.start {
+        if let StartOutcome::Failed { cause } = &entry.start {
             self.warn(format!("the daemon runs, but it may not start at the next login\n{cause}"));
         }
 
@@ -117,10 +117,10 @@ impl Client {
     pub(super) fn is_started_at_login(&self, program: &Path) -> bool {
         let Ok(command) = self.login_command(program, "serve", true) else { return false };
         let has_entry =
-            command.iter().all(|word| !autostart::entries(Program::Daemon, word).is_empty());
+            command.iter().all(|word| !autostart::entries(AutostartProgram::Daemon, word).is_empty());
 
         // An entry with further arguments is refused, and stays as it is.
-        has_entry && autostart::enable(Program::Daemon, &command, false).is_ok()
+        has_entry && autostart::enable(AutostartProgram::Daemon, &command, false).is_ok()
     }
 
     /// Starts the daemon and `djdns watch`, now and at each login. A daemon of the system needs no entry, and a program that
@@ -135,29 +135,29 @@ impl Client {
             self.start_daemon(program)?;
         } else if has_own_daemon {
             let command = self.login_command(program, "serve", true)?;
-            self.enable_login_entry(Program::Daemon, &command, false).map_err(failed)?;
+            self.enable_login_entry(AutostartProgram::Daemon, &command, false).map_err(failed)?;
         }
 
         // Without a directory, the watcher follows the user from the service to a later node of her own.
         let has_dir = self.location()?.source != LocationSource::Service;
         let mut command = self.login_command(program, "watch", has_dir)?;
-        command.extend(["--login".to_owned(), self.login_entry_argument(Program::Watcher)?]);
+        command.extend(["--login".to_owned(), self.login_entry_argument(AutostartProgram::Watcher)?]);
         self.stop_faulty_watcher()?;
-        let entry = self.enable_login_entry(Program::Watcher, &command, true).map_err(failed)?;
+        let entry = self.enable_login_entry(AutostartProgram::Watcher, &command, true).map_err(failed)?;
         match entry.start {
-            Start::Begun => {}
-            Start::Left => autostart::start_detached(&command).map_err(failed)?,
-            Start::Failed { cause } => return Err(failed(io::Error::other(cause))),
+            StartOutcome::Begun => {}
+            StartOutcome::Left => autostart::start_detached(&command).map_err(failed)?,
+            StartOutcome::Failed { cause } => return Err(failed(io::Error::other(cause))),
         }
         self.wait_for_new_watcher();
 
         match entry.condition {
-            Some(Condition::Login { user }) => self.warn(format!(
+            Some(RequiredLogin::Login { user }) => self.warn(format!(
                 "systemd starts djdns only when {user} logs in, and `su` and `sudo` are no login\n\
                  To start djdns at boot, run `sudo loginctl enable-linger {}`",
                 shell_quote(&user)
             )),
-            Some(Condition::Desktop) => self.warn(
+            Some(RequiredLogin::Desktop) => self.warn(
                 "djdns starts only at a login to a desktop, because no systemd runs for this account\n\
                  On a machine without a desktop, let its init system start the daemon",
             ),
@@ -169,10 +169,10 @@ impl Client {
     /// Adds an entry. It replaces this client's entry for another copy of djdns, which the user may have moved or deleted.
     fn enable_login_entry(
         &self,
-        program: Program,
+        program: AutostartProgram,
         command: &[String],
         now: bool,
-    ) -> io::Result<Autostart> {
+    ) -> io::Result<AutostartEntry> {
         if command.first().is_some_and(|path| autostart::entries(program, path).is_empty()) {
             autostart::disable(program, &self.login_entry_argument(program).map_err(io::Error::other)?)?;
         }
@@ -188,19 +188,19 @@ impl Client {
     /// Whether the running daemon was started by hand, so that nothing starts it after a reboot.
     pub(crate) fn is_started_by_hand(&self) -> Result<bool> {
         let has_entry =
-            !autostart::entries(Program::Daemon, &self.login_entry_argument(Program::Daemon)?).is_empty();
+            !autostart::entries(AutostartProgram::Daemon, &self.login_entry_argument(AutostartProgram::Daemon)?).is_empty();
         if has_entry || self.uses_system_service()? {
             return Ok(false);
         }
 
         let process = self.connect_to_daemon()?.and_then(|daemon| daemon.daemon_pid());
-        Ok(!matches!(process.map(launcher::find), Some(Launcher::Unit(_) | Launcher::Container)))
+        Ok(!matches!(process.map(launcher::find), Some(ProcessLauncher::Unit(_) | ProcessLauncher::Container)))
     }
 
     /// Whether `djdns watch` starts at login.
     pub(crate) fn watches_at_login(&self) -> bool {
-        let argument = self.login_entry_argument(Program::Watcher);
-        argument.is_ok_and(|keys| !autostart::entries(Program::Watcher, &keys).is_empty())
+        let argument = self.login_entry_argument(AutostartProgram::Watcher);
+        argument.is_ok_and(|keys| !autostart::entries(AutostartProgram::Watcher, &keys).is_empty())
     }
 
     /// The files that start this client's daemon and `djdns watch` at login. On Windows, values in the registry.
@@ -209,7 +209,7 @@ impl Client {
     /// If the configuration is invalid, or the user has no home directory.
     pub fn login_entries(&self) -> Result<Vec<PathBuf>> {
         let mut entries = Vec::new();
-        for program in [Program::Daemon, Program::Watcher] {
+        for program in [AutostartProgram::Daemon, AutostartProgram::Watcher] {
             entries.extend(autostart::entries(program, &self.login_entry_argument(program)?));
         }
         Ok(entries)
@@ -223,7 +223,7 @@ impl Client {
     /// If an entry cannot be removed.
     pub fn remove_login_entries(&self) -> Result<Vec<PathBuf>> {
         let mut removed = Vec::new();
-        for program in [Program::Daemon, Program::Watcher] {
+        for program in [AutostartProgram::Daemon, AutostartProgram::Watcher] {
             let entries = autostart::disable(program, &self.login_entry_argument(program)?);
             removed.extend(entries.map_err(|error| {
                 ClientError::refused(format!("cannot end the start at login: {error}"))
@@ -233,10 +233,10 @@ impl Client {
     }
 
     /// The argument by which this client knows its own entry.
-    fn login_entry_argument(&self, program: Program) -> Result<String> {
+    fn login_entry_argument(&self, program: AutostartProgram) -> Result<String> {
         to_absolute_path(&match program {
-            Program::Daemon => self.own_data_dir()?,
-            Program::Watcher => self.key_dir()?,
+            AutostartProgram::Daemon => self.own_data_dir()?,
+            AutostartProgram::Watcher => self.key_dir()?,
         })
     }
 

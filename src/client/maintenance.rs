@@ -27,7 +27,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if this user may not stop the daemon, or it has not ended after half a minute.
     pub fn stop_daemon(&mut self) -> Result<()> {
-        match self.signal_daemon(signals::Request::Stop, "stop")?.wait_for_daemon_exit() {
+        match self.signal_daemon(signals::SignalRequest::Stop, "stop")?.wait_for_daemon_exit() {
             true => Ok(()),
             false => Err(ActionError::DaemonNotEnded.into()),
         }
@@ -38,10 +38,10 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if this user may not ask the daemon.
     pub fn reload_config(&mut self) -> Result<()> {
-        self.signal_daemon(signals::Request::Reload, "reload").map(drop)
+        self.signal_daemon(signals::SignalRequest::Reload, "reload").map(drop)
     }
 
-    fn signal_daemon(&mut self, request: signals::Request, verb: &str) -> Result<Connection> {
+    fn signal_daemon(&mut self, request: signals::SignalRequest, verb: &str) -> Result<Connection> {
         let data_dir = self.data_dir()?;
         self.require_daemon()?;
         let daemon = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;

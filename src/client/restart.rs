@@ -14,7 +14,7 @@ use crate::{
     hooks::Features,
     os::{
         autostart,
-        launcher::{self, Invocation, Launcher},
+        launcher::{self, Invocation, ProcessLauncher},
         platform::Platform,
     },
 };
@@ -31,7 +31,7 @@ impl Client {
 
         let running_program = process.and_then(launcher::program);
         if !Features::restart_service(self, program)? {
-            let launcher = process.map_or(Launcher::Unknown, launcher::find);
+            let launcher = process.map_or(ProcessLauncher::Unknown, launcher::find);
             self.restart_via_launcher(launcher, running_program.as_deref(), program)?;
         }
 
@@ -48,10 +48,10 @@ impl Client {
         }
     }
 
-    fn restart_via_launcher(&mut self, launcher: Launcher, old: Option<&str>, program: &Path) -> Result<()> {
+    fn restart_via_launcher(&mut self, launcher: ProcessLauncher, old: Option<&str>, program: &Path) -> Result<()> {
         match launcher {
-            Launcher::Container => Err(RestartError::InContainer.into()),
-            Launcher::Unit(unit) => {
+            ProcessLauncher::Container => Err(RestartError::InContainer.into()),
+            ProcessLauncher::Unit(unit) => {
                 if unit.is_of_user {
                     self.check_port_permission(program)?;
                     self.update_login_entries(old, program)?;
@@ -59,7 +59,7 @@ impl Client {
                 run_interactive_command(&unit.restart_command())
             }
             // Without `serve`, another program has embedded the daemon.
-            Launcher::Command(invocation)
+            ProcessLauncher::Command(invocation)
                 if invocation.arguments.iter().any(|word| word == "serve") =>
             {
                 check_config(&invocation)?;
@@ -68,14 +68,14 @@ impl Client {
                 self.stop_daemon()?;
                 relaunch_daemon(program, invocation)
             }
-            Launcher::Unknown
+            ProcessLauncher::Unknown
                 if Platform::CURRENT != Platform::Linux && self.is_started_at_login(program) =>
             {
                 self.stop_daemon()?;
                 self.show_note("starting the daemon as the login does");
                 self.start_daemon(program).map(drop)
             }
-            Launcher::Command(_) | Launcher::Unknown => {
+            ProcessLauncher::Command(_) | ProcessLauncher::Unknown => {
                 // The advice is to stop the daemon and start this program, which must not cost the machine its nameserver.
                 self.check_port_permission(program)?;
                 Err(RestartError::UnknownLauncher.into())
@@ -116,7 +116,7 @@ impl Client {
 fn check_config(invocation: &Invocation) -> Result<()> {
     let file = invocation.option("--config").map(|file| invocation.directory.join(file));
 
-    match Config::load(file.as_deref(), &|name| invocation.variable(name)) {
+    match Config::load(file.as_deref(), &|name| invocation.env_variable(name)) {
         Ok(_) => Ok(()),
         Err(error) => Err(RestartError::Failed { cause: error.to_string() }.into()),
     }

@@ -84,7 +84,7 @@ fn daemon_unreachable_error(dir: &Path, error: &io::Error) -> ClientError {
         return ActionError::ServiceDenied { user: user.map(|user| user.name) }.into();
     }
 
-    let obstacle = path_error::obstacle(&socket_path(dir));
+    let obstacle = path_error::find_blocking_component(&socket_path(dir));
     let dir = dir.display();
     let remedy = "Run the command as the daemon's user, or join its group";
     let message = match obstacle {
@@ -116,7 +116,7 @@ pub(crate) const DEFAULT_DIR_SOURCE: &str = LocationSource::Default.label();
 
 /// The refusal of a command that only reads, where there is no data yet.
 fn no_data_error(dir: &Path) -> ClientError {
-    if let Some(cause) = path_error::obstacle(dir) {
+    if let Some(cause) = path_error::find_blocking_component(dir) {
         return ClientError::not_found(ActionError::DataDirUnusable { cause, advice: None });
     }
     let exists = dir.try_exists().unwrap_or(true);

@@ -17,7 +17,7 @@ use crate::{
     config::{self, directories, edit::SettingName, variables},
     os::{
         file_system,
-        pending_file::{self, Create, folder_of},
+        pending_file::{self, CreateFileFn, parent_folder},
         permissions, privileges,
     },
 };
@@ -44,11 +44,11 @@ impl SettingsFile {
     pub(crate) fn open(path: &Path) -> Result<SettingsFile> {
         let failed = |error: io::Error| ClientError::from_file_error("written", path, &error);
         let is_shared = path == directories::system_file(&read_env_var);
-        create_folder(folder_of(path), is_shared).map_err(failed)?;
+        create_folder(parent_folder(path), is_shared).map_err(failed)?;
 
         // The file itself cannot hold the lock, because it is replaced.
-        let target = pending_file::followed(path).map_err(failed)?;
-        let _lock = lock_folder(folder_of(&target)).map_err(failed)?;
+        let target = pending_file::follow_symlinks(path).map_err(failed)?;
+        let _lock = lock_folder(parent_folder(&target)).map_err(failed)?;
 
         let text = match config::file::read_text(path) {
             Ok(text) => Some(text),
@@ -100,10 +100,10 @@ impl SettingsFile {
     }
 
     fn save(&self, text: &str) -> Result<()> {
-        let create: Create = if self.is_shared { create_world_readable } else { create_private_file };
+        let create: CreateFileFn = if self.is_shared { create_world_readable } else { create_private_file };
 
         pending_file::replace_text(&self.path, text, create)
-            .and_then(|()| file_system::sync_dir(folder_of(&self.path)))
+            .and_then(|()| file_system::sync_dir(parent_folder(&self.path)))
             .map_err(|error| ClientError::from_file_error("written", &self.path, &error))
     }
 }
@@ -133,7 +133,7 @@ fn create_private_file(path: &Path) -> io::Result<File> {
     let file = permissions::create_private(path)?;
 
     // After `sudo`, the user whose folder this is has to be able to read the file.
-    let owner = permissions::owner(&folder_of(path).metadata()?);
+    let owner = permissions::owner(&parent_folder(path).metadata()?);
     if privileges::is_root() && owner.0 != permissions::owner(&file.metadata()?).0 {
         // FAT and some network shares refuse this.
         let _ = permissions::set_owner(path, owner);

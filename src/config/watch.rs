@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::{system_dns, system_files};
 use crate::{
     clock,
-    os::{change_notices::ChangeNotices, file_system::Version, platform::Platform},
+    os::{change_notices::ChangeNotices, file_system::FileVersion, platform::Platform},
     util::sort::Order as _,
 };
 
@@ -44,7 +44,7 @@ const LATE_MIN: Duration = Duration::from_secs(15);
 pub struct Watch {
     root: PathBuf,
     paths: Vec<PathBuf>,
-    seen: Vec<(PathBuf, Option<Version>)>,
+    seen: Vec<(PathBuf, Option<FileVersion>)>,
 }
 
 impl Watch {
@@ -78,7 +78,7 @@ impl Watch {
         named.chain(found).all(|path| notices.add(&self.root, &path).is_ok())
     }
 
-    fn look(&self) -> Vec<(PathBuf, Option<Version>)> {
+    fn look(&self) -> Vec<(PathBuf, Option<FileVersion>)> {
         let mut seen = Vec::new();
         for path in &self.paths {
             let Some(at) = system_dns::place(&self.root, path) else { continue };
@@ -89,7 +89,7 @@ impl Watch {
                 .collect();
             entries.order();
             seen.extend(entries.into_iter().chain([at]).map(|path| {
-                let version = fs::metadata(&path).ok().map(|file| Version::of(&file));
+                let version = fs::metadata(&path).ok().map(|file| FileVersion::of(&file));
                 (path, version)
             }));
         }

@@ -9,14 +9,14 @@ use crate::{
     config::home_network::Subnets,
     limits::INTERFACES_SETTLE,
     node::root_names,
-    os::interfaces::{NetworkChanges, Route, default_routes},
+    os::interfaces::{NetworkChanges, DefaultRoute, default_routes},
     runtime::{Spawner, spawn_blocking},
 };
 
 /// How this machine is attached to its network.
 #[derive(PartialEq, Eq)]
 struct NetworkAttachment {
-    routes: [Option<Route>; 2],
+    routes: [Option<DefaultRoute>; 2],
     subnets: Subnets,
 }
 

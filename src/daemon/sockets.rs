@@ -101,7 +101,7 @@ pub fn about_rights(error: anyhow::Error) -> anyhow::Error {
         let error = cause.downcast_ref::<io::Error>();
         error.is_some_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
     };
-    if !privileges::LIMITS_ROOT || !privileges::is_root() || !error.chain().any(is_denied) {
+    if !privileges::CAN_RESTRICT_ROOT || !privileges::is_root() || !error.chain().any(is_denied) {
         return error;
     }
     error.context(DaemonError::DeniedAsRoot)
@@ -269,7 +269,7 @@ fn bind_encrypted(options: &ServeOptions, access: &Access) -> anyhow::Result<Enc
 /// Says how to run djdns without root.
 const ROOT_NOTICE: &str = match Platform::CURRENT {
     Platform::Windows => "djdns does not need administrator rights\nRun it in an ordinary terminal",
-    _ if privileges::LIMITS_ROOT => {
+    _ if privileges::CAN_RESTRICT_ROOT => {
         "djdns does not need root: it dropped root's privileges after opening its ports\n\
          It can run as any user, or as a service that has port 53"
     }

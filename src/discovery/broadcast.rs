@@ -19,7 +19,7 @@ use super::{DiscoveryError, NetworkChanges, Options, Sighting, SightingCallback,
 use crate::{
     beacon::Beacon,
     limits::*,
-    os::{refused_sends::Refusal, sockets, udp},
+    os::{refused_sends::SendRefusal, sockets, udp},
     runtime,
     sync::How,
     time::{Clock, Tick, Timestamp, millis},
@@ -32,7 +32,7 @@ const MULTICAST_GROUP: Ipv6Addr = Ipv6Addr::new(0xff12, 0, 0, 0, 0, 0x64, 0x6a64
 /// The running task, stopped when dropped.
 pub(crate) struct BroadcastHandle {
     beacon: watch::Sender<Beacon>,
-    refusal: watch::Receiver<Option<Refusal>>,
+    refusal: watch::Receiver<Option<SendRefusal>>,
     task: AbortHandle,
 }
 
@@ -48,7 +48,7 @@ struct BroadcastDriver {
     now: fn() -> u64,
     clock: Clock,
     found: SightingCallback,
-    refusal: watch::Sender<Option<Refusal>>,
+    refusal: watch::Sender<Option<SendRefusal>>,
 }
 
 impl BroadcastHandle {
@@ -89,7 +89,7 @@ impl BroadcastHandle {
     }
 
     /// Why the last broadcast has reached no network, if the system refused it.
-    pub(crate) fn last_send_refusal(&self) -> Option<Refusal> {
+    pub(crate) fn last_send_refusal(&self) -> Option<SendRefusal> {
         self.refusal.borrow().clone()
     }
 
@@ -155,7 +155,7 @@ impl BroadcastDriver {
     }
 
     /// Sends to all networks. Errors other than refusals mean that a network is gone.
-    async fn send_to_all_networks(&self, packet: &[u8]) -> Option<Refusal> {
+    async fn send_to_all_networks(&self, packet: &[u8]) -> Option<SendRefusal> {
         let mut subnets = Vec::new();
         let mut groups = Vec::new();
         if let Some(socket) = &self.v4 {
@@ -191,12 +191,12 @@ type BroadcastSendResult = (IpAddr, io::Result<usize>);
 
 /// A refusal, if no send has worked. IPv6 counts only on a machine without an IPv4 subnet: many firewalls block all of IPv6,
 /// and a tunnel takes multicast even if the local network is forbidden.
-fn find_send_refusal(subnets: &[BroadcastSendResult], groups: &[BroadcastSendResult]) -> Option<Refusal> {
+fn find_send_refusal(subnets: &[BroadcastSendResult], groups: &[BroadcastSendResult]) -> Option<SendRefusal> {
     let sends = if subnets.is_empty() { groups } else { subnets };
     if sends.iter().any(|(_, result)| result.is_ok()) {
         return None;
     }
-    sends.iter().find_map(|(to, result)| Refusal::of(result.as_ref().err()?, *to))
+    sends.iter().find_map(|(to, result)| SendRefusal::of(result.as_ref().err()?, *to))
 }
 
 /// Larger than any valid datagram, so that longer ones are detected.

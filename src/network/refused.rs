@@ -9,7 +9,7 @@ use super::Network;
 use crate::{
     beacon::scope::is_global,
     limits::{NETWORK_HANDSHAKE_TIME, REFUSED_ADDRESSES_MAX, REFUSED_REMEMBERED},
-    os::refused_sends::{Refusal, is_on_link},
+    os::refused_sends::{SendRefusal, is_on_link},
     sync::introduction::ConnectionPath,
     time::Tick,
 };
@@ -71,7 +71,7 @@ impl Network {
     ///
     /// Many firewalls block only IPv6, or only the private addresses of other networks. So a refusal does not count while
     /// other sends reach the same side: the internet, or a peer on the link.
-    pub(crate) fn find_send_refusal(&self, is_meant: impl Fn(SocketAddr) -> bool) -> Option<Refusal> {
+    pub(crate) fn find_send_refusal(&self, is_meant: impl Fn(SocketAddr) -> bool) -> Option<SendRefusal> {
         self.0.sockets.iter().find_map(|socket| {
             let suspects = socket.shared.refused_destinations();
             let is_suspect = |ip: IpAddr| suspects.iter().any(|suspect| suspect.address.ip() == ip);

@@ -29,7 +29,7 @@ use super::{
 use crate::{
     os::{
         quic_socket::{self, QuicSocket},
-        refused_sends::{Refusal, may_be_refusal},
+        refused_sends::{SendRefusal, may_be_refusal},
         udp,
     },
     time::Clock,
@@ -140,12 +140,12 @@ impl SharedSocket {
     }
 
     /// Sends one octet, to see whether the system still refuses. In IPv4 it passes no router, so it spoils no hole punching.
-    pub(crate) fn confirm_refusal(&self, to: SocketAddr) -> Option<Refusal> {
+    pub(crate) fn confirm_refusal(&self, to: SocketAddr) -> Option<SendRefusal> {
         let result = match to {
             SocketAddr::V4(to) => udp::send_with_ttl(&self.quic.raw(), to, 1),
             SocketAddr::V6(_) => self.quic.raw().send_to(&[0], &to.into()).map(drop),
         };
-        let refusal = result.as_ref().err().and_then(|error| Refusal::of(error, to.ip()));
+        let refusal = result.as_ref().err().and_then(|error| SendRefusal::of(error, to.ip()));
         // A refusal is not noted again, so that an address that is no longer called is forgotten.
         if refusal.is_none() {
             lock(&self.suspects).forget(to, self.clock.now());
@@ -154,7 +154,7 @@ impl SharedSocket {
     }
 
     /// Waits until the system refuses to send to an address.
-    pub(crate) async fn wait_for_send_refusal(&self, to: SocketAddr) -> Refusal {
+    pub(crate) async fn wait_for_send_refusal(&self, to: SocketAddr) -> SendRefusal {
         let to = unmap_ipv4_address(to);
         loop {
             let refused = self.refused.notified();

@@ -19,37 +19,37 @@ pub(crate) use linux::unit_command;
 
 /// A program that can start at each login.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Program {
+pub(crate) enum AutostartProgram {
     /// `djdns serve`.
     Daemon,
     /// `djdns watch`.
     Watcher,
 }
 
-impl Program {
+impl AutostartProgram {
     /// The name of its entry on Linux and Windows.
     fn name(self) -> &'static str {
         match self {
-            Program::Daemon => "djdns",
-            Program::Watcher => "djdns-watch",
+            AutostartProgram::Daemon => "djdns",
+            AutostartProgram::Watcher => "djdns-watch",
         }
     }
 }
 
 /// A program that starts at each login.
-pub(crate) struct Autostart {
+pub(crate) struct AutostartEntry {
     /// The file that starts the program. On Windows, the registry key.
     pub file: PathBuf,
     /// The command that ends the automatic start, if deleting the file is not enough.
     pub disable_command: Option<String>,
-    pub start: Start,
+    pub start: StartOutcome,
     /// What the next start needs, if this session lacks it.
-    pub condition: Option<Condition>,
+    pub condition: Option<RequiredLogin>,
 }
 
 /// Whether a service manager has started the program now.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Start {
+pub(crate) enum StartOutcome {
     Begun,
     /// The start is left to the caller.
     Left,
@@ -61,7 +61,7 @@ pub(crate) enum Start {
 
 /// The kind of login that an entry needs.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Condition {
+pub(crate) enum RequiredLogin {
     /// A login of this user. `su` and `sudo` are no login for systemd.
     Login { user: String },
     /// A login to a desktop.
@@ -72,7 +72,7 @@ pub(crate) enum Condition {
 ///
 /// # Errors
 /// If another command is set up for this program, or the entry cannot be written.
-pub(crate) fn enable(program: Program, command: &[String], now: bool) -> io::Result<Autostart> {
+pub(crate) fn enable(program: AutostartProgram, command: &[String], now: bool) -> io::Result<AutostartEntry> {
     if command.iter().any(|word| word.contains(char::is_control)) {
         return Err(io::Error::other(
             "the path of djdns or of one of its files has a control character",
@@ -86,7 +86,7 @@ pub(crate) fn enable(program: Program, command: &[String], now: bool) -> io::Res
 }
 
 /// The entries that start a program with this argument. Entries with other arguments belong to another node.
-pub(crate) fn entries(program: Program, argument: &str) -> Vec<PathBuf> {
+pub(crate) fn entries(program: AutostartProgram, argument: &str) -> Vec<PathBuf> {
     let found = match Platform::CURRENT {
         Platform::Linux => config_home().map(|dir| linux::entries(&dir, program, argument)),
         Platform::MacOs => home().map(|dir| launch_agent::entries(&dir, program, argument)),
@@ -100,8 +100,8 @@ pub(crate) fn entries(program: Program, argument: &str) -> Vec<PathBuf> {
 /// # Errors
 /// If an entry cannot be written.
 pub(crate) fn replace_program(argument: &str, old: &str, new: &str) -> io::Result<Vec<PathBuf>> {
-    let of_old = entries(Program::Daemon, old);
-    let mut changed = entries(Program::Daemon, argument);
+    let of_old = entries(AutostartProgram::Daemon, old);
+    let mut changed = entries(AutostartProgram::Daemon, argument);
     changed.retain(|entry| {
         Platform::CURRENT == Platform::Linux && old != new && of_old.contains(entry)
     });
@@ -116,7 +116,7 @@ pub(crate) fn replace_program(argument: &str, old: &str, new: &str) -> io::Resul
 ///
 /// # Errors
 /// If an entry cannot be removed.
-pub(crate) fn disable(program: Program, argument: &str) -> io::Result<Vec<PathBuf>> {
+pub(crate) fn disable(program: AutostartProgram, argument: &str) -> io::Result<Vec<PathBuf>> {
     let entries = entries(program, argument);
     for entry in &entries {
         match Platform::CURRENT {
@@ -148,7 +148,7 @@ fn file_contains(file: &Path, part: &str) -> bool {
 pub(crate) fn detached(words: &[String]) -> io::Result<Command> {
     let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
 
-    let mut command = super::process::without_terminal(program);
+    let mut command = super::process::command_without_terminal(program);
     command.args(arguments).current_dir("/");
     Ok(command)
 }

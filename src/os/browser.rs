@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const SAFARI: &str = "com.apple.safari";
 
 /// Parts of the ids of browsers that resolve the names themselves.
-const RESOLVING: [&str; 11] = [
+const SELF_RESOLVING_BROWSERS: [&str; 11] = [
     "chrom",
     "firefox",
     "edge",
@@ -30,7 +30,7 @@ const RESOLVING: [&str; 11] = [
 ];
 
 /// Browsers to try in place of Safari: the bundle id, and the name.
-const OTHERS: [(&str, &str); 4] = [
+const SAFARI_ALTERNATIVES: [(&str, &str); 4] = [
     ("org.mozilla.firefox", "Firefox"),
     ("com.google.Chrome", "Chrome"),
     ("com.microsoft.edgemac", "Edge"),
@@ -39,7 +39,7 @@ const OTHERS: [(&str, &str); 4] = [
 
 /// Whether a browser finds the names below `localhost`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FindsLocalhost {
+pub(crate) enum LocalhostSupport {
     Yes,
     /// It is Safari, before macOS 26.
     No,
@@ -47,12 +47,12 @@ pub(crate) enum FindsLocalhost {
 }
 
 /// Whether the user's default browser finds these names.
-pub(crate) fn default_finds_localhost() -> FindsLocalhost {
+pub(crate) fn default_finds_localhost() -> LocalhostSupport {
     let id = match Platform::CURRENT {
         // Edge has replaced Internet Explorer, which did not.
-        Platform::Windows => return FindsLocalhost::Yes,
-        Platform::MacOs if !has_old_safari() => return FindsLocalhost::Yes,
-        Platform::MacOs => macos_default(&launch_services()),
+        Platform::Windows => return LocalhostSupport::Yes,
+        Platform::MacOs if !has_old_safari() => return LocalhostSupport::Yes,
+        Platform::MacOs => parse_default_browser_id(&read_launch_services()),
         Platform::Linux => {
             let query = ["query", "default", "x-scheme-handler/http"];
             output_within(Command::new("xdg-mime").args(query), TIMEOUT).unwrap_or_default()
@@ -71,23 +71,23 @@ pub(crate) fn has_old_safari() -> bool {
 }
 
 /// Opens an address on macOS in the first installed browser that finds these names. Returns the browser's name.
-pub(crate) fn start_other(address: &str) -> Option<&'static str> {
+pub(crate) fn open_in_alternative_browser(address: &str) -> Option<&'static str> {
     let opens = |id| {
         output_within(Command::new("/usr/bin/open").args(["-b", id, address]), TIMEOUT).is_ok()
     };
-    OTHERS.into_iter().find(|(id, _)| opens(*id)).map(|(_, name)| name)
+    SAFARI_ALTERNATIVES.into_iter().find(|(id, _)| opens(*id)).map(|(_, name)| name)
 }
 
-fn finds_localhost(id: &str) -> FindsLocalhost {
+fn finds_localhost(id: &str) -> LocalhostSupport {
     match id.to_ascii_lowercase() {
-        id if id.starts_with(SAFARI) => FindsLocalhost::No,
-        id if RESOLVING.iter().any(|part| id.contains(part)) => FindsLocalhost::Yes,
-        _ => FindsLocalhost::Unknown,
+        id if id.starts_with(SAFARI) => LocalhostSupport::No,
+        id if SELF_RESOLVING_BROWSERS.iter().any(|part| id.contains(part)) => LocalhostSupport::Yes,
+        _ => LocalhostSupport::Unknown,
     }
 }
 
 /// The user's choices of applications, as JSON. Empty if the user has made none.
-fn launch_services() -> String {
+fn read_launch_services() -> String {
     let file = "Library/Preferences/com.apple.LaunchServices/com.apple.launchservices.secure.plist";
     let mut plutil = Command::new("/usr/bin/plutil");
     plutil.args(["-extract", "LSHandlers", "json", "-o", "-"]);
@@ -95,8 +95,8 @@ fn launch_services() -> String {
     output_within(&mut plutil, TIMEOUT).unwrap_or_default()
 }
 
-/// The bundle id of the browser in the [`launch_services`].
-fn macos_default(handlers: &str) -> String {
+/// The bundle id of the browser in the [`read_launch_services`].
+fn parse_default_browser_id(handlers: &str) -> String {
     let handlers: Vec<Value> = serde_json::from_str(handlers).unwrap_or_default();
     let http = handlers.iter().find(|handler| handler["LSHandlerURLScheme"] == "http");
     http.and_then(|handler| handler["LSHandlerRoleAll"].as_str()).unwrap_or(SAFARI).to_owned()
@@ -114,15 +114,15 @@ fn is_before_macos_26(plist: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{FindsLocalhost::*, *};
+    use super::{LocalhostSupport::*, *};
 
     #[test]
     fn safari_is_the_default_until_the_user_chooses() {
         let chosen = r#"[{"LSHandlerURLScheme":"mailto","LSHandlerRoleAll":"com.google.chrome"},
             {"LSHandlerRoleAll":"org.mozilla.firefox","LSHandlerURLScheme":"http"}]"#;
-        assert_eq!(macos_default(chosen), "org.mozilla.firefox");
+        assert_eq!(parse_default_browser_id(chosen), "org.mozilla.firefox");
         for handlers in ["", "[]", "[7]", &chosen.replace("\"http\"", "\"ftp\"")] {
-            assert_eq!(finds_localhost(&macos_default(handlers)), No, "{handlers}");
+            assert_eq!(finds_localhost(&parse_default_browser_id(handlers)), No, "{handlers}");
         }
     }
 

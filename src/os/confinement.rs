@@ -22,13 +22,13 @@ pub(crate) use linux::*;
 pub(crate) use portable::*;
 
 /// Why other systems start no program.
-pub(crate) const REFUSAL: &str =
+pub(crate) const UNSUPPORTED_REASON: &str =
     "djdns cannot confine programs on this system, so an agent can run a program only on Linux";
 
 /// A means of confinement that this machine lacks. `can_signal` means that tasks can also signal the daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum Gap {
+pub enum ConfinementGap {
     /// Landlock, which the kernel lacks, or a service manager or container forbids.
     Landlock { is_forbidden: bool },
     /// Filters of seccomp.
@@ -42,7 +42,7 @@ pub enum Gap {
 }
 
 /// The permissions of a program.
-pub(crate) struct Rules {
+pub(crate) struct ConfinementRules {
     pub files: FileAccess,
     pub has_network: bool,
     /// The TCP ports of djdns to which it may connect.
@@ -54,7 +54,7 @@ pub(crate) struct Rules {
 }
 
 /// The paths of a task.
-pub(crate) struct Paths<'a> {
+pub(crate) struct TaskPaths<'a> {
     /// The task's folder. It is writable even below a hidden path.
     pub folder: &'a Path,
     /// The program. It is readable even below a hidden path.
@@ -67,7 +67,7 @@ pub(crate) struct Paths<'a> {
 
 /// How a program has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum ExitReason {
     Status(i32),
     /// It wrote past the greatest length of a file.
     FileTooLong,
@@ -77,7 +77,7 @@ pub(crate) enum Ending {
 
 /// The resources that the processes use at one moment.
 #[derive(Debug, Default)]
-pub(crate) struct Usage {
+pub(crate) struct ResourceUsage {
     pub processes: usize,
     pub threads: usize,
     /// Bytes of memory and swap, without the cache of files. A page that several processes share counts once.

@@ -71,28 +71,28 @@ pub(crate) fn notice_commands(platform: Platform, title: &str, text: &str) -> Ve
 }
 
 /// The action that a click on the notice itself invokes. [`clickable_notice`] prints it.
-pub(crate) const CLICK: &str = "default";
+pub(crate) const DEFAULT_CLICK_ACTION: &str = "default";
 
 /// A command for Linux that shows a notice, and ends when the notice is clicked or closed.
 pub(crate) fn clickable_notice(title: &str, text: &str) -> Command {
-    let (title, text) = without_markup(title, text);
+    let (title, text) = escape_markup(title, text);
 
     let mut notify_send = detached("notify-send");
-    notify_send.args(["--app-name=djdns", &format!("--action={CLICK}=Open"), "--", &title, &text]);
+    notify_send.args(["--app-name=djdns", &format!("--action={DEFAULT_CLICK_ACTION}=Open"), "--", &title, &text]);
     notify_send
 }
 
 /// Whether a notification server is running that reports clicks. On macOS and Windows only installed applications get them.
-pub(crate) fn reports_clicks() -> bool {
+pub(crate) fn can_report_clicks() -> bool {
     Platform::CURRENT == Platform::Linux
-        && output_within(&mut call_service("GetCapabilities"), SERVICE_TIMEOUT)
+        && output_within(&mut notification_dbus_command("GetCapabilities"), SERVICE_TIMEOUT)
             .is_ok_and(|capabilities| capabilities.contains("'actions'"))
 }
 
 /// The time for the notification server's response (choice: D-Bus may have to start it).
 const SERVICE_TIMEOUT: Duration = Duration::from_secs(3);
 
-fn call_service(method: &str) -> Command {
+fn notification_dbus_command(method: &str) -> Command {
     const SERVICE: &str = "org.freedesktop.Notifications";
 
     let mut gdbus = detached("gdbus");
@@ -103,7 +103,7 @@ fn call_service(method: &str) -> Command {
 }
 
 /// Notification servers render markup in the text, and some also in the title.
-fn without_markup(title: &str, text: &str) -> (String, String) {
+fn escape_markup(title: &str, text: &str) -> (String, String) {
     let title = title.replace(['<', '>', '&'], "?");
     // Both programs expand escapes such as `\074`, which would bring the markup back.
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
@@ -111,11 +111,11 @@ fn without_markup(title: &str, text: &str) -> (String, String) {
 }
 
 fn linux_commands(title: &str, text: &str) -> Vec<Command> {
-    let (title, text) = without_markup(title, text);
+    let (title, text) = escape_markup(title, text);
     let mut notify_send = detached("notify-send");
     notify_send.args(["--app-name=djdns", "--", &title, &text]);
     let quoted = |text: &str| format!("'{}'", text.replace('\'', r"\'"));
-    let mut gdbus = call_service("Notify");
+    let mut gdbus = notification_dbus_command("Notify");
     gdbus.args(["'djdns'", "uint32 0", "''"]);
     gdbus.args([quoted(&title.replace('\\', r"\\")), quoted(&text)]);
     gdbus.args(["@as []", "@a{sv} {}", "int32 -1"]);

@@ -8,26 +8,26 @@ use std::{
 use rustix::io::{read, write};
 
 /// An eventfd(2) on Linux, and a pair of sockets elsewhere. No call blocks.
-pub(super) struct Event {
+pub(super) struct PollableEvent {
     reader: OwnedFd,
     /// `None` if the reader is also written to.
     writer: Option<OwnedFd>,
 }
 
-impl Event {
+impl PollableEvent {
     #[cfg(all(target_os = "linux", not(feature = "portable")))]
-    pub(crate) fn new() -> io::Result<Event> {
+    pub(crate) fn new() -> io::Result<PollableEvent> {
         use rustix::event::{EventfdFlags, eventfd};
         let reader = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
-        Ok(Event { reader, writer: None })
+        Ok(PollableEvent { reader, writer: None })
     }
 
     #[cfg(any(not(target_os = "linux"), feature = "portable"))]
-    pub(crate) fn new() -> io::Result<Event> {
+    pub(crate) fn new() -> io::Result<PollableEvent> {
         let (reader, writer) = std::os::unix::net::UnixStream::pair()?;
         reader.set_nonblocking(true)?;
         writer.set_nonblocking(true)?;
-        Ok(Event { reader: reader.into(), writer: Some(writer.into()) })
+        Ok(PollableEvent { reader: reader.into(), writer: Some(writer.into()) })
     }
 
     /// Makes the descriptor readable. This is one system call, so a signal handler may use it.
@@ -36,13 +36,13 @@ impl Event {
         let _ = write(self.writer.as_ref().unwrap_or(&self.reader), &1_u64.to_ne_bytes());
     }
 
-    /// Undoes earlier calls of [`Event::set`].
+    /// Undoes earlier calls of [`PollableEvent::set`].
     pub(crate) fn clear(&self) {
         let _ = read(&self.reader, &mut [0_u8; 2048]);
     }
 }
 
-impl AsFd for Event {
+impl AsFd for PollableEvent {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.reader.as_fd()
     }

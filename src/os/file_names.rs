@@ -8,14 +8,14 @@ use std::{
 use super::platform::Platform;
 
 /// Characters that Windows, FAT, exFAT and NTFS do not allow in names.
-pub(crate) const RESERVED: [char; 8] = [':', '?', '*', '"', '<', '>', '|', '\\'];
+pub(crate) const RESERVED_CHARACTERS: [char; 8] = [':', '?', '*', '"', '<', '>', '|', '\\'];
 
 /// Why a system does not allow this name for a file, or would take it for something else.
 pub(crate) fn refusal(platform: Platform, name: &str) -> Option<String> {
     if platform != Platform::Windows {
         return None;
     }
-    if let Some(reserved) = name.chars().find(|letter| RESERVED.contains(letter)) {
+    if let Some(reserved) = name.chars().find(|letter| RESERVED_CHARACTERS.contains(letter)) {
         Some(format!("Windows does not allow `{reserved}` in a name"))
     } else if name.contains(|letter| letter < ' ') {
         Some("Windows does not allow a control character, such as a tab, in a name".to_owned())
@@ -41,11 +41,11 @@ pub(crate) fn device(name: &str) -> Option<&str> {
 /// do not accept.
 pub(crate) fn real_path(path: &Path) -> io::Result<PathBuf> {
     let real = path.canonicalize()?;
-    Ok(real.to_str().and_then(without_verbatim).map_or(real, PathBuf::from))
+    Ok(real.to_str().and_then(strip_verbatim_prefix).map_or(real, PathBuf::from))
 }
 
 /// A path with `\\?\` in its ordinary form, if that means the same file.
-fn without_verbatim(path: &str) -> Option<String> {
+fn strip_verbatim_prefix(path: &str) -> Option<String> {
     let rest = path.strip_prefix(r"\\?\")?;
     let (root, names) = match rest.strip_prefix(r"UNC\") {
         Some(share) => (r"\\", share),
@@ -100,11 +100,11 @@ mod tests {
             (r"\\nas\music\a", r"\\?\UNC\nas\music\a"),
         ] {
             assert_eq!(verbatim(plain).as_deref(), Some(long));
-            assert_eq!(without_verbatim(long).as_deref(), Some(plain));
+            assert_eq!(strip_verbatim_prefix(long).as_deref(), Some(plain));
             assert_eq!(verbatim(long), None);
         }
         for kept in [r"\\?\C:\a.\b", r"\\?\C:\nul", r"\\?\Volume{1}\a", "/home/ann"] {
-            assert_eq!(without_verbatim(kept), None);
+            assert_eq!(strip_verbatim_prefix(kept), None);
         }
     }
 }

@@ -32,7 +32,7 @@ use self::portable as system;
 use self::unix as family;
 pub(crate) use self::{
     family::{
-        Version, changed_at, create_link, file_number, free_bytes, has_other_names, is_same_file,
+        FileVersion, changed_at, create_link, file_number, free_bytes, has_other_names, is_same_file,
         modified_at, open_to_sync, open_without_blocking, path_from_bytes, stamp, sync_dir,
         try_lock, try_lock_dir, write_all_at,
     },
@@ -58,7 +58,7 @@ pub(crate) fn open_unless_link(path: &Path) -> io::Result<File> {
 }
 
 /// Gives a file the SELinux label of the file that it is to replace. Most machines have no labels.
-pub(crate) fn copy_label(from: &Path, to: &Path) {
+pub(crate) fn copy_selinux_label(from: &Path, to: &Path) {
     #[cfg(target_os = "linux")]
     {
         use rustix::fs::{XattrFlags, getxattr, lsetxattr};

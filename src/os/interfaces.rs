@@ -61,7 +61,7 @@ impl NetworkChanges {
 
 /// The route to the internet in one address family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Route {
+pub(crate) struct DefaultRoute {
     /// The index of the interface.
     pub interface: u32,
     /// A tunnel has none.
@@ -81,7 +81,7 @@ pub(crate) struct AddressState {
 }
 
 /// The routes that packets to the internet take, for IPv4 and IPv6. No packet is sent.
-pub(crate) fn default_routes() -> [Option<Route>; 2] {
+pub(crate) fn default_routes() -> [Option<DefaultRoute>; 2] {
     // Addresses for documentation (RFC 5737, RFC 3849) have no route of their own.
     let v4 = Ipv4Addr::new(203, 0, 113, 254);
     let v6 = Ipv6Addr::new(0x2001, 0xdb8, 0xffff, 0, 0, 0, 0, 1);

@@ -18,7 +18,7 @@ pub(crate) fn daemon_file(label: &str) -> String {
 /// The property list for [`daemon_file`]. Without a user the job runs as root.
 pub(crate) fn daemon_plist(label: &str, command: &[String], user: Option<&str>) -> String {
     let keys = |name| {
-        format!("  <key>UserName</key>\n  <string>{}</string>\n{INTERACTIVE}", escaped(name))
+        format!("  <key>UserName</key>\n  <string>{}</string>\n{INTERACTIVE}", escape_xml(name))
     };
     plist(label, command, &user.map(keys).unwrap_or_default())
 }
@@ -38,8 +38,8 @@ pub(crate) fn has_process(state: &str) -> bool {
 
 /// The property list of a job that starts when it is loaded, and again after it fails. `more` is XML with further keys.
 pub(crate) fn plist(label: &str, command: &[String], more: &str) -> String {
-    let word = |word: &String| format!("    <string>{}</string>\n", escaped(word));
-    let label = escaped(label);
+    let word = |word: &String| format!("    <string>{}</string>\n", escape_xml(word));
+    let label = escape_xml(label);
     let words = command.iter().map(word).collect::<String>();
     format!(
         r#"<?xml version="1.0" encoding="UTF-8"?>
@@ -65,7 +65,7 @@ pub(crate) fn plist(label: &str, command: &[String], more: &str) -> String {
 }
 
 /// A text as the content of an XML element.
-pub(super) fn escaped(text: &str) -> String {
+pub(super) fn escape_xml(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 

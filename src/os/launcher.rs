@@ -11,9 +11,9 @@ use super::{platform::Platform, privileges, users};
 
 /// What has started a process.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Launcher {
+pub(crate) enum ProcessLauncher {
     /// It is the main process of a systemd unit.
-    Unit(Unit),
+    Unit(SystemdUnit),
     /// It is the first process of a container.
     Container,
     /// A command of this user.
@@ -23,7 +23,7 @@ pub(crate) enum Launcher {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Unit {
+pub(crate) struct SystemdUnit {
     pub name: String,
     /// Whether this user's own manager runs the unit, and not the system's manager.
     pub is_of_user: bool,
@@ -38,22 +38,22 @@ pub(crate) struct Invocation {
     pub environment: Vec<(OsString, OsString)>,
 }
 
-pub(crate) fn find(process: u32) -> Launcher {
+pub(crate) fn find(process: u32) -> ProcessLauncher {
     if Platform::CURRENT != Platform::Linux {
-        return Launcher::Unknown;
+        return ProcessLauncher::Unknown;
     }
     if process == 1 {
-        return Launcher::Container;
+        return ProcessLauncher::Container;
     }
 
     let groups = fs::read_to_string(format!("/proc/{process}/cgroup")).unwrap_or_default();
     match enclosing_unit(&groups) {
-        Some((_, Some(user))) if user != users::real_id().to_string() => return Launcher::Unknown,
+        Some((_, Some(user))) if user != users::real_id().to_string() => return ProcessLauncher::Unknown,
         Some((name, user)) => {
             // A terminal or an SSH server is a unit too, but has another main process.
-            let unit = Unit { name: name.to_owned(), is_of_user: user.is_some() };
+            let unit = SystemdUnit { name: name.to_owned(), is_of_user: user.is_some() };
             if unit.main_process() == Some(process) {
-                return Launcher::Unit(unit);
+                return ProcessLauncher::Unit(unit);
             }
         }
         None => {}
@@ -61,7 +61,7 @@ pub(crate) fn find(process: u32) -> Launcher {
 
     // Root can read every process, but must not run another user's command line.
     let invocation = invocation(process, &users::effective_id().to_string());
-    invocation.map_or(Launcher::Unknown, Launcher::Command)
+    invocation.map_or(ProcessLauncher::Unknown, ProcessLauncher::Command)
 }
 
 /// How a process of this user was started, in whichever way.
@@ -139,19 +139,19 @@ impl Invocation {
         None
     }
 
-    pub(crate) fn variable(&self, name: &str) -> Option<OsString> {
+    pub(crate) fn env_variable(&self, name: &str) -> Option<OsString> {
         let (_, value) = self.environment.iter().find(|(known, _)| known == name)?;
         Some(value.clone())
     }
 }
 
-impl Unit {
-    fn systemctl(&self) -> Vec<&'static str> {
+impl SystemdUnit {
+    fn systemctl_command(&self) -> Vec<&'static str> {
         if self.is_of_user { vec!["systemctl", "--user"] } else { vec!["systemctl"] }
     }
 
     fn main_process(&self) -> Option<u32> {
-        let words = self.systemctl();
+        let words = self.systemctl_command();
         let mut command = Command::new(words[0]);
         command.args(&words[1..]).args(["show", "--property=MainPID", "--value", "--", &self.name]);
 
@@ -166,7 +166,7 @@ impl Unit {
             words.push("sudo");
         }
 
-        words.extend(self.systemctl());
+        words.extend(self.systemctl_command());
         words.extend(["restart", self.name.trim_end_matches(".service")]);
         words
     }
@@ -199,6 +199,6 @@ mod tests {
         assert_eq!(found.arguments, ["-c", "echo; read line", "a b", ""]);
         assert_eq!(found.directory, PathBuf::from("/"));
         assert_eq!(found.option("-c"), Some("echo; read line"));
-        assert_eq!(found.variable("MARK"), Some("x=y".into()));
+        assert_eq!(found.env_variable("MARK"), Some("x=y".into()));
     }
 }

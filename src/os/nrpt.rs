@@ -14,7 +14,7 @@ pub(crate) use windows::*;
 
 /// A local rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Rule {
+pub(crate) struct NrptRule {
     /// The name of its registry key.
     pub key: String,
     /// `.example` is the names below `example`, and `a.example` is one name.

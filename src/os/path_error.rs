@@ -10,7 +10,7 @@ use std::{
 };
 
 use crate::os::{
-    file_names::{self, RESERVED},
+    file_names::{self, RESERVED_CHARACTERS},
     permissions::{self, has_modes, is_read_denied, is_write_denied},
     platform::Platform,
     users,
@@ -27,12 +27,12 @@ pub(crate) fn explained(path: &Path, error: io::Error) -> io::Error {
 /// The cause of the system's error about a path. `None` if there is nothing to add to the error.
 pub(crate) fn cause(path: &Path, error: &io::Error) -> Option<String> {
     error.raw_os_error()?;
-    obstacle(path).or_else(|| {
-        let existing = path.ancestors().map(or_current).find(|above| above.exists())?;
-        let missing = path.ancestors().take_while(|above| !or_current(above).exists()).last();
-        let reserved = || path.file_name()?.to_str()?.chars().find(|c| RESERVED.contains(c));
+    find_blocking_component(path).or_else(|| {
+        let existing = path.ancestors().map(current_dir_if_empty).find(|above| above.exists())?;
+        let missing = path.ancestors().take_while(|above| !current_dir_if_empty(above).exists()).last();
+        let reserved = || path.file_name()?.to_str()?.chars().find(|c| RESERVED_CHARACTERS.contains(c));
         match error.kind() {
-            ErrorKind::ReadOnlyFilesystem => Some(read_only(existing)),
+            ErrorKind::ReadOnlyFilesystem => Some(read_only_message(existing)),
             ErrorKind::PermissionDenied
                 if Platform::CURRENT == Platform::Windows
                     && path.is_dir()
@@ -41,7 +41,7 @@ pub(crate) fn cause(path: &Path, error: &io::Error) -> Option<String> {
             {
                 Some("it is a directory".to_owned())
             }
-            ErrorKind::PermissionDenied => Some(denied(existing, missing.is_some())),
+            ErrorKind::PermissionDenied => Some(describe_missing_permission(existing, missing.is_some())),
             ErrorKind::AlreadyExists if path.is_dir() => Some("it is a directory".to_owned()),
             ErrorKind::AlreadyExists => Some("it already exists".to_owned()),
             ErrorKind::NotFound if missing != Some(path) => {
@@ -56,10 +56,10 @@ pub(crate) fn cause(path: &Path, error: &io::Error) -> Option<String> {
 }
 
 /// The first part of a path that exists and cannot be passed, or whose name is impossible.
-pub(crate) fn obstacle(path: &Path) -> Option<String> {
+pub(crate) fn find_blocking_component(path: &Path) -> Option<String> {
     let mut here = PathBuf::new();
     for part in path.components() {
-        let above = or_current(&here).to_owned();
+        let above = current_dir_if_empty(&here).to_owned();
         here.push(part);
         // A drive or a share of Windows cannot be examined without its root.
         if matches!(part, Component::Prefix(_)) {
@@ -84,7 +84,7 @@ pub(crate) fn obstacle(path: &Path) -> Option<String> {
             ErrorKind::NotFound if above.is_file() => {
                 Some(format!("{} is not a directory", above.display()))
             }
-            ErrorKind::PermissionDenied => Some(may_not("enter the directory", &above)),
+            ErrorKind::PermissionDenied => Some(permission_denied_message("enter the directory", &above)),
             ErrorKind::InvalidFilename => {
                 let bytes = part.as_os_str().len();
                 Some(format!("a name of {bytes} bytes is too long for this file system"))
@@ -96,11 +96,11 @@ pub(crate) fn obstacle(path: &Path) -> Option<String> {
 }
 
 /// The parent of a bare name is an empty path.
-fn or_current(path: &Path) -> &Path {
+fn current_dir_if_empty(path: &Path) -> &Path {
     if path.as_os_str().is_empty() { Path::new(".") } else { path }
 }
 
-fn read_only(existing: &Path) -> String {
+fn read_only_message(existing: &Path) -> String {
     let sandbox = match std::env::var_os("INVOCATION_ID") {
         Some(_) => "\nA systemd service may need this path in `ReadWritePaths=`",
         None => "",
@@ -109,14 +109,14 @@ fn read_only(existing: &Path) -> String {
 }
 
 /// The permission that is missing for a file, or for the directory in which a file is to be made.
-fn denied(existing: &Path, is_parent: bool) -> String {
-    let dir = if is_parent { existing } else { existing.parent().map_or(existing, or_current) };
+fn describe_missing_permission(existing: &Path, is_parent: bool) -> String {
+    let dir = if is_parent { existing } else { existing.parent().map_or(existing, current_dir_if_empty) };
     if !is_parent && is_read_denied(existing) {
-        may_not("read", existing)
+        permission_denied_message("read", existing)
     } else if !is_parent && is_write_denied(existing) {
-        may_not("change", existing)
+        permission_denied_message("change", existing)
     } else if is_write_denied(dir) {
-        may_not("write in the directory", dir)
+        permission_denied_message("write in the directory", dir)
     } else {
         let others = match Platform::CURRENT {
             Platform::Linux => "the file system, `chattr +i` or a security policy",
@@ -127,7 +127,7 @@ fn denied(existing: &Path, is_parent: bool) -> String {
     }
 }
 
-fn may_not(verb: &str, path: &Path) -> String {
+fn permission_denied_message(verb: &str, path: &Path) -> String {
     let owner = permissions::ownership(path).map(|owner| format!(", which belongs to {owner}"));
     let user = users::name(users::effective_id());
     format!("{user} may not {verb} {}{}", path.display(), owner.unwrap_or_default())

@@ -24,7 +24,7 @@ const LINKS_MAX: usize = 40;
 const STDOUT_PATHS: [&str; 3] = ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
 
 /// Creates a file that must not exist, and decides who may read it. An example is [`permissions::create_private`].
-pub(crate) type Create = fn(&Path) -> io::Result<File>;
+pub(crate) type CreateFileFn = fn(&Path) -> io::Result<File>;
 
 /// A file that is being written. Dropping it leaves the folder as it was.
 pub(crate) struct PendingFile {
@@ -34,17 +34,17 @@ pub(crate) struct PendingFile {
     has_other_writer: bool,
 }
 
-/// The [`Create`] for a file with the user's default permissions.
-pub(crate) fn create_ordinary(path: &Path) -> io::Result<File> {
+/// The [`CreateFileFn`] for a file with the user's default permissions.
+pub(crate) fn create_with_default_mode(path: &Path) -> io::Result<File> {
     File::create_new(path)
 }
 
 impl PendingFile {
     /// Begins a file that inherits nothing from an earlier file at `path`.
-    pub(crate) fn begin(path: &Path, create: Create) -> io::Result<PendingFile> {
+    pub(crate) fn begin(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
 
-        let stem = shortened(path);
+        let stem = shorten_file_name(path);
         let has_other_writer = remove_leftovers(&stem);
         for _ in 0..NAME_TRIES_MAX {
             let count = COUNT.fetch_add(1, Ordering::Relaxed);
@@ -70,21 +70,21 @@ impl PendingFile {
     /// Begins the next version of the file at `path`, with its permissions and, if this user may give files away, its owner.
     ///
     /// Symbolic links are followed, so that the link itself stays. `create` applies only if there is no such file.
-    pub(crate) fn begin_version(path: &Path, create: Create) -> io::Result<PendingFile> {
-        let path = followed(path)?;
-        let Some(present) = replaceable(&path)? else { return PendingFile::begin(&path, create) };
+    pub(crate) fn begin_replacement(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
+        let path = follow_symlinks(path)?;
+        let Some(present) = existing_file_metadata(&path)? else { return PendingFile::begin(&path, create) };
 
         // Another user must not open the file before it has its permissions. On Windows these come from the folder.
-        let create: Create = match Platform::CURRENT {
-            Platform::Windows => create_ordinary,
+        let create: CreateFileFn = match Platform::CURRENT {
+            Platform::Windows => create_with_default_mode,
             Platform::Linux | Platform::MacOs => permissions::create_private,
         };
         let pending = PendingFile::begin(&path, create)?;
-        pending.inherit(&present)?;
+        pending.inherit_permissions(&present)?;
         Ok(pending)
     }
 
-    fn inherit(&self, present: &Metadata) -> io::Result<()> {
+    fn inherit_permissions(&self, present: &Metadata) -> io::Result<()> {
         let own = self.file.metadata()?;
         let (user, group) = permissions::owner(present);
         if permissions::owner(&own) != (user, group)
@@ -99,7 +99,7 @@ impl PendingFile {
             self.file.set_permissions(present.permissions())?;
         }
         file_system::copy_access_list(&self.path, &self.partial)?;
-        file_system::copy_label(&self.path, &self.partial);
+        file_system::copy_selinux_label(&self.path, &self.partial);
         Ok(())
     }
 
@@ -109,7 +109,7 @@ impl PendingFile {
     }
 
     /// Chooses another path in the same folder.
-    pub(crate) fn redirect(&mut self, path: &Path) {
+    pub(crate) fn set_target_path(&mut self, path: &Path) {
         path.clone_into(&mut self.path);
     }
 
@@ -165,7 +165,7 @@ pub(crate) fn write_generated(
     const BYTES_MAX: u64 = 1 << 20;
 
     if path.symlink_metadata().is_err() {
-        let mut pending = PendingFile::begin(path, create_ordinary)?;
+        let mut pending = PendingFile::begin(path, create_with_default_mode)?;
         pending.write_all(bytes)?;
         return pending.finish_new();
     }
@@ -176,7 +176,7 @@ pub(crate) fn write_generated(
         return Err(io::Error::new(ErrorKind::AlreadyExists, message));
     }
 
-    let mut pending = PendingFile::begin_version(path, create_ordinary)?;
+    let mut pending = PendingFile::begin_replacement(path, create_with_default_mode)?;
     pending.write_all(bytes)?;
     pending.finish_replacing()
 }
@@ -184,15 +184,15 @@ pub(crate) fn write_generated(
 /// Changes the text of a file, and nothing else about it. `create` applies only if there is no such file.
 ///
 /// The text is replaced in one step where a new file can take the place of the old file. Otherwise it is written in place.
-pub(crate) fn replace_text(path: &Path, text: &str, create: Create) -> io::Result<()> {
-    let Some(present) = replaceable(path)? else {
-        let mut pending = PendingFile::begin(&followed(path)?, create)?;
+pub(crate) fn replace_text(path: &Path, text: &str, create: CreateFileFn) -> io::Result<()> {
+    let Some(present) = existing_file_metadata(path)? else {
+        let mut pending = PendingFile::begin(&follow_symlinks(path)?, create)?;
         pending.write_all(text.as_bytes())?;
         return pending.finish_new();
     };
 
     let is_renamed = || {
-        let mut pending = PendingFile::begin_version(path, create)?;
+        let mut pending = PendingFile::begin_replacement(path, create)?;
         if permissions::owner(&pending.file.metadata()?) != permissions::owner(&present) {
             return Ok(false);
         }
@@ -240,7 +240,7 @@ fn write_in_place(path: &Path, text: &str) -> io::Result<()> {
 }
 
 /// The metadata of the file at `path`. `None` if there is no file.
-fn replaceable(path: &Path) -> io::Result<Option<Metadata>> {
+fn existing_file_metadata(path: &Path) -> io::Result<Option<Metadata>> {
     match fs::metadata(path) {
         Ok(present) if present.permissions().readonly() => {
             Err(io::Error::other("the file is write-protected"))
@@ -252,7 +252,7 @@ fn replaceable(path: &Path) -> io::Result<Option<Metadata>> {
 }
 
 /// The path with a name that leaves room for the ending of an unfinished file.
-fn shortened(path: &Path) -> PathBuf {
+fn shorten_file_name(path: &Path) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     if name.len() <= STEM_BYTES_MAX {
         return path.to_owned();
@@ -266,8 +266,8 @@ fn remove_leftovers(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let mut has_writer = false;
 
-    for entry in fs::read_dir(folder_of(path)).into_iter().flatten().flatten() {
-        if !is_partial_of(&entry.file_name().to_string_lossy(), &name) {
+    for entry in fs::read_dir(parent_folder(path)).into_iter().flatten().flatten() {
+        if !is_partial_file_of(&entry.file_name().to_string_lossy(), &name) {
             continue;
         }
         let Ok(file) = file_system::open_unless_link(&entry.path()) else { continue };
@@ -280,7 +280,7 @@ fn remove_leftovers(path: &Path) -> bool {
     has_writer
 }
 
-fn is_partial_of(partial: &str, name: &str) -> bool {
+fn is_partial_file_of(partial: &str, name: &str) -> bool {
     let middle = partial.strip_prefix(name).and_then(|rest| rest.strip_suffix(PARTIAL_SUFFIX));
     let numbers = middle.and_then(|middle| middle.strip_prefix('.')?.split_once('-'));
 
@@ -288,12 +288,12 @@ fn is_partial_of(partial: &str, name: &str) -> bool {
 }
 
 /// The folder of a file. It is `.` for a bare name.
-pub(crate) fn folder_of(path: &Path) -> &Path {
+pub(crate) fn parent_folder(path: &Path) -> &Path {
     path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// The path that symbolic links lead to, which need not exist.
-pub(crate) fn followed(path: &Path) -> io::Result<PathBuf> {
+pub(crate) fn follow_symlinks(path: &Path) -> io::Result<PathBuf> {
     let mut path = path.to_owned();
     for _ in 0..LINKS_MAX {
         match fs::read_link(&path) {
@@ -312,7 +312,7 @@ pub(crate) fn leads_to_stdout(path: &Path) -> bool {
             return true;
         }
         let Ok(target) = fs::read_link(&path) else { break };
-        path = folder_of(&path).join(target);
+        path = parent_folder(&path).join(target);
     }
     false
 }
@@ -337,7 +337,7 @@ mod tests {
             fs::write(dir.path().join(name), "old").unwrap();
         }
 
-        let pending = PendingFile::begin(&dir.path().join("a"), create_ordinary).unwrap();
+        let pending = PendingFile::begin(&dir.path().join("a"), create_with_default_mode).unwrap();
         assert!(!pending.has_other_writer());
         drop(pending);
         assert_eq!(names(dir.path()), kept);
@@ -347,8 +347,8 @@ mod tests {
     fn the_second_writer_of_a_new_file_fails() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("a");
-        let mut first = PendingFile::begin(&path, create_ordinary).unwrap();
-        let mut second = PendingFile::begin(&path, create_ordinary).unwrap();
+        let mut first = PendingFile::begin(&path, create_with_default_mode).unwrap();
+        let mut second = PendingFile::begin(&path, create_with_default_mode).unwrap();
         assert!(second.has_other_writer());
 
         first.write_all(b"first").unwrap();
@@ -371,7 +371,7 @@ mod tests {
         fs::hard_link(&path, dir.path().join("b")).unwrap();
 
         for text in ["a longer text", "short", ""] {
-            replace_text(&path, text, create_ordinary).unwrap();
+            replace_text(&path, text, create_with_default_mode).unwrap();
             assert_eq!(fs::read_to_string(dir.path().join("b")).unwrap(), text);
         }
     }

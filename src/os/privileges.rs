@@ -14,7 +14,7 @@ pub(crate) use windows::give_up;
 pub(crate) use super::windows::is_elevated as is_root;
 
 /// Whether [`give_up`] takes from root the access to the files of other users.
-pub(crate) const LIMITS_ROOT: bool = cfg!(all(target_os = "linux", not(feature = "portable")));
+pub(crate) const CAN_RESTRICT_ROOT: bool = cfg!(all(target_os = "linux", not(feature = "portable")));
 
 /// Whether the process runs as root.
 #[cfg(unix)]
@@ -23,7 +23,7 @@ pub(crate) fn is_root() -> bool {
 }
 
 /// The installed program that asks for a password at the terminal, and then runs its arguments as root.
-pub(crate) fn root_tool() -> Option<&'static str> {
+pub(crate) fn find_elevation_program() -> Option<&'static str> {
     let tools = ["sudo", "doas", "run0", "pkexec"];
     tools.into_iter().find(|tool| cfg!(unix) && super::process::is_in_path(tool))
 }

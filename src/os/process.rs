@@ -20,7 +20,7 @@ pub(crate) use unix::*;
 pub(crate) use windows::*;
 
 /// A command that runs this program again, on Linux even if an update has replaced its file. Ctrl-C does not reach its process.
-pub(crate) fn this_program() -> Command {
+pub(crate) fn command_for_this_program() -> Command {
     match cfg!(all(target_os = "linux", not(feature = "portable"))) {
         true => detached("/proc/self/exe"),
         // Without a path the command fails when it is started.
@@ -31,7 +31,7 @@ pub(crate) fn this_program() -> Command {
 /// A command whose process does not belong to this terminal.
 ///
 /// A daemon that was started with a terminal takes the first SIGHUP after the terminal's end as a request to stop.
-pub(crate) fn without_terminal(program: impl AsRef<OsStr>) -> Command {
+pub(crate) fn command_without_terminal(program: impl AsRef<OsStr>) -> Command {
     #[cfg(unix)]
     return in_new_session(program);
     #[cfg(windows)]
@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn a_daemon_leads_its_own_session() {
-        let mut child = without_terminal("cat").stdin(Stdio::piped()).spawn().unwrap();
+        let mut child = command_without_terminal("cat").stdin(Stdio::piped()).spawn().unwrap();
         let pid = Pid::from_child(&child);
         let session = getsid(Some(pid));
         // This closes the input.

@@ -60,7 +60,7 @@ impl QuicSocket {
         self.socket.try_io(Interest::WRITABLE, || options.try_send((&self.socket).into(), transmit))
     }
 
-    fn poll_plain(
+    fn poll_recv_without_options(
         &self,
         context: &mut Context,
         buffer: &mut [u8],
@@ -80,7 +80,7 @@ impl QuicSocket {
 
 impl AsyncUdpSocket for QuicSocket {
     fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        Box::pin(Poller { socket: self, writable: None })
+        Box::pin(WritablePoller { socket: self, writable: None })
     }
 
     fn try_send(&self, transmit: &Transmit) -> io::Result<()> {
@@ -98,7 +98,7 @@ impl AsyncUdpSocket for QuicSocket {
         metas: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
         let Some(options) = &self.options else {
-            return self.poll_plain(context, &mut buffers[0], &mut metas[0]);
+            return self.poll_recv_without_options(context, &mut buffers[0], &mut metas[0]);
         };
         loop {
             ready!(self.socket.poll_recv_ready(context))?;
@@ -129,16 +129,16 @@ impl AsyncUdpSocket for QuicSocket {
 }
 
 /// Lets one connection wait until it can send. `poll_send_ready` would wake only the last of several.
-struct Poller {
+struct WritablePoller {
     socket: Arc<QuicSocket>,
-    writable: Option<Pin<Box<Writable>>>,
+    writable: Option<Pin<Box<WritableFuture>>>,
 }
 
-type Writable = dyn Future<Output = io::Result<()>> + Send + Sync;
+type WritableFuture = dyn Future<Output = io::Result<()>> + Send + Sync;
 
-impl UdpPoller for Poller {
+impl UdpPoller for WritablePoller {
     fn poll_writable(self: Pin<&mut Self>, context: &mut Context) -> Poll<io::Result<()>> {
-        let Poller { socket, writable } = self.get_mut();
+        let WritablePoller { socket, writable } = self.get_mut();
         let waiting = writable.get_or_insert_with(|| {
             let socket = socket.clone();
             Box::pin(async move { socket.socket.writable().await })
@@ -149,7 +149,7 @@ impl UdpPoller for Poller {
     }
 }
 
-impl fmt::Debug for Poller {
+impl fmt::Debug for WritablePoller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Poller").field(&self.socket).finish()
     }

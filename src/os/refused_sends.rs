@@ -11,7 +11,7 @@ use super::platform::Platform;
 
 /// A datagram that the system did not let this program send.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Refusal {
+pub(crate) struct SendRefusal {
     pub to: IpAddr,
     /// Whether the address is on a network to which this machine is attached.
     pub is_on_link: bool,
@@ -19,16 +19,16 @@ pub(crate) struct Refusal {
     pub cause: String,
 }
 
-impl Refusal {
+impl SendRefusal {
     /// The refusal that the error of a send shows, if any.
-    pub(crate) fn of(error: &io::Error, to: IpAddr) -> Option<Refusal> {
+    pub(crate) fn of(error: &io::Error, to: IpAddr) -> Option<SendRefusal> {
         let is_on_link = may_be_refusal(error).then(|| is_on_link(to))?;
-        let refusal = || Refusal { to, is_on_link, cause: error.to_string() };
+        let refusal = || SendRefusal { to, is_on_link, cause: error.to_string() };
         is_refusal(Platform::CURRENT, error.kind(), is_on_link).then(refusal)
     }
 }
 
-/// Whether the error is a refusal for some destination. Unlike [`Refusal::of`], this makes no system call.
+/// Whether the error is a refusal for some destination. Unlike [`SendRefusal::of`], this makes no system call.
 pub(crate) fn may_be_refusal(error: &io::Error) -> bool {
     is_refusal(Platform::CURRENT, error.kind(), true)
 }

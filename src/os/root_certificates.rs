@@ -3,17 +3,17 @@
 use rustls::pki_types::CertificateDer;
 
 /// The certificates, and an error message for each certificate or file that is unusable.
-type Loaded = (Vec<CertificateDer<'static>>, Vec<String>);
+type CertificatesAndErrors = (Vec<CertificateDer<'static>>, Vec<String>);
 
 #[cfg(any(windows, all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) fn load() -> Loaded {
+pub(crate) fn load() -> CertificatesAndErrors {
     let found = rustls_native_certs::load_native_certs();
     (found.certs, found.errors.iter().map(ToString::to_string).collect())
 }
 
 /// The keychain of macOS needs Apple's frameworks, so this reads the bundle that macOS has for LibreSSL.
 #[cfg(not(any(windows, all(target_os = "linux", not(feature = "portable")))))]
-pub(crate) fn load() -> Loaded {
+pub(crate) fn load() -> CertificatesAndErrors {
     use std::{env, fs, path::PathBuf};
 
     use rustls::pki_types::pem::PemObject;
@@ -31,7 +31,7 @@ pub(crate) fn load() -> Loaded {
         }
         None => {}
     }
-    let (mut certificates, mut errors) = Loaded::default();
+    let (mut certificates, mut errors) = CertificatesAndErrors::default();
     for file in files {
         let mut failed = |error| errors.push(format!("{}: {error}", file.display()));
         let Ok(sections) = CertificateDer::pem_file_iter(&file).map_err(&mut failed) else {

@@ -12,7 +12,7 @@ pub(crate) use windows::*;
 
 /// The request of a signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Request {
+pub(crate) enum SignalRequest {
     Reload,
     Stop,
 }

@@ -20,7 +20,7 @@ pub(crate) struct Size {
 }
 
 /// An output stream that may be a terminal.
-pub(crate) trait Screen: IsTerminal {
+pub(crate) trait TerminalOutput: IsTerminal {
     /// The size, if the stream is a terminal.
     fn size(&self) -> Option<Size>;
 

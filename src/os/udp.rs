@@ -44,7 +44,7 @@ pub(super) use system::{try_receive, try_send};
 const TIME_EXCEEDED: u8 = 11;
 
 /// The length, the source and the destination of a datagram.
-type Received = (usize, SocketAddr, Option<LocalAddress>);
+type ReceivedDatagramInfo = (usize, SocketAddr, Option<LocalAddress>);
 
 /// Makes a socket on `0.0.0.0` or `[::]` report the destination of each datagram, so that the response can leave from that
 /// address. Other sockets have only one address, and macOS would unbind them from it when they name a source.
@@ -56,7 +56,7 @@ pub(crate) fn report_local_addresses(socket: &UdpSocket) -> io::Result<()> {
 }
 
 /// Receives a datagram on a non-blocking socket, if one is waiting.
-pub(crate) fn receive(socket: &UdpSocket, buffer: &mut [u8]) -> Option<Received> {
+pub(crate) fn receive(socket: &UdpSocket, buffer: &mut [u8]) -> Option<ReceivedDatagramInfo> {
     try_receive(&SockRef::from(socket), buffer).ok()
 }
 

@@ -14,7 +14,7 @@ pub(crate) use windows::*;
 
 /// A service's access to a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Access {
+pub(crate) enum ServicePathAccess {
     /// Use the path and everything below it.
     Full,
     /// Read the files directly in a directory.

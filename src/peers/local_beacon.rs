@@ -17,7 +17,7 @@ use crate::{
     beacon::Beacon,
     clock,
     config::peers::Lan,
-    discovery::{self, Discovery, NetworkChanges, Route, Sighting, dht::is_public},
+    discovery::{self, Discovery, NetworkChanges, DefaultRoute, Sighting, dht::is_public},
     hooks::Features,
     limits::*,
     node::hooks::NodeHooks,
@@ -36,7 +36,7 @@ pub(super) struct NetworkChangeWatcher {
 
 /// The useful addresses of this machine and its default routes. A container that starts changes neither.
 #[derive(PartialEq)]
-struct AddressesAndRoutes(Vec<SocketAddr>, [Option<Route>; 2]);
+struct AddressesAndRoutes(Vec<SocketAddr>, [Option<DefaultRoute>; 2]);
 
 impl PeersService {
     /// Checks the beacon's dates and addresses now.

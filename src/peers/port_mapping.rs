@@ -13,7 +13,7 @@ use super::{PeersContext, lock};
 use crate::{
     api::peers,
     clock,
-    discovery::{self, Route, dht::is_public},
+    discovery::{self, DefaultRoute, dht::is_public},
     id::Id,
     network::upnp::{Mapping, Routers, SERVER_PORT, MappingSettings, State, MappingTarget, MappingTargets},
     store::files,
@@ -121,7 +121,7 @@ fn mapping_targets(listening: &[SocketAddr], routers: &Routers) -> MappingTarget
     // A search at one address is for a router of a test, which is not the gateway.
     let is_real = routers.search_at.ip().is_multicast();
     let [v4, v6] = if is_real { discovery::default_routes() } else { [None; 2] };
-    let pinhole = |route: Route| {
+    let pinhole = |route: DefaultRoute| {
         let Some(IpAddr::V6(gateway)) = route.gateway else { return None };
         let router = SocketAddrV6::new(gateway, SERVER_PORT, 0, route.interface);
         let inside = discovery::public_ipv6(listening, route.interface)?;
@@ -131,8 +131,8 @@ fn mapping_targets(listening: &[SocketAddr], routers: &Routers) -> MappingTarget
     MappingTargets { v4: socket.map(|socket| ipv4_target(socket, v4)), v6: v6.and_then(pinhole) }
 }
 
-fn ipv4_target(mut inside: SocketAddr, route: Option<Route>) -> MappingTarget {
-    let Some(Route { source: Some(source), gateway, .. }) = route else {
+fn ipv4_target(mut inside: SocketAddr, route: Option<DefaultRoute>) -> MappingTarget {
+    let Some(DefaultRoute { source: Some(source), gateway, .. }) = route else {
         return MappingTarget { inside, router: None };
     };
     if inside.ip().is_unspecified() {

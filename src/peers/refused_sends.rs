@@ -6,7 +6,7 @@
 use std::net::SocketAddr;
 
 use super::{PeersContext, lock};
-use crate::{api::problem::PeerProblem, os::refused_sends::Refusal};
+use crate::{api::problem::PeerProblem, os::refused_sends::SendRefusal};
 
 impl PeersContext {
     /// The problem if the system refuses to send to a node, at an address that `is_meant` accepts.
@@ -14,7 +14,7 @@ impl PeersContext {
         &self,
         is_meant: impl Fn(SocketAddr) -> bool,
     ) -> Option<PeerProblem> {
-        let Refusal { to, is_on_link, cause } = self.network()?.find_send_refusal(is_meant)?;
+        let SendRefusal { to, is_on_link, cause } = self.network()?.find_send_refusal(is_meant)?;
         Some(PeerProblem::SendsRefused { to, is_on_link, cause })
     }
 

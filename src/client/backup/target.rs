@@ -10,7 +10,7 @@ use crate::{
     client::{ClientError, Result},
     limits::BACKUP_CHUNK_BYTES,
     os::{
-        pending_file::{self, PendingFile, folder_of},
+        pending_file::{self, PendingFile, parent_folder},
         permissions,
     },
     store::disk::sync_dir,
@@ -70,7 +70,7 @@ impl BackupDestination {
 
         // A symbolic link stays, and the file that it leads to is replaced.
         let real =
-            if replaces { pending_file::followed(path).map_err(failed)? } else { path.to_owned() };
+            if replaces { pending_file::follow_symlinks(path).map_err(failed)? } else { path.to_owned() };
         let file = PendingFile::begin(&real, permissions::create_personal).map_err(failed)?;
         if file.has_other_writer() {
             return Err(ClientError::refused(format!(
@@ -95,7 +95,7 @@ impl BackupDestination {
             }
             moved => moved.map_err(|error| self.to_write_error(&error))?,
         }
-        sync_dir(folder_of(&self.path)).map_err(|error| self.to_write_error(&error))
+        sync_dir(parent_folder(&self.path)).map_err(|error| self.to_write_error(&error))
     }
 
     /// [`BackupDestination::finish`] that replaces no earlier backup. Returns the other path, if the file has got it.
@@ -120,7 +120,7 @@ impl BackupDestination {
             ))
         })?;
         if let BackupSink::File(file) = self.out.get_mut() {
-            file.redirect(&beside);
+            file.set_target_path(&beside);
         }
         self.path.clone_from(&beside);
         self.finish().map(|()| Some(beside))

@@ -19,7 +19,7 @@ use crate::{
     key::PublicKey,
     os::{
         file_names, file_system,
-        pending_file::{PendingFile, folder_of},
+        pending_file::{PendingFile, parent_folder},
         permissions,
         platform::Platform,
     },
@@ -319,7 +319,7 @@ pub(crate) fn write_secret(path: &Path, text: &str) -> io::Result<()> {
     let mut file = PendingFile::begin(path, permissions::create_personal)?;
     file.write_all(text.as_bytes())?;
     file.finish_new()?;
-    sync_dir(folder_of(path))
+    sync_dir(parent_folder(path))
 }
 
 /// Reads a secret file; `None` if it does not exist.

@@ -62,7 +62,7 @@ impl ClickableNotices {
     /// Shows a notice. Returns false if this desktop reports no clicks, so that the caller has to show it.
     pub(crate) fn show(&mut self, notice: &Notice, console: &ConsoleCommand) -> bool {
         self.failure = Arc::default();
-        if !desktop::reports_clicks() {
+        if !desktop::can_report_clicks() {
             return false;
         }
 
@@ -108,7 +108,7 @@ fn wait_for_click(child: &Mutex<Child>, notice: &Notice) -> anyhow::Result<bool>
     }
     let status = lock(child).wait()?;
 
-    let is_clicked = action.trim() == desktop::CLICK;
+    let is_clicked = action.trim() == desktop::DEFAULT_CLICK_ACTION;
     if !is_clicked && status.code().is_some_and(|code| code != 0) {
         // Before version 0.7.10, notify-send has no actions.
         NoticeChannel::Desktop.send(notice, &mut |_| Ok(())).map_err(|error| anyhow!("{error}"))?;

@@ -238,7 +238,7 @@ fn inspect_dir(dir: &Path) -> DirState {
 
 /// Why this user cannot create a node in a directory, whose path is absolute.
 fn find_data_dir_obstacle(dir: &Path) -> Option<String> {
-    if let Some(cause) = path_error::obstacle(dir) {
+    if let Some(cause) = path_error::find_blocking_component(dir) {
         return Some(cause);
     }
 

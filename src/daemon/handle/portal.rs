@@ -12,7 +12,7 @@ use crate::{
     clock,
     dns::{Forward, forward::PortalUnavailable},
     limits::{PORTAL_CHECK_INTERVAL, PORTAL_MAX},
-    os::interfaces::{Route, default_routes},
+    os::interfaces::{DefaultRoute, default_routes},
     runtime::spawn_blocking,
     time::Tick,
     util::plural::texts,
@@ -68,7 +68,7 @@ impl DaemonHandle {
 }
 
 /// Ends the portal mode with this deadline. Returns early if it has ended or was extended.
-async fn end_when_due(forward: Forward, until: Tick, routes: [Option<Route>; 2]) {
+async fn end_when_due(forward: Forward, until: Tick, routes: [Option<DefaultRoute>; 2]) {
     loop {
         let time_left = until.since(clock::tick_since_boot());
         if time_left.is_zero() {

@@ -5,7 +5,7 @@ pub(crate) mod internal;
 use serde::{Deserialize, Serialize};
 
 use super::{Attachment, policy::Policy};
-use crate::{id::Id, key::RawKey, os::confinement::Gap, page::name::Name};
+use crate::{id::Id, key::RawKey, os::confinement::ConfinementGap, page::name::Name};
 
 /// The values of [`Delivery::state`].
 pub(crate) const DELIVERY_STATE_DELIVERED: &str = "delivered";
@@ -168,7 +168,7 @@ pub enum AgentAnswer {
     /// In the order of the request.
     Senders(Vec<SenderReport>),
     /// [`AgentAnswer::Policy`] as data.
-    PolicyWithGaps(Policy, Vec<Gap>),
+    PolicyWithGaps(Policy, Vec<ConfinementGap>),
 }
 
 /// The permissions of an agent's tasks.

@@ -549,7 +549,7 @@ pub(crate) fn restart_service(client: &Client, program: &Path) -> Result<bool> {
         }
         Err(ClientError::RootRequired) => {
             let words = [&program.to_string_lossy(), "system", "update", "--quiet"];
-            restart::run_interactive_command(&[&[privileges::root_tool().unwrap_or("sudo")], &words[..]].concat())?;
+            restart::run_interactive_command(&[&[privileges::find_elevation_program().unwrap_or("sudo")], &words[..]].concat())?;
             Ok(true)
         }
         updated => updated,

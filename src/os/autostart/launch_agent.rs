@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Autostart, Program, Start, file_contains, write_new};
+use super::{AutostartEntry, AutostartProgram, StartOutcome, file_contains, write_new};
 use crate::os::{
     launchd::{self, INTERACTIVE, launchctl},
     platform::Platform,
@@ -21,29 +21,29 @@ const END_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The label of the daemon's job.
 pub(crate) const LAUNCH_AGENT: &str = "djdns.login";
 
-fn label(program: Program) -> &'static str {
+fn label(program: AutostartProgram) -> &'static str {
     match program {
-        Program::Daemon => LAUNCH_AGENT,
-        Program::Watcher => "djdns.watch",
+        AutostartProgram::Daemon => LAUNCH_AGENT,
+        AutostartProgram::Watcher => "djdns.watch",
     }
 }
 
-fn launch_agent_file(home: &Path, program: Program) -> PathBuf {
+fn launch_agent_file(home: &Path, program: AutostartProgram) -> PathBuf {
     home.join(format!("Library/LaunchAgents/{}.plist", label(program)))
 }
 
 pub(super) fn enable(
     home: &Path,
-    program: Program,
+    program: AutostartProgram,
     command: &[String],
     now: bool,
-) -> io::Result<Autostart> {
+) -> io::Result<AutostartEntry> {
     let file = write(home, program, command)?;
     let is_loaded =
         now && load(&launchctl, &format!("gui/{}", users::real_id()), label(program), &file);
 
-    let start = if is_loaded { Start::Begun } else { Start::Left };
-    Ok(Autostart { file, disable_command: None, start, condition: None })
+    let start = if is_loaded { StartOutcome::Begun } else { StartOutcome::Left };
+    Ok(AutostartEntry { file, disable_command: None, start, condition: None })
 }
 
 /// Makes launchd read a job's file again, and start the job. Fails without a graphical session, as over SSH.
@@ -79,13 +79,13 @@ pub(crate) fn launch_agent_log() -> Option<PathBuf> {
     Some(home.join("Library/Logs/djdns.log"))
 }
 
-pub(super) fn entries(home: &Path, program: Program, argument: &str) -> Vec<PathBuf> {
+pub(super) fn entries(home: &Path, program: AutostartProgram, argument: &str) -> Vec<PathBuf> {
     let file = launch_agent_file(home, program);
-    let element = format!("<string>{}</string>", launchd::escaped(argument));
+    let element = format!("<string>{}</string>", launchd::escape_xml(argument));
     Vec::from_iter(file_contains(&file, &element).then_some(file))
 }
 
-fn write(home: &Path, program: Program, command: &[String]) -> io::Result<PathBuf> {
+fn write(home: &Path, program: AutostartProgram, command: &[String]) -> io::Result<PathBuf> {
     let file = launch_agent_file(home, program);
     write_new(&file, &launchd::plist(label(program), command, INTERACTIVE))?;
     Ok(file)
@@ -132,11 +132,11 @@ mod tests {
     fn the_agent_of_another_node_is_not_replaced() {
         let home = tempfile::tempdir().unwrap();
         let serve = |data_dir: &str| ["djdns", "serve", "--data-dir", data_dir].map(str::to_owned);
-        let file = write(home.path(), Program::Daemon, &serve("/first")).unwrap();
+        let file = write(home.path(), AutostartProgram::Daemon, &serve("/first")).unwrap();
         assert_eq!(file, home.path().join("Library/LaunchAgents/djdns.login.plist"));
-        assert!(write(home.path(), Program::Daemon, &serve("/second")).is_err());
-        assert_eq!(entries(home.path(), Program::Daemon, "/first"), [file]);
-        assert!(entries(home.path(), Program::Daemon, "/second").is_empty());
-        assert!(entries(home.path(), Program::Watcher, "/first").is_empty());
+        assert!(write(home.path(), AutostartProgram::Daemon, &serve("/second")).is_err());
+        assert_eq!(entries(home.path(), AutostartProgram::Daemon, "/first"), [file]);
+        assert!(entries(home.path(), AutostartProgram::Daemon, "/second").is_empty());
+        assert!(entries(home.path(), AutostartProgram::Watcher, "/first").is_empty());
     }
 }

@@ -2,25 +2,25 @@
 
 use std::{io, path::PathBuf};
 
-use super::{Autostart, Program, Start};
+use super::{AutostartEntry, AutostartProgram, StartOutcome};
 
 const KEY: &str = r"Software\Microsoft\Windows\CurrentVersion\Run";
 
 /// Windows ignores a longer command ("Run and RunOnce Registry Keys").
 const LINE_CHARACTERS_MAX: usize = 260;
 
-pub(super) fn enable(program: Program, command: &[String]) -> io::Result<Autostart> {
+pub(super) fn enable(program: AutostartProgram, command: &[String]) -> io::Result<AutostartEntry> {
     let name = program.name();
     set_new(name, &line(command)?)?;
-    Ok(Autostart {
+    Ok(AutostartEntry {
         file: format!(r"HKCU\{KEY}").into(),
         disable_command: Some(format!(r"reg delete HKCU\{KEY} /v {name} /f")),
-        start: Start::Left,
+        start: StartOutcome::Left,
         condition: None,
     })
 }
 
-pub(super) fn entries(program: Program, argument: &str) -> Vec<PathBuf> {
+pub(super) fn entries(program: AutostartProgram, argument: &str) -> Vec<PathBuf> {
     let name = program.name();
     let word = quoted_for_windows(&[argument.to_owned()]);
     let line = get(name).filter(|line| line.contains(&word));
@@ -57,7 +57,7 @@ fn get(name: &str) -> Option<String> {
 }
 
 #[cfg(windows)]
-pub(super) fn remove(program: Program) -> io::Result<()> {
+pub(super) fn remove(program: AutostartProgram) -> io::Result<()> {
     Ok(windows_registry::CURRENT_USER.create(KEY)?.remove_value(program.name())?)
 }
 
@@ -72,7 +72,7 @@ fn get(_name: &str) -> Option<String> {
 }
 
 #[cfg(not(windows))]
-pub(super) fn remove(_program: Program) -> io::Result<()> {
+pub(super) fn remove(_program: AutostartProgram) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 

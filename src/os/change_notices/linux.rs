@@ -19,20 +19,20 @@ use tokio::io::{Interest, unix::AsyncFd};
 
 /// A subscription to changes of some paths, of the mounts and of the wall clock.
 pub(crate) struct ChangeNotices {
-    files: Source,
-    mounts: Source,
+    files: NoticeSource,
+    mounts: NoticeSource,
     /// The kernel cancels this timer when the clock is set, and when the machine resumes from sleep.
-    clock: Source,
+    clock: NoticeSource,
 }
 
 /// A descriptor that is registered with the runtime, and the readiness that means a notice.
-struct Source(AsyncFd<OwnedFd>, Interest);
+struct NoticeSource(AsyncFd<OwnedFd>, Interest);
 
-impl Source {
+impl NoticeSource {
     #[expect(unsafe_code, reason = "tokio has no safe way to register a descriptor")]
-    fn new(descriptor: OwnedFd, interest: Interest) -> io::Result<Source> {
+    fn new(descriptor: OwnedFd, interest: Interest) -> io::Result<NoticeSource> {
         // SAFETY: the descriptor is owned, so it stays open and the same for as long as it is registered.
-        Ok(Source(unsafe { AsyncFd::register_with_interest(descriptor, interest) }?, interest))
+        Ok(NoticeSource(unsafe { AsyncFd::register_with_interest(descriptor, interest) }?, interest))
     }
 
     async fn ready(&self) {
@@ -60,9 +60,9 @@ impl ChangeNotices {
         )?;
         let files = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
         Ok(ChangeNotices {
-            files: Source::new(files, Interest::READABLE)?,
-            mounts: Source::new(File::open("/proc/self/mounts")?.into(), Interest::PRIORITY)?,
-            clock: Source::new(clock.as_fd().try_clone_to_owned()?, Interest::READABLE)?,
+            files: NoticeSource::new(files, Interest::READABLE)?,
+            mounts: NoticeSource::new(File::open("/proc/self/mounts")?.into(), Interest::PRIORITY)?,
+            clock: NoticeSource::new(clock.as_fd().try_clone_to_owned()?, Interest::READABLE)?,
         })
     }
 
@@ -103,7 +103,7 @@ impl ChangeNotices {
     pub(crate) fn clear(&self) {
         /// Reads that empty the kernel's default queue of 16,384 events. New events must not keep the caller here.
         const READS_MAX: usize = 1024;
-        [&self.files, &self.mounts, &self.clock].into_iter().for_each(Source::clear_ready);
+        [&self.files, &self.mounts, &self.clock].into_iter().for_each(NoticeSource::clear_ready);
         let mut buffer = [0; 8192];
         let _ = read(&self.clock.0, &mut buffer);
         for _ in 0..READS_MAX {

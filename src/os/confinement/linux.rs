@@ -6,7 +6,7 @@
 //! - A seccomp filter refuses the system calls that lead around Landlock ([`filter`]).
 //! - The filter hands this process the calls that depend on a path, an address or a process id ([`supervisor`]).
 //!
-//! So the first version of Landlock gives the same guarantees as the newest. [`Support`] reports what a kernel cannot do.
+//! So the first version of Landlock gives the same guarantees as the newest. [`ConfinementSupport`] reports what a kernel cannot do.
 
 use std::{
     fs,
@@ -42,12 +42,12 @@ mod supervisor;
 mod support;
 
 pub(crate) use paths::{FileAccess, make_listable};
-pub(crate) use processes::Processes;
-pub(crate) use support::Support;
+pub(crate) use processes::ConfinedProcesses;
+pub(crate) use support::ConfinementSupport;
 
-use super::Rules;
+use super::ConfinementRules;
 
-/// Why no program can run here. Linux runs them, despite the [`Support::gaps`].
+/// Why no program can run here. Linux runs them, despite the [`ConfinementSupport::gaps`].
 pub(crate) fn refusal() -> Option<String> {
     None
 }
@@ -65,13 +65,13 @@ const NICENESS: i32 = 10;
 /// # Errors
 /// If the program cannot be started, or a mechanism that the kernel supports fails.
 #[expect(unsafe_code, reason = "the child confines itself between fork and exec")]
-pub(crate) fn start(command: &mut Command, rules: Rules) -> io::Result<Processes> {
+pub(crate) fn start(command: &mut Command, rules: ConfinementRules) -> io::Result<ConfinedProcesses> {
     // Processes whose parent ends become children of this one, so that none escapes.
     set_child_subreaper(Some(getpid()))?;
-    let support = Support::get();
-    let mut ruleset = support.landlock.map(|version| rules.files.ruleset(version)).transpose()?;
+    let support = ConfinementSupport::get();
+    let mut ruleset = support.landlock.map(|version| rules.files.build_landlock_ruleset(version)).transpose()?;
     let filter = support.has_filter.then(|| {
-        filter::Filter::new(&filter::Needs {
+        filter::SeccompFilter::new(&filter::FilterRequirements {
             landlock: support.landlock.unwrap_or(0),
             can_supervise: support.can_supervise,
             can_connect: support.can_connect,
@@ -82,7 +82,7 @@ pub(crate) fn start(command: &mut Command, rules: Rules) -> io::Result<Processes
     let limits = [
         (Resource::Core, 0),
         (Resource::Fsize, rules.file_bytes),
-        (Resource::Nproc, threads_of_user().saturating_add(rules.threads)),
+        (Resource::Nproc, estimate_user_threads().saturating_add(rules.threads)),
     ];
     let (receiver, sender) = UnixStream::pair()?;
     let confine = move || {
@@ -101,18 +101,18 @@ pub(crate) fn start(command: &mut Command, rules: Rules) -> io::Result<Processes
         if let Some(ruleset) = ruleset.take() {
             ruleset.restrict_self().map_err(io::Error::other)?;
         }
-        match filter.as_ref().map(filter::Filter::install).transpose()?.flatten() {
+        match filter.as_ref().map(filter::SeccompFilter::install).transpose()?.flatten() {
             Some(listener) => send_descriptor(&sender, &listener),
             None => Ok(()),
         }
     };
     // SAFETY: this process has one thread, so the child inherits no lock that is held, and may allocate.
     let child = unsafe { command.pre_exec(confine) }.spawn()?;
-    let processes = Processes::of(&child);
+    let processes = ConfinedProcesses::of(&child);
     if support.can_supervise {
-        let Rules { files, open_ports, file_bytes, .. } = rules;
+        let ConfinementRules { files, open_ports, file_bytes, .. } = rules;
         let listener = receive_descriptor(&receiver)?;
-        supervisor::start(listener, supervisor::Rules { files, open_ports, file_bytes })?;
+        supervisor::start(listener, supervisor::SupervisorRules { files, open_ports, file_bytes })?;
     }
     Ok(processes)
 }
@@ -120,7 +120,7 @@ pub(crate) fn start(command: &mut Command, rules: Rules) -> io::Result<Processes
 /// A little more than the number of threads that `RLIMIT_NPROC` counts for this user now.
 ///
 /// `/proc` does not show the user's threads in other containers, so this searches for the lowest limit that permits a thread.
-fn threads_of_user() -> u64 {
+fn estimate_user_threads() -> u64 {
     const PRECISION: u64 = 64;
     const THREADS_MAX: u64 = 1 << 22;
     let before = getrlimit(Resource::Nproc);

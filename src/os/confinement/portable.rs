@@ -2,19 +2,19 @@
 
 use std::{io, path::Path, process::Command};
 
-use super::{Ending, Gap, Paths, REFUSAL, Rules, Usage};
+use super::{ExitReason, ConfinementGap, TaskPaths, UNSUPPORTED_REASON, ConfinementRules, ResourceUsage};
 
 /// Why no program can run here.
 pub(crate) fn refusal() -> Option<String> {
-    Some(REFUSAL.to_owned())
+    Some(UNSUPPORTED_REASON.to_owned())
 }
 
 fn refused() -> io::Error {
-    io::Error::new(io::ErrorKind::Unsupported, REFUSAL)
+    io::Error::new(io::ErrorKind::Unsupported, UNSUPPORTED_REASON)
 }
 
 /// Always fails.
-pub(crate) fn start(_: &mut Command, _: Rules) -> io::Result<Processes> {
+pub(crate) fn start(_: &mut Command, _: ConfinementRules) -> io::Result<ConfinedProcesses> {
     Err(refused())
 }
 
@@ -29,16 +29,16 @@ pub(crate) fn controls_processes(_: &Path) -> bool {
 }
 
 /// The means of confinement, of which there are none.
-pub(crate) struct Support;
+pub(crate) struct ConfinementSupport;
 
-impl Support {
-    pub(crate) fn get() -> Support {
-        Support
+impl ConfinementSupport {
+    pub(crate) fn get() -> ConfinementSupport {
+        ConfinementSupport
     }
 
     /// For a node whose agents got their programs on Linux.
-    pub(crate) fn gaps(&self) -> Vec<Gap> {
-        vec![Gap::System]
+    pub(crate) fn gaps(&self) -> Vec<ConfinementGap> {
+        vec![ConfinementGap::System]
     }
 }
 
@@ -46,30 +46,30 @@ impl Support {
 pub(crate) struct FileAccess;
 
 impl FileAccess {
-    pub(crate) fn new(_: &Paths<'_>) -> FileAccess {
+    pub(crate) fn new(_: &TaskPaths<'_>) -> FileAccess {
         FileAccess
     }
 }
 
 /// The processes of a confined program. The type has no values.
-pub(crate) struct Processes(std::convert::Infallible);
+pub(crate) struct ConfinedProcesses(std::convert::Infallible);
 
-impl Processes {
-    pub(crate) fn ending(&mut self) -> Option<Ending> {
+impl ConfinedProcesses {
+    pub(crate) fn ending(&mut self) -> Option<ExitReason> {
         match self.0 {}
     }
 
-    pub(crate) fn count(&self) -> Usage {
+    pub(crate) fn count(&self) -> ResourceUsage {
         match self.0 {}
     }
 
-    pub(crate) fn measure(&self, _exact_above: u64) -> Usage {
+    pub(crate) fn measure(&self, _exact_above: u64) -> ResourceUsage {
         match self.0 {}
     }
 }
 
 /// Callers drop the value to end the processes.
-impl Drop for Processes {
+impl Drop for ConfinedProcesses {
     fn drop(&mut self) {
         match self.0 {}
     }

@@ -56,15 +56,15 @@ impl Stream {
 
     /// Limits the time of each read and write.
     pub(crate) fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
-        self.limit_time(Some(timeout))
+        self.set_io_timeouts(Some(timeout))
     }
 
     /// Lets reads and writes wait without a limit.
     pub(crate) fn clear_timeout(&self) -> io::Result<()> {
-        self.limit_time(None)
+        self.set_io_timeouts(None)
     }
 
-    fn limit_time(&self, timeout: Option<Duration>) -> io::Result<()> {
+    fn set_io_timeouts(&self, timeout: Option<Duration>) -> io::Result<()> {
         match self.0.set_read_timeout(timeout).and_then(|()| self.0.set_write_timeout(timeout)) {
             // macOS refuses options once the other end has closed. Its data can still be read, and no call will wait.
             Err(error) if error.raw_os_error() == Some(libc::EINVAL) => Ok(()),
@@ -172,11 +172,11 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
         socket.connect(&SockAddr::unix(address)?)?;
         Ok(OwnedFd::from(socket).into())
     };
-    if let Some(stream) = if_present(addresses::with_short_path(path, connect))? {
+    if let Some(stream) = none_if_absent(addresses::with_short_path(path, connect))? {
         return Ok(Some(Stream(stream)));
     }
-    let Some(dir) = if_present(directory_of(path).metadata())? else { return Ok(None) };
-    let Some(stream) = if_present(connect(&addresses::public(&dir)))? else { return Ok(None) };
+    let Some(dir) = none_if_absent(directory_of(path).metadata())? else { return Ok(None) };
+    let Some(stream) = none_if_absent(connect(&addresses::public(&dir)))? else { return Ok(None) };
     let (daemon, group) = peer(&stream)?;
     let client = geteuid().as_raw();
     let writes_by_group = group == dir.gid() && dir.mode() & 0o020 != 0;
@@ -190,7 +190,7 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
 }
 
 /// Sends a request to the daemon at the other end of a connection that [`connect`] has made for this path.
-pub(crate) fn signal(_: &Path, daemon: &Stream, request: signals::Request) -> io::Result<()> {
+pub(crate) fn signal(_: &Path, daemon: &Stream, request: signals::SignalRequest) -> io::Result<()> {
     let hidden = || io::Error::other("its process is in another container");
     signals::send(peer_pid(daemon)?.ok_or_else(hidden)?, request)
 }
@@ -247,7 +247,7 @@ fn may_serve(daemon: u32, client: u32, owner: u32, mode: u32) -> bool {
     [client, owner, 0].contains(&daemon) || mode & 0o002 != 0
 }
 
-fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+fn none_if_absent<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     use io::ErrorKind::{ConnectionRefused, NotADirectory, NotFound};
     match result {
         Err(error) if matches!(error.kind(), NotFound | NotADirectory | ConnectionRefused) => {

@@ -45,7 +45,7 @@ use super::{
 };
 use crate::os::{
     file_names, permissions,
-    signals::{self, Request},
+    signals::{self, SignalRequest},
     users,
     windows::{SecurityDescriptor, Sid, check, is_elevated, owned, wide},
 };
@@ -187,8 +187,8 @@ pub(crate) fn bind(path: &Path) -> io::Result<Listener> {
         SecurityDescriptor::from_sddl(&format!("O:{owner}{}", access_list(user, rights, users)))
     };
     // The events come first, because every user can list the names of pipes.
-    signals::accept(&daemon, Request::Reload, &admit(EVENT_MODIFY_STATE, &clients)?)?;
-    signals::accept(&daemon, Request::Stop, &admit(EVENT_MODIFY_STATE, &OPERATORS)?)?;
+    signals::accept(&daemon, SignalRequest::Reload, &admit(EVENT_MODIFY_STATE, &clients)?)?;
+    signals::accept(&daemon, SignalRequest::Stop, &admit(EVENT_MODIFY_STATE, &OPERATORS)?)?;
     let name = wide(pipe_name(&daemon))?;
     let security = admit(CLIENT_RIGHTS, &clients)?;
     let next = Mutex::new(create_instance(&name, &security, FILE_FLAG_FIRST_PIPE_INSTANCE)?);
@@ -269,7 +269,7 @@ pub(crate) fn peer_process(_: &Stream) -> Option<u32> {
 }
 
 /// Sends a request to the daemon at the other end of a connection that [`connect`] has made for this path.
-pub(crate) fn signal(path: &Path, _: &Stream, request: Request) -> io::Result<()> {
+pub(crate) fn signal(path: &Path, _: &Stream, request: SignalRequest) -> io::Result<()> {
     let (token, _) = read_token(path)?.ok_or(io::ErrorKind::NotFound)?;
     signals::send(&daemon_name(path, &token)?, request)
 }

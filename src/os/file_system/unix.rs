@@ -82,23 +82,23 @@ pub(crate) fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
 
 /// Identifies one version of one file. It changes when the file is written or replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Version {
+pub(crate) struct FileVersion {
     device: u64,
     inode: u64,
     length: u64,
     modified: (i64, i64),
 }
 
-impl Version {
-    pub(crate) fn of(file: &Metadata) -> Version {
+impl FileVersion {
+    pub(crate) fn of(file: &Metadata) -> FileVersion {
         let modified = (file.mtime(), file.mtime_nsec());
-        Version { device: file.dev(), inode: file.ino(), length: file.len(), modified }
+        FileVersion { device: file.dev(), inode: file.ino(), length: file.len(), modified }
     }
 }
 
 /// The version of an open file, and its [`changed_at`].
-pub(crate) fn stamp(file: &File) -> io::Result<(Version, (i64, i64))> {
-    file.metadata().map(|file| (Version::of(&file), (file.ctime(), file.ctime_nsec())))
+pub(crate) fn stamp(file: &File) -> io::Result<(FileVersion, (i64, i64))> {
+    file.metadata().map(|file| (FileVersion::of(&file), (file.ctime(), file.ctime_nsec())))
 }
 
 /// When the content or the metadata of a file last changed, in seconds and nanoseconds since 1970. Unlike the modification

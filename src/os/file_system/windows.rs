@@ -223,23 +223,23 @@ pub(crate) fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
 
 /// Identifies one version of one file. It changes when the file is written or replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Version {
+pub(crate) struct FileVersion {
     created: u64,
     length: u64,
     modified: u64,
 }
 
-impl Version {
-    pub fn of(file: &Metadata) -> Version {
+impl FileVersion {
+    pub fn of(file: &Metadata) -> FileVersion {
         let created = file.creation_time();
         let modified = file.last_write_time();
-        Version { created, length: file.len(), modified }
+        FileVersion { created, length: file.len(), modified }
     }
 }
 
 /// The version of an open file, and its [`changed_at`].
-pub(crate) fn stamp(file: &File) -> io::Result<(Version, (i64, i64))> {
-    Ok((Version::of(&file.metadata()?), last_change(file)?))
+pub(crate) fn stamp(file: &File) -> io::Result<(FileVersion, (i64, i64))> {
+    Ok((FileVersion::of(&file.metadata()?), last_change(file)?))
 }
 
 /// When a file was created, or its content or metadata last changed, in seconds and nanoseconds since 1970.

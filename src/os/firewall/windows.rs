@@ -36,7 +36,7 @@ pub(super) fn is_this_program(path: &str) -> bool {
 
 #[expect(unsafe_code, reason = "calls methods of a COM object")]
 pub(super) fn active_profiles() -> Option<i32> {
-    let read = |policy: &com::Object| {
+    let read = |policy: &com::ComObject| {
         let mut active = 0_i32;
         // SAFETY: the method writes one `long`.
         unsafe { policy.call1(GET_CURRENT_PROFILE_TYPES, &raw mut active) }?;

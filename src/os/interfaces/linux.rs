@@ -7,7 +7,7 @@ use rustix::net::{
 };
 use tokio::{net::UdpSocket, time::sleep};
 
-use super::{AddressState, Route};
+use super::{AddressState, DefaultRoute};
 use crate::{limits::INTERFACES_SETTLE, util::octets::to_ip};
 
 const HEADER_BYTES: usize = 16;
@@ -40,10 +40,10 @@ fn request_route(destination: IpAddr) -> Option<Vec<u8>> {
     request(libc::RTM_GETROUTE, 0, &body).ok()?.into_iter().next()
 }
 
-pub(super) fn route_to(destination: IpAddr) -> Option<Route> {
+pub(super) fn route_to(destination: IpAddr) -> Option<DefaultRoute> {
     let route = request_route(destination)?;
     let find = |kind| attribute(route.get(ROUTE_BYTES..)?, kind);
-    Some(Route {
+    Some(DefaultRoute {
         interface: u32::from_ne_bytes(find(libc::RTA_OIF)?.try_into().ok()?),
         gateway: find(libc::RTA_GATEWAY).and_then(to_ip),
         source: find(libc::RTA_PREFSRC).and_then(|ip| <[u8; 4]>::try_from(ip).ok()).map(From::from),

@@ -13,7 +13,7 @@ use std::{
 
 use tokio::{sync::watch, time::sleep};
 
-use super::Route;
+use super::DefaultRoute;
 #[cfg(target_os = "macos")]
 use super::macos as native;
 #[cfg(windows)]
@@ -44,7 +44,7 @@ mod native {
     }
 }
 
-pub(super) fn route_to(destination: IpAddr) -> Option<Route> {
+pub(super) fn route_to(destination: IpAddr) -> Option<DefaultRoute> {
     let any: IpAddr = match destination {
         IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
@@ -55,7 +55,7 @@ pub(super) fn route_to(destination: IpAddr) -> Option<Route> {
     let own = socket.local_addr().ok()?.ip();
     let interface = if_addrs::get_if_addrs().ok()?.into_iter().find(|interface| interface.ip() == own)?.index?;
     let source = if let IpAddr::V4(own) = own { Some(own) } else { None };
-    Some(Route { interface, gateway: native::gateway(interface, destination), source })
+    Some(DefaultRoute { interface, gateway: native::gateway(interface, destination), source })
 }
 
 /// Whether packets to this address stay on this machine. In doubt they do.

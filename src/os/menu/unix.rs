@@ -32,7 +32,7 @@ pub(super) fn file(program: &Path) -> io::Result<PathBuf> {
 }
 
 pub(super) fn write(file: &Path, program: &Path, icon: &str) -> io::Result<()> {
-    let entry = ENTRY.replace("Exec=djdns ", &exec(program)?);
+    let entry = ENTRY.replace("Exec=djdns ", &exec_line_prefix(program)?);
     let icon_path = icon_file(file);
     for path in [file, icon_path.as_path()] {
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
@@ -55,7 +55,7 @@ fn lines_without_command(entry: &str) -> Vec<&str> {
 }
 
 pub(super) fn starts(file: &Path, program: &Path) -> bool {
-    exec(program).is_ok_and(|exec| fs::read_to_string(file).is_ok_and(|text| text.contains(&exec)))
+    exec_line_prefix(program).is_ok_and(|exec| fs::read_to_string(file).is_ok_and(|text| text.contains(&exec)))
 }
 
 /// Removes an entry and its icon.
@@ -66,7 +66,7 @@ pub(crate) fn remove(file: &Path) -> io::Result<()> {
 }
 
 /// The beginning of the line that starts the program.
-fn exec(program: &Path) -> io::Result<String> {
+fn exec_line_prefix(program: &Path) -> io::Result<String> {
     let path = program.to_str().filter(|path| !path.contains(char::is_control));
     let path = path.ok_or_else(|| io::Error::other("the path of djdns is not plain text"))?;
     Ok(format!("Exec={} ", desktop_command(&[path.to_owned()])))

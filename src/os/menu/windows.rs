@@ -18,7 +18,7 @@ use windows_sys::{
 };
 
 use crate::os::windows::{
-    com::{self, Object},
+    com::{self, ComObject},
     from_wide, wide,
 };
 
@@ -56,7 +56,7 @@ pub(super) fn write(file: &Path, program: &Path, _icon: &str) -> io::Result<()> 
 }
 
 pub(super) fn starts(file: &Path, program: &Path) -> bool {
-    let read = |link: &Object| {
+    let read = |link: &ComObject| {
         let path = wide(file)?;
         let mut target = [0_u16; MAX_PATH as usize];
         let no_details = ptr::null_mut::<c_void>();

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::Rule;
+use super::NrptRule;
 
 pub(crate) fn exists() -> bool {
     false
@@ -12,11 +12,11 @@ pub(crate) fn is_overridden() -> bool {
     false
 }
 
-pub(crate) fn rules() -> io::Result<Vec<Rule>> {
+pub(crate) fn rules() -> io::Result<Vec<NrptRule>> {
     Ok(Vec::new())
 }
 
-pub(crate) fn write(_rule: &Rule) -> io::Result<()> {
+pub(crate) fn write(_rule: &NrptRule) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 

@@ -4,7 +4,7 @@ use std::io;
 
 use windows_registry::{Key, LOCAL_MACHINE};
 
-use super::Rule;
+use super::NrptRule;
 
 const TABLE: &str = r"SYSTEM\CurrentControlSet\Services\Dnscache\Parameters\DnsPolicyConfig";
 const POLICY_TABLE: &str = r"SOFTWARE\Policies\Microsoft\Windows NT\DNSClient\DnsPolicyConfig";
@@ -25,7 +25,7 @@ pub(crate) fn is_overridden() -> bool {
 }
 
 /// All local rules. A value that is missing or cannot be read is empty.
-pub(crate) fn rules() -> io::Result<Vec<Rule>> {
+pub(crate) fn rules() -> io::Result<Vec<NrptRule>> {
     let Some(table) = open(TABLE)? else { return Ok(Vec::new()) };
     let read = |key: String| {
         let rule = table.open(&key).ok();
@@ -33,14 +33,14 @@ pub(crate) fn rules() -> io::Result<Vec<Rule>> {
         let servers = rule.as_ref().and_then(|rule| rule.get_string("GenericDNSServers").ok());
         // The NULs at the end of the value are read as empty strings.
         let namespaces = namespaces.into_iter().flatten().filter(|name| !name.is_empty()).collect();
-        Rule { key, namespaces, servers: servers.unwrap_or_default() }
+        NrptRule { key, namespaces, servers: servers.unwrap_or_default() }
     };
     let rules = table.keys()?.map(read).collect();
     Ok(rules)
 }
 
 /// Creates or replaces a rule. Its key is volatile, so no rule outlives a restart of the machine.
-pub(crate) fn write(rule: &Rule) -> io::Result<()> {
+pub(crate) fn write(rule: &NrptRule) -> io::Result<()> {
     let table = LOCAL_MACHINE.create(TABLE)?;
     let key = table.options().read().write().create().volatile().open(&rule.key)?;
     let namespaces: Vec<&str> = rule.namespaces.iter().map(String::as_str).collect();

@@ -13,7 +13,7 @@ const OWNER: [&str; 2] = ["S-1-3-0", "S-1-3-4"];
 const WITHOUT_USER: [&str; 2] = ["S-1-5-5-", "S-1-15-"];
 
 /// The process that creates or checks a file.
-pub(super) struct Process {
+pub(super) struct ProcessIdentity {
     pub user: String,
     /// The account of the djdns service.
     pub service: String,
@@ -23,14 +23,14 @@ pub(super) struct Process {
 
 /// The owner of a file, and the accounts that its access control list admits.
 #[derive(Default)]
-pub(super) struct Access {
+pub(super) struct OwnerAndAccounts {
     pub owner: Option<String>,
     pub admitted: Vec<String>,
 }
 
-impl Process {
+impl ProcessIdentity {
     /// Whether a file has at most one user.
-    pub(super) fn is_private(&self, file: &Access) -> bool {
+    pub(super) fn is_private(&self, file: &OwnerAndAccounts) -> bool {
         match self.users(file)[..] {
             [] => true,
             [user] if user == self.user => true,
@@ -43,7 +43,7 @@ impl Process {
     }
 
     /// The accounts for a new private file in a directory. The service and administrators create files for the directory's user.
-    pub(super) fn for_new_file<'a>(&'a self, dir: &'a Access) -> Vec<&'a str> {
+    pub(super) fn for_new_file<'a>(&'a self, dir: &'a OwnerAndAccounts) -> Vec<&'a str> {
         let people: Vec<&str> =
             self.users(dir).into_iter().filter(|user| is_person(user)).collect();
         let owner = dir.owner.as_deref().filter(|owner| is_person(owner));
@@ -65,7 +65,7 @@ impl Process {
     }
 
     /// The admitted people and groups, without the accounts that every private file may have.
-    fn users<'a>(&self, file: &'a Access) -> Vec<&'a str> {
+    fn users<'a>(&self, file: &'a OwnerAndAccounts) -> Vec<&'a str> {
         let is_user = |account: &&str| {
             ![SYSTEM, ADMINISTRATORS, self.service.as_str()].contains(account)
                 && !OWNER.contains(account)
@@ -100,13 +100,13 @@ mod tests {
     const USERS: &str = "S-1-5-32-545";
     const DOMAIN_USERS: &str = "S-1-5-21-1-2-3-513";
 
-    fn process(user: &str, acts_for_others: bool) -> Process {
-        Process { user: user.to_owned(), service: SERVICE.to_owned(), acts_for_others }
+    fn process(user: &str, acts_for_others: bool) -> ProcessIdentity {
+        ProcessIdentity { user: user.to_owned(), service: SERVICE.to_owned(), acts_for_others }
     }
 
-    fn access(owner: &str, others: &[&str]) -> Access {
+    fn access(owner: &str, others: &[&str]) -> OwnerAndAccounts {
         let admitted = [SYSTEM, ADMINISTRATORS].iter().chain(others).map(|sid| (*sid).to_owned());
-        Access { owner: Some(owner.to_owned()), admitted: admitted.collect() }
+        OwnerAndAccounts { owner: Some(owner.to_owned()), admitted: admitted.collect() }
     }
 
     #[test]
@@ -132,14 +132,14 @@ mod tests {
 
     #[test]
     fn a_new_file_is_for_the_user_of_its_directory() {
-        let check = |process: Process, dir: Access, expect: &[&str]| {
+        let check = |process: ProcessIdentity, dir: OwnerAndAccounts, expect: &[&str]| {
             let expect = distinct([&[SYSTEM, ADMINISTRATORS][..], expect].concat());
             assert_eq!(process.for_new_file(&dir), expect);
             assert!(process.is_private(&access(&process.user, &expect)));
         };
         check(process(ANN, false), access(ANN, &[ANN, USERS]), &[ANN]);
         check(process(ANN, false), access(BEN, &[BEN]), &[ANN]);
-        check(process(ANN, false), Access::default(), &[ANN]);
+        check(process(ANN, false), OwnerAndAccounts::default(), &[ANN]);
         check(process(ANN, false), access(ANN, &[ANN, SERVICE]), &[ANN, SERVICE]);
         check(process(SERVICE, true), access(ADMINISTRATORS, &[ANN, SERVICE]), &[ANN, SERVICE]);
         check(process(SERVICE, true), access(ANN, &[USERS, SERVICE]), &[ANN, SERVICE]);

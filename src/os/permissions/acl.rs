@@ -47,25 +47,25 @@ pub(super) const EVERYONE: Sid = Sid::new(1, &[0]);
 
 /// The access that one entry of a list grants.
 #[derive(Clone, Copy)]
-pub(super) struct Grant {
+pub(super) struct AclGrant {
     rights: u32,
     /// How the entry is inherited.
     flags: u32,
 }
 
-impl Grant {
-    pub(super) const FULL: Grant = Grant { rights: FILE_ALL_ACCESS, flags: NO_INHERITANCE };
+impl AclGrant {
+    pub(super) const FULL: AclGrant = AclGrant { rights: FILE_ALL_ACCESS, flags: NO_INHERITANCE };
     /// For a directory and everything below it.
-    pub(super) const FULL_BELOW: Grant =
-        Grant { flags: SUB_CONTAINERS_AND_OBJECTS_INHERIT, ..Grant::FULL };
-    pub(super) const READ: Grant = Grant { rights: FILE_GENERIC_READ, flags: NO_INHERITANCE };
+    pub(super) const FULL_BELOW: AclGrant =
+        AclGrant { flags: SUB_CONTAINERS_AND_OBJECTS_INHERIT, ..AclGrant::FULL };
+    pub(super) const READ: AclGrant = AclGrant { rights: FILE_GENERIC_READ, flags: NO_INHERITANCE };
     /// For the files directly in a directory, but not for the directory itself.
-    pub(super) const READ_FILES: Grant = Grant {
+    pub(super) const READ_FILES: AclGrant = AclGrant {
         flags: OBJECT_INHERIT_ACE | NO_PROPAGATE_INHERIT_ACE | INHERIT_ONLY_ACE,
-        ..Grant::READ
+        ..AclGrant::READ
     };
 
-    fn includes(self, other: Grant) -> bool {
+    fn includes(self, other: AclGrant) -> bool {
         self.rights & other.rights == other.rights && self.flags & !INHERITED_ACE == other.flags
     }
 }
@@ -139,11 +139,11 @@ pub(super) fn is_supported(file: &File) -> io::Result<bool> {
 }
 
 /// The owner and the access control list of a file or directory.
-pub(super) struct Security(SecurityDescriptor);
+pub(super) struct FileSecurity(SecurityDescriptor);
 
-impl Security {
-    pub(super) fn read(path: &Path) -> io::Result<Security> {
-        SecurityDescriptor::of(open(path, READ_CONTROL)?.as_handle()).map(Security)
+impl FileSecurity {
+    pub(super) fn read(path: &Path) -> io::Result<FileSecurity> {
+        SecurityDescriptor::of(open(path, READ_CONTROL)?.as_handle()).map(FileSecurity)
     }
 
     pub(super) fn owner(&self) -> Option<Sid> {
@@ -153,7 +153,7 @@ impl Security {
     /// The accounts that are granted any of these rights. Entries that deny access are not subtracted.
     pub(super) fn admitted(&self, rights: u32) -> io::Result<Vec<Sid>> {
         let applies =
-            |grant: &Grant| grant.flags & INHERIT_ONLY_ACE == 0 && grant.rights & rights != 0;
+            |grant: &AclGrant| grant.flags & INHERIT_ONLY_ACE == 0 && grant.rights & rights != 0;
         Ok(self
             .entries()?
             .into_iter()
@@ -163,10 +163,10 @@ impl Security {
     }
 
     /// The entries that grant access.
-    fn entries(&self) -> io::Result<Vec<(Sid, Grant)>> {
+    fn entries(&self) -> io::Result<Vec<(Sid, AclGrant)>> {
         let list = self.list()?;
         if list.is_null() {
-            return Ok(vec![(EVERYONE, Grant::FULL)]);
+            return Ok(vec![(EVERYONE, AclGrant::FULL)]);
         }
         let mut entries = Vec::new();
         // SAFETY: the list lies in the descriptor. Each entry starts with a header, and an entry of these two types continues
@@ -179,7 +179,7 @@ impl Security {
                 let entry = entry.cast::<ACCESS_ALLOWED_ACE>();
                 let grants = [ACCESS_ALLOWED_ACE_TYPE, ACCESS_ALLOWED_CALLBACK_ACE_TYPE];
                 if grants.contains(&u32::from(header.AceType)) {
-                    let grant = Grant { rights: (*entry).Mask, flags: header.AceFlags.into() };
+                    let grant = AclGrant { rights: (*entry).Mask, flags: header.AceFlags.into() };
                     entries.push((Sid::copy((&raw mut (*entry).SidStart).cast()), grant));
                 }
             }
@@ -213,19 +213,19 @@ impl Security {
 
 /// Replaces the access control list with a protected list.
 pub(super) fn replace(path: &Path, sddl: &str) -> io::Result<()> {
-    let new = Security(SecurityDescriptor::from_sddl(sddl)?);
+    let new = FileSecurity(SecurityDescriptor::from_sddl(sddl)?);
     let file = open(path, READ_CONTROL | WRITE_DAC)?;
     // SAFETY: the list lies in `new`.
     unsafe { write(&file, new.list()?, true) }
 }
 
 /// Adds an entry for an account to one file or directory. `None` removes the entries of the account. Does not follow a link.
-pub(super) fn set_grant(path: &Path, account: Sid, grant: Option<Grant>) -> io::Result<()> {
+pub(super) fn set_grant(path: &Path, account: Sid, grant: Option<AclGrant>) -> io::Result<()> {
     let file = OpenOptions::new()
         .access_mode(READ_CONTROL | WRITE_DAC)
         .custom_flags(FILE_FLAG_BACKUP_SEMANTICS | FILE_FLAG_OPEN_REPARSE_POINT)
         .open(path)?;
-    let old = Security(SecurityDescriptor::of(file.as_handle())?);
+    let old = FileSecurity(SecurityDescriptor::of(file.as_handle())?);
     let list = old.list()?;
     let is_protected = old.is_protected()?;
     let mut present = old.entries()?.into_iter().filter(|entry| entry.0 == account);

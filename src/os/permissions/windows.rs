@@ -19,8 +19,8 @@ use windows_sys::Win32::{
 };
 
 use super::{
-    accounts::{self, Access, Process},
-    acl::{self, Grant, Security},
+    accounts::{self, OwnerAndAccounts, ProcessIdentity},
+    acl::{self, AclGrant, FileSecurity},
 };
 use crate::os::{
     users,
@@ -80,7 +80,7 @@ impl PrivateOptions {
             }
         }
         let rights = if self.read { GENERIC_READ | GENERIC_WRITE } else { GENERIC_WRITE };
-        match acl::create_file(path, rights, descriptor(path, Kind::File)?.as_ref()) {
+        match acl::create_file(path, rights, descriptor(path, PrivateFileKind::File)?.as_ref()) {
             // Another process was faster.
             Err(error) if !self.create_new && error.kind() == ErrorKind::AlreadyExists => {
                 existing()
@@ -102,7 +102,7 @@ pub(crate) fn create_private(path: &Path) -> io::Result<File> {
 
 /// As [`create_private`], but only for this user, even in a directory of another user or of the service.
 pub(crate) fn create_personal(path: &Path) -> io::Result<File> {
-    acl::create_file(path, GENERIC_WRITE, descriptor(path, Kind::PersonalFile)?.as_ref())
+    acl::create_file(path, GENERIC_WRITE, descriptor(path, PrivateFileKind::PersonalFile)?.as_ref())
 }
 
 /// Creates a file for writing, with the permissions of its directory. It must not exist.
@@ -112,7 +112,7 @@ pub(crate) fn create_public(path: &Path) -> io::Result<File> {
 
 /// Creates a private directory. It must not exist.
 pub(crate) fn create_private_dir(path: &Path) -> io::Result<()> {
-    acl::create_dir(path, descriptor(path, Kind::Directory)?.as_ref())
+    acl::create_dir(path, descriptor(path, PrivateFileKind::Directory)?.as_ref())
 }
 
 /// Creates a private directory and its parents, as far as they are missing.
@@ -162,14 +162,14 @@ pub(crate) fn share_files_in(dir: &Path, account: Sid) -> io::Result<()> {
     if !has_modes(dir) {
         return Ok(());
     }
-    acl::set_grant(&dir.canonicalize()?, account, Some(Grant::READ_FILES))?;
+    acl::set_grant(&dir.canonicalize()?, account, Some(AclGrant::READ_FILES))?;
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let mut start = Vec::new();
         if entry.file_type()?.is_file() {
             File::open(entry.path())?.take(6).read_to_end(&mut start)?;
             if start != b"djdns-" {
-                acl::set_grant(&entry.path(), account, Some(Grant::READ))?;
+                acl::set_grant(&entry.path(), account, Some(AclGrant::READ))?;
             }
         }
     }
@@ -188,7 +188,7 @@ fn set_shared(dir: &Path, account: Sid, is_shared: bool) -> io::Result<()> {
     }
     let mut open = vec![(dir.canonicalize()?, dir.is_dir())];
     while let Some((path, is_dir)) = open.pop() {
-        let grant = is_shared.then_some(if is_dir { Grant::FULL_BELOW } else { Grant::FULL });
+        let grant = is_shared.then_some(if is_dir { AclGrant::FULL_BELOW } else { AclGrant::FULL });
         let changed = acl::set_grant(&path, account, grant).and_then(|()| {
             for entry in is_dir.then(|| fs::read_dir(&path)).transpose()?.into_iter().flatten() {
                 let entry = entry?;
@@ -211,7 +211,7 @@ fn set_shared(dir: &Path, account: Sid, is_shared: bool) -> io::Result<()> {
 /// The accounts and groups that may create files in a directory. On FAT and exFAT that is everyone.
 pub(crate) fn users_of_dir(path: &Path) -> io::Result<Vec<Sid>> {
     match has_modes(path) {
-        true => Security::read(path)?.admitted(FILE_WRITE_DATA | GENERIC_WRITE | GENERIC_ALL),
+        true => FileSecurity::read(path)?.admitted(FILE_WRITE_DATA | GENERIC_WRITE | GENERIC_ALL),
         false => Ok(vec![acl::EVERYONE]),
     }
 }
@@ -271,7 +271,7 @@ pub(crate) fn is_immutable(file: &File) -> bool {
 /// Whether Everyone, Interactive, Authenticated Users or Users may change a file, or its list cannot be read.
 pub(crate) fn is_world_writable(path: &Path) -> bool {
     let all = [acl::EVERYONE, Sid::new(5, &[4]), Sid::new(5, &[11]), Sid::new(5, &[32, 545])];
-    let writers = Security::read(path).and_then(|file| file.admitted(CHANGE));
+    let writers = FileSecurity::read(path).and_then(|file| file.admitted(CHANGE));
     !writers.is_ok_and(|writers| writers.iter().all(|writer| !all.contains(writer)))
 }
 
@@ -286,13 +286,13 @@ pub(crate) fn is_private(path: &Path) -> bool {
 /// Whether a file in a directory of the whole machine can be trusted. Every user can create files in `%ProgramData%`.
 pub(crate) fn is_from_administrator(path: &Path) -> bool {
     let trusted = [Sid::SYSTEM, Sid::ADMINISTRATORS, users::effective_id()];
-    let owner = Security::read(path).ok().and_then(|file| file.owner());
+    let owner = FileSecurity::read(path).ok().and_then(|file| file.owner());
     owner.is_some_and(|owner| trusted.contains(&owner)) && !is_world_writable(path)
 }
 
 /// The owner of a file, as it follows "belongs to" in a message.
 pub(crate) fn ownership(path: &Path) -> Option<String> {
-    let owner = Security::read(path).ok()?.owner()?;
+    let owner = FileSecurity::read(path).ok()?.owner()?;
     match accounts::is_person(&owner.to_string()) {
         true => Some(users::name(owner)),
         false => owner.name(),
@@ -302,7 +302,7 @@ pub(crate) fn ownership(path: &Path) -> Option<String> {
 /// The commands that make a file private, in backticks. They work in cmd and in PowerShell.
 pub(crate) fn private_command(path: &Path) -> String {
     let dir = access(parent(path)).unwrap_or_default();
-    let grants = |process: Process| -> String {
+    let grants = |process: ProcessIdentity| -> String {
         process.for_new_file(&dir).iter().map(|account| format!(" *{account}:F")).collect()
     };
     let path = path.display();
@@ -324,23 +324,23 @@ pub(crate) fn has_modes(path: &Path) -> bool {
 /// The SDDL flags of an entry that files and subdirectories inherit.
 const INHERITED: &str = "OICI";
 
-enum Kind {
+enum PrivateFileKind {
     File,
     PersonalFile,
     Directory,
 }
 
 /// The owner and the list for a new private file. Without an owner, the files of an elevated process belong to Administrators.
-fn descriptor(path: &Path, kind: Kind) -> io::Result<Option<SecurityDescriptor>> {
+fn descriptor(path: &Path, kind: PrivateFileKind) -> io::Result<Option<SecurityDescriptor>> {
     if is_remote(parent(path)) {
         return Ok(None);
     }
     let process = process()?;
     let dir = || access(parent(path)).unwrap_or_default();
     let list = match kind {
-        Kind::File => list(&process.for_new_file(&dir()), ""),
-        Kind::PersonalFile => list(&process.for_personal_file(), ""),
-        Kind::Directory => list(&process.for_new_file(&dir()), INHERITED),
+        PrivateFileKind::File => list(&process.for_new_file(&dir()), ""),
+        PrivateFileKind::PersonalFile => list(&process.for_personal_file(), ""),
+        PrivateFileKind::Directory => list(&process.for_new_file(&dir()), INHERITED),
     };
     SecurityDescriptor::from_sddl(&format!("O:{}{list}", process.user)).map(Some)
 }
@@ -351,17 +351,17 @@ fn list(accounts: &[&str], flags: &str) -> String {
     format!("D:P{}", entries.collect::<String>())
 }
 
-fn process() -> io::Result<Process> {
+fn process() -> io::Result<ProcessIdentity> {
     let user = Sid::current()?;
     let service = Sid::of_service("djdns");
     let acts_for_others = user == service || is_elevated();
-    Ok(Process { user: user.to_string(), service: service.to_string(), acts_for_others })
+    Ok(ProcessIdentity { user: user.to_string(), service: service.to_string(), acts_for_others })
 }
 
-fn access(path: &Path) -> io::Result<Access> {
-    let security = Security::read(path)?;
+fn access(path: &Path) -> io::Result<OwnerAndAccounts> {
+    let security = FileSecurity::read(path)?;
     let admitted = security.admitted(USE)?.iter().map(Sid::to_string).collect();
-    Ok(Access { owner: security.owner().map(|owner| owner.to_string()), admitted })
+    Ok(OwnerAndAccounts { owner: security.owner().map(|owner| owner.to_string()), admitted })
 }
 
 fn parent(path: &Path) -> &Path {

@@ -57,17 +57,17 @@ fn listen(socket: Socket, address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 /// Keeps other users from a port while nothing listens on it. Linux shares a port with SO_REUSEPORT only within one user.
-pub(crate) struct Reservation {
+pub(crate) struct PortReservation {
     address: SocketAddr,
     _bound: Socket,
 }
 
-impl Reservation {
-    pub(crate) fn new(address: SocketAddr) -> io::Result<Reservation> {
+impl PortReservation {
+    pub(crate) fn new(address: SocketAddr) -> io::Result<PortReservation> {
         let socket = local_socket(address)?;
         socket.set_reuse_port(true)?;
         socket.bind(&address.into())?;
-        Ok(Reservation { address, _bound: socket })
+        Ok(PortReservation { address, _bound: socket })
     }
 
     /// [`listen_locally`] on the reserved port.
@@ -79,11 +79,11 @@ impl Reservation {
 }
 
 /// The helper's socket.
-pub(crate) struct Helper(UnixListener);
+pub(crate) struct PortHelperSocket(UnixListener);
 
-impl Helper {
+impl PortHelperSocket {
     /// Binds the socket, in place of the socket of a helper that died.
-    pub(crate) fn bind(path: &Path) -> io::Result<Helper> {
+    pub(crate) fn bind(path: &Path) -> io::Result<PortHelperSocket> {
         if let Some(dir) = path.parent() {
             fs::create_dir_all(dir)?;
             fs::set_permissions(dir, fs::Permissions::from_mode(0o755))?;
@@ -92,7 +92,7 @@ impl Helper {
         let listener = UnixListener::bind(path)?;
         // Every user may see whether the helper runs. `serve` checks who gets the ports.
         fs::set_permissions(path, fs::Permissions::from_mode(0o666))?;
-        Ok(Helper(listener))
+        Ok(PortHelperSocket(listener))
     }
 
     /// Sends the sockets that `open` returns to `user` and to root, until root calls [`stop`].
@@ -112,7 +112,7 @@ impl Helper {
                 continue;
             }
             let mut request = [0];
-            if limit_time(&stream).and_then(|()| stream.read_exact(&mut request)).is_err() {
+            if set_io_timeouts(&stream).and_then(|()| stream.read_exact(&mut request)).is_err() {
                 continue;
             }
             // A client that has gone needs no response.
@@ -137,7 +137,7 @@ impl Helper {
     }
 }
 
-fn limit_time(stream: &UnixStream) -> io::Result<()> {
+fn set_io_timeouts(stream: &UnixStream) -> io::Result<()> {
     stream.set_read_timeout(Some(HTTPS_HELPER_TIMEOUT))?;
     stream.set_write_timeout(Some(HTTPS_HELPER_TIMEOUT))
 }
@@ -157,7 +157,7 @@ fn send(mut stream: &UnixStream, ports: &[TcpListener; 2]) -> io::Result<()> {
 
 fn request(path: &Path, byte: u8) -> io::Result<UnixStream> {
     let mut stream = UnixStream::connect(path)?;
-    limit_time(&stream)?;
+    set_io_timeouts(&stream)?;
     stream.write_all(&[byte])?;
     Ok(stream)
 }
@@ -207,7 +207,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("run/ports.sock");
         assert!(!is_running(&path));
-        let helper = Helper::bind(&path).unwrap();
+        let helper = PortHelperSocket::bind(&path).unwrap();
         std::thread::spawn(move || {
             let port = || listen_locally(([127, 0, 0, 1], 0).into()).unwrap();
             let is_taken = Cell::new(true);

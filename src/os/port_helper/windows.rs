@@ -62,10 +62,10 @@ fn explain(address: SocketAddr, error: &io::Error) -> String {
 }
 
 /// A port that is kept from other users. The type has no values.
-pub(crate) struct Reservation(Infallible);
+pub(crate) struct PortReservation(Infallible);
 
-impl Reservation {
-    pub(crate) fn new(_: SocketAddr) -> io::Result<Reservation> {
+impl PortReservation {
+    pub(crate) fn new(_: SocketAddr) -> io::Result<PortReservation> {
         refused()
     }
 
@@ -75,10 +75,10 @@ impl Reservation {
 }
 
 /// The helper's socket. The type has no values.
-pub(crate) struct Helper(Infallible);
+pub(crate) struct PortHelperSocket(Infallible);
 
-impl Helper {
-    pub(crate) fn bind(_: &Path) -> io::Result<Helper> {
+impl PortHelperSocket {
+    pub(crate) fn bind(_: &Path) -> io::Result<PortHelperSocket> {
         refused()
     }
 

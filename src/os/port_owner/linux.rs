@@ -16,13 +16,13 @@ pub fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
     let inodes: Vec<String> = tables
         .iter()
         .filter_map(|table| fs::read_to_string(table).ok())
-        .flat_map(|table| inodes(&table, address))
+        .flat_map(|table| listening_inodes(&table, address))
         .map(|inode| format!("socket:[{inode}]"))
         .collect();
     let processes = fs::read_dir("/proc").ok()?.flatten().map(|process| process.path());
     // Processes have numeric names. `self` and `thread-self` are links to one of them.
     let numbered = |path: &PathBuf| path.file_name().is_some_and(is_number);
-    let holder = processes.filter(numbered).find(|path| holds(path, &inodes))?;
+    let holder = processes.filter(numbered).find(|path| process_has_socket(path, &inodes))?;
     let name = fs::read_to_string(holder.join("comm")).ok()?.trim().to_owned();
     let pid = holder.file_name()?.to_str()?.parse().ok()?;
     Some(Holder { name, pid })
@@ -35,16 +35,16 @@ pub(in crate::os) fn is_held_by_program(process: &str, inode: u64) -> bool {
     let name = |process: &Path| fs::read(process.join("comm")).ok();
     let own_name = name(own);
     let mut processes = fs::read_dir("/proc").into_iter().flatten().flatten();
-    holds(own, &socket)
+    process_has_socket(own, &socket)
         || processes.any(|process| {
             is_number(&process.file_name())
                 && name(&process.path()) == own_name
-                && holds(&process.path(), &socket)
+                && process_has_socket(&process.path(), &socket)
         })
 }
 
 /// The inodes of listening sockets that block this address, from a table as in `proc(5)`.
-pub(in crate::os) fn inodes(table: &str, address: SocketAddr) -> Vec<String> {
+pub(in crate::os) fn listening_inodes(table: &str, address: SocketAddr) -> Vec<String> {
     let inode = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let (ip, port) = fields.get(1)?.rsplit_once(':')?;
@@ -60,7 +60,7 @@ fn is_number(name: &OsStr) -> bool {
     name.as_encoded_bytes().iter().all(u8::is_ascii_digit)
 }
 
-fn holds(process: &Path, inodes: &[String]) -> bool {
+fn process_has_socket(process: &Path, inodes: &[String]) -> bool {
     let Ok(files) = fs::read_dir(process.join("fd")) else { return false };
     files
         .flatten()
@@ -84,7 +84,7 @@ mod tests {
              0: 00000000000000000000000001000000:0035 00000000000000000000000000000000:0000 0A 0:0 00:0 0 0 0 61 1\n\
              1: 00000000000000000000000000000000:0038 00000000000000000000000000000000:0000 0A 0:0 00:0 0 0 0 62 1\n";
         let check = |table: &str, address: &str, expect: &[&str]| {
-            assert_eq!(inodes(table, address.parse().unwrap()), expect, "{address}");
+            assert_eq!(listening_inodes(table, address.parse().unwrap()), expect, "{address}");
         };
         // The expected value is that of a little-endian machine.
         if cfg!(target_endian = "little") {

@@ -19,7 +19,7 @@ use crate::os::windows::check;
 
 /// Adds a certificate, unless the store has it.
 pub(crate) fn add(certificate: &[u8]) -> io::Result<()> {
-    let store = Store::open(0)?;
+    let store = CertificateStore::open(0)?;
     let length = certificate.len() as u32;
     // SAFETY: the store is open, the certificate has this length, and the last argument may be null.
     check(unsafe {
@@ -36,7 +36,7 @@ pub(crate) fn add(certificate: &[u8]) -> io::Result<()> {
 
 /// Removes a certificate, if the store has it.
 pub(crate) fn remove(certificate: &[u8]) -> io::Result<()> {
-    let store = Store::open(0)?;
+    let store = CertificateStore::open(0)?;
     let Some(context) = store.find(certificate) else { return Ok(()) };
     // SAFETY: the context is valid, and the first function frees it. The store is open, and a commit takes no argument.
     unsafe {
@@ -49,20 +49,20 @@ pub(crate) fn remove(certificate: &[u8]) -> io::Result<()> {
 
 /// Whether the store has a certificate. Every user may ask.
 pub(crate) fn has(certificate: &[u8]) -> bool {
-    let Ok(store) = Store::open(CERT_STORE_READONLY_FLAG) else { return false };
+    let Ok(store) = CertificateStore::open(CERT_STORE_READONLY_FLAG) else { return false };
     // SAFETY: the context is valid, and is not used again.
     store.find(certificate).map(|context| unsafe { CertFreeCertificateContext(context) }).is_some()
 }
 
-struct Store(HCERTSTORE);
+struct CertificateStore(HCERTSTORE);
 
-impl Store {
-    fn open(flags: u32) -> io::Result<Store> {
+impl CertificateStore {
+    fn open(flags: u32) -> io::Result<CertificateStore> {
         let flags = CERT_SYSTEM_STORE_LOCAL_MACHINE | flags;
         let name = w!("Root");
         // SAFETY: this provider takes the name of a store, which ends with a NUL.
         let store = unsafe { CertOpenStore(CERT_STORE_PROV_SYSTEM_W, 0, 0, flags, name.cast()) };
-        if store.is_null() { Err(io::Error::last_os_error()) } else { Ok(Store(store)) }
+        if store.is_null() { Err(io::Error::last_os_error()) } else { Ok(CertificateStore(store)) }
     }
 
     /// The context of the certificate with exactly these bytes. The caller has to free it.
@@ -82,7 +82,7 @@ impl Store {
     }
 }
 
-impl Drop for Store {
+impl Drop for CertificateStore {
     fn drop(&mut self) {
         // SAFETY: the store is open, and is not used again.
         unsafe { CertCloseStore(self.0, 0) };

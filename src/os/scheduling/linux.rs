@@ -12,7 +12,7 @@ use rustix::{
 use crate::limits::{DNS_WORKER_TURN, NICE_OF_IMPORTS};
 
 /// The time slice of a thread of low priority (choice: the most that Linux accepts).
-const IMPORT_TURN: Duration = Duration::from_millis(100);
+const LOW_PRIORITY_TIME_SLICE: Duration = Duration::from_millis(100);
 
 /// Pins the calling thread to the `n`th processor of this process, and shortens its time slices.
 pub(crate) fn claim_processor(n: usize) {
@@ -30,7 +30,7 @@ pub(crate) fn lower_priority() -> io::Result<()> {
     // Whatever its nice value, a thread near the end of its slice is not preempted, and then runs until the next tick of
     // the kernel's clock. Long slices end rarely, and leave the thread's share of the processor as it is.
     // `SCHED_IDLE` does no better.
-    set_time_slice(IMPORT_TURN)
+    set_time_slice(LOW_PRIORITY_TIME_SLICE)
 }
 
 /// Lets the timeouts of the calling thread end late, until this is dropped. Threads that it starts meanwhile keep that
@@ -83,8 +83,8 @@ fn pin(n: usize) {
 /// one. Earlier versions ignore the length.
 #[expect(unsafe_code, reason = "no library has sched_setattr(2) for normal threads")]
 fn set_time_slice(turn: Duration) -> io::Result<()> {
-    let attributes = Attributes {
-        size: size_of::<Attributes>() as u32,
+    let attributes = SchedAttr {
+        size: size_of::<SchedAttr>() as u32,
         policy: 0,
         flags: KEEP_POLICY,
         nice: getpriority_process(None).unwrap_or(0),
@@ -104,7 +104,7 @@ const KEEP_POLICY: u64 = 0x08;
 
 /// `struct sched_attr` in its first version (sched_setattr(2)).
 #[repr(C)]
-struct Attributes {
+struct SchedAttr {
     size: u32,
     policy: u32,
     flags: u64,
@@ -139,7 +139,7 @@ mod tests {
         let one = std::thread::spawn(|| {
             lower_priority().unwrap();
             assert_eq!(getpriority_process(None).unwrap(), NICE_OF_IMPORTS);
-            assert!(turn().is_none_or(|turn| turn == IMPORT_TURN.as_nanos()));
+            assert!(turn().is_none_or(|turn| turn == LOW_PRIORITY_TIME_SLICE.as_nanos()));
         });
         one.join().unwrap();
     }
@@ -162,8 +162,8 @@ mod tests {
         let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
         let mut numbers = release.split('.').map_while(|part| part.parse::<u32>().ok());
         let kernel = (numbers.next().unwrap(), numbers.next().unwrap());
-        let size = size_of::<Attributes>() as u32;
-        let mut found = Attributes {
+        let size = size_of::<SchedAttr>() as u32;
+        let mut found = SchedAttr {
             size,
             policy: 0,
             flags: 0,

@@ -26,7 +26,7 @@ use rustix::{
 };
 
 /// The first passed file descriptor.
-const FIRST: RawFd = 3;
+const FIRST_PASSED_FD: RawFd = 3;
 
 /// The passed UDP and TCP sockets. Both lists are empty if nothing was passed.
 ///
@@ -41,7 +41,7 @@ pub(crate) fn sockets() -> io::Result<(Vec<UdpSocket>, Vec<TcpListener>)> {
     };
     let mut udp = Vec::new();
     let mut tcp = Vec::new();
-    for fd in (FIRST..).take(count as usize) {
+    for fd in (FIRST_PASSED_FD..).take(count as usize) {
         let socket = take(fd);
         fcntl_setfd(&socket, FdFlags::CLOEXEC)?;
         let is_of_ip = getsockname(&socket).is_ok_and(|address| {

@@ -15,59 +15,59 @@ use std::{
 use rustix::process::{self, Pid};
 use tokio::io::{Interest, unix::AsyncFd};
 
-use super::Request;
-use crate::os::{event::Event, terminal};
+use super::SignalRequest;
+use crate::os::{event::PollableEvent, terminal};
 
 /// Whether SIGHUP is pending.
 static HANGUP: AtomicBool = AtomicBool::new(false);
 /// Whether SIGTERM or SIGINT is pending.
 static STOP: AtomicBool = AtomicBool::new(false);
 /// Set when a signal becomes pending.
-static ARRIVED: OnceLock<Event> = OnceLock::new();
+static ARRIVED: OnceLock<PollableEvent> = OnceLock::new();
 
 /// The handler of SIGHUP. It is installed early, so that the signal never kills the process, and
 /// read later.
-pub(crate) struct Hangup {
-    arrived: &'static Event,
+pub(crate) struct HangupHandler {
+    arrived: &'static PollableEvent,
     /// Whether the process was started in a terminal, and ends with it.
     ends_with_terminal: bool,
 }
 
-impl Hangup {
+impl HangupHandler {
     /// Installs the handler.
     ///
     /// # Errors
     /// If the system cannot register a signal handler.
-    pub(crate) fn listen() -> io::Result<Hangup> {
+    pub(crate) fn listen() -> io::Result<HangupHandler> {
         // This must be read before the handler is installed.
         let ends_with_terminal = terminal::is_attached() && !ignores_hangup();
-        let event = Event::new()?;
+        let event = PollableEvent::new()?;
         let arrived = ARRIVED.get_or_init(|| event);
-        catch(libc::SIGHUP)?;
-        Ok(Hangup { arrived, ends_with_terminal })
+        install_handler(libc::SIGHUP)?;
+        Ok(HangupHandler { arrived, ends_with_terminal })
     }
 }
 
 /// The handlers of SIGTERM, SIGINT and SIGHUP.
-pub(crate) struct Signals {
-    hangup: Hangup,
+pub(crate) struct SignalHandlers {
+    hangup: HangupHandler,
     arrived: AsyncFd<BorrowedFd<'static>>,
 }
 
-impl Signals {
+impl SignalHandlers {
     /// Installs the remaining handlers. Must be called within a runtime.
     ///
     /// # Errors
     /// If the system cannot register a signal handler.
     #[expect(unsafe_code, reason = "tokio has no safe way to register a descriptor")]
-    pub(crate) fn listen(hangup: Hangup) -> io::Result<Signals> {
-        let event: &'static Event = hangup.arrived;
+    pub(crate) fn listen(hangup: HangupHandler) -> io::Result<SignalHandlers> {
+        let event: &'static PollableEvent = hangup.arrived;
         // SAFETY: the descriptor is in a static, so it stays open and the same.
         let arrived =
             unsafe { AsyncFd::register_with_interest(event.as_fd(), Interest::READABLE) }?;
-        catch(libc::SIGTERM)?;
-        catch(libc::SIGINT)?;
-        Ok(Signals { hangup, arrived })
+        install_handler(libc::SIGTERM)?;
+        install_handler(libc::SIGINT)?;
+        Ok(SignalHandlers { hangup, arrived })
     }
 
     /// Waits for a request to stop. A request to reload stays pending.
@@ -78,15 +78,15 @@ impl Signals {
     }
 
     /// Waits for the next request.
-    pub(crate) async fn next(&mut self) -> Request {
+    pub(crate) async fn next(&mut self) -> SignalRequest {
         while !STOP.swap(false, SeqCst) {
             if HANGUP.swap(false, SeqCst) {
                 let has_lost_terminal = self.hangup.ends_with_terminal && !terminal::is_attached();
-                return if has_lost_terminal { Request::Stop } else { Request::Reload };
+                return if has_lost_terminal { SignalRequest::Stop } else { SignalRequest::Reload };
             }
             self.wait().await;
         }
-        Request::Stop
+        SignalRequest::Stop
     }
 
     /// Waits until a signal may be pending.
@@ -102,7 +102,7 @@ impl Signals {
 
 /// Makes [`on_signal`] the handler of a signal, until the process ends.
 #[expect(unsafe_code, reason = "sigaction has no safe wrapper")]
-fn catch(signal: c_int) -> io::Result<()> {
+fn install_handler(signal: c_int) -> io::Result<()> {
     let handler: extern "C" fn(c_int) = on_signal;
     // SAFETY: zeroes are a valid action with an empty mask, and the handler is async-signal-safe.
     let result = unsafe {
@@ -129,10 +129,10 @@ extern "C" fn on_signal(signal: c_int) {
 }
 
 /// Sends a request to another process. Only its user and root may do that.
-pub(crate) fn send(daemon: Pid, request: Request) -> io::Result<()> {
+pub(crate) fn send(daemon: Pid, request: SignalRequest) -> io::Result<()> {
     let signal = match request {
-        Request::Reload => process::Signal::HUP,
-        Request::Stop => process::Signal::TERM,
+        SignalRequest::Reload => process::Signal::HUP,
+        SignalRequest::Stop => process::Signal::TERM,
     };
     Ok(process::kill_process(daemon, signal)?)
 }
@@ -141,7 +141,7 @@ pub(crate) fn send(daemon: Pid, request: Request) -> io::Result<()> {
 ///
 /// The signal is caught, not ignored, because child processes would inherit an ignored signal.
 pub(crate) fn survive_file_size_limit() -> io::Result<()> {
-    catch(libc::SIGXFSZ)
+    install_handler(libc::SIGXFSZ)
 }
 
 /// Whether SIGHUP is ignored, as under nohup(1). It is the first bit of the mask in

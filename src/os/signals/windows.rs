@@ -29,7 +29,7 @@ use windows_sys::{
     w,
 };
 
-use super::Request;
+use super::SignalRequest;
 use crate::os::windows::{SecurityDescriptor, check, owned, wide};
 
 static RELOAD: Notify = Notify::const_new();
@@ -48,7 +48,7 @@ pub(crate) fn request_reload() {
 /// Lets other processes [`send`] a request to this one, for as long as it runs. `daemon` is a name that they cannot guess.
 pub(crate) fn accept(
     daemon: &str,
-    request: Request,
+    request: SignalRequest,
     senders: &SecurityDescriptor,
 ) -> io::Result<()> {
     let name = event_name(daemon, request)?;
@@ -59,8 +59,8 @@ pub(crate) fn accept(
         // SAFETY: the event is open.
         while unsafe { WaitForSingleObject(event.as_raw_handle(), INFINITE) } == WAIT_OBJECT_0 {
             match request {
-                Request::Reload => request_reload(),
-                Request::Stop => request_stop(),
+                SignalRequest::Reload => request_reload(),
+                SignalRequest::Stop => request_stop(),
             }
         }
     };
@@ -68,7 +68,7 @@ pub(crate) fn accept(
 }
 
 /// Sends a request to the process that has called [`accept`] with this name.
-pub(crate) fn send(daemon: &str, request: Request) -> io::Result<()> {
+pub(crate) fn send(daemon: &str, request: SignalRequest) -> io::Result<()> {
     let name = event_name(daemon, request)?;
     // SAFETY: the name ends with a NUL, and the result is null or a new handle.
     unsafe {
@@ -78,36 +78,36 @@ pub(crate) fn send(daemon: &str, request: Request) -> io::Result<()> {
 }
 
 /// The name is global, because a service runs in another session than its user.
-fn event_name(daemon: &str, request: Request) -> io::Result<Vec<u16>> {
+fn event_name(daemon: &str, request: SignalRequest) -> io::Result<Vec<u16>> {
     let purpose = match request {
-        Request::Reload => "reload",
-        Request::Stop => "stop",
+        SignalRequest::Reload => "reload",
+        SignalRequest::Stop => "stop",
     };
     wide(format!(r"Global\{daemon}-{purpose}"))
 }
 
 /// The source of requests to reload. On Windows it needs no handler.
-pub(crate) struct Hangup;
+pub(crate) struct HangupHandler;
 
-impl Hangup {
-    pub(crate) fn listen() -> io::Result<Hangup> {
-        Ok(Hangup)
+impl HangupHandler {
+    pub(crate) fn listen() -> io::Result<HangupHandler> {
+        Ok(HangupHandler)
     }
 }
 
 /// The handlers of the console's events and of the session's end.
-pub(crate) struct Signals(());
+pub(crate) struct SignalHandlers(());
 
-impl Signals {
+impl SignalHandlers {
     /// Installs the handlers.
     ///
     /// # Errors
     /// If the system cannot register a handler or start a thread.
-    pub(crate) fn listen(_: Hangup) -> io::Result<Signals> {
+    pub(crate) fn listen(_: HangupHandler) -> io::Result<SignalHandlers> {
         // SAFETY: the handler is a function, so it lives as long as the process.
         check(unsafe { SetConsoleCtrlHandler(Some(on_console_event), 1) })?;
         thread::Builder::new().name("session".to_owned()).spawn(watch_session)?;
-        Ok(Signals(()))
+        Ok(SignalHandlers(()))
     }
 
     /// Waits for a request to stop. A request to reload stays pending.
@@ -116,10 +116,10 @@ impl Signals {
     }
 
     /// Waits for the next request.
-    pub(crate) async fn next(&mut self) -> Request {
+    pub(crate) async fn next(&mut self) -> SignalRequest {
         tokio::select! {
-            () = STOP.notified() => Request::Stop,
-            () = RELOAD.notified() => Request::Reload,
+            () = STOP.notified() => SignalRequest::Stop,
+            () = RELOAD.notified() => SignalRequest::Reload,
         }
     }
 }
@@ -195,10 +195,10 @@ mod tests {
     #[tokio::test]
     async fn a_named_event_becomes_a_request() {
         let name = format!("djdns-test-{}", std::process::id());
-        assert!(send(&name, Request::Reload).is_err());
+        assert!(send(&name, SignalRequest::Reload).is_err());
         let everyone = SecurityDescriptor::from_sddl("D:(A;;0x2;;;WD)").unwrap();
-        accept(&name, Request::Reload, &everyone).unwrap();
-        send(&name, Request::Reload).unwrap();
-        assert_eq!(Signals(()).next().await, Request::Reload);
+        accept(&name, SignalRequest::Reload, &everyone).unwrap();
+        send(&name, SignalRequest::Reload).unwrap();
+        assert_eq!(SignalHandlers(()).next().await, SignalRequest::Reload);
     }
 }

@@ -6,7 +6,7 @@ use super::conflicts;
 
 /// A socket that a process has open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::os) struct Entry {
+pub(in crate::os) struct SocketEntry {
     /// IPv4 addresses are never mapped to IPv6.
     pub local: SocketAddr,
     /// `None` unless the socket is connected.
@@ -20,7 +20,7 @@ pub(in crate::os) struct Entry {
 }
 
 #[cfg(unix)]
-impl Entry {
+impl SocketEntry {
     /// The user who created the socket.
     pub(in crate::os) fn user(&self) -> Option<u32> {
         Some(self.user)
@@ -29,7 +29,7 @@ impl Entry {
 
 /// The unconnected socket that serves or blocks an address. On macOS and Windows, a socket on that address can exist
 /// together with a socket on all addresses, and then has precedence.
-pub(in crate::os) fn bound_to(sockets: &[Entry], address: SocketAddr) -> Option<&Entry> {
+pub(in crate::os) fn bound_to(sockets: &[SocketEntry], address: SocketAddr) -> Option<&SocketEntry> {
     let blocking = sockets.iter().filter(|socket| {
         socket.remote.is_none()
             && socket.local.port() == address.port()
@@ -46,7 +46,7 @@ mod tests {
 
     #[test]
     fn the_most_specific_socket_serves_an_address() {
-        let entry = |local: &str| Entry {
+        let entry = |local: &str| SocketEntry {
             local: local.parse().unwrap(),
             remote: None,
             process: None,

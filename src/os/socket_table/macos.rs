@@ -8,7 +8,7 @@ use std::{
     io, ptr,
 };
 
-use super::{entry::Entry, pcb_list, socket_info};
+use super::{entry::SocketEntry, pcb_list, socket_info};
 use crate::os::{
     sysctl::{self, field},
     users,
@@ -18,15 +18,15 @@ use crate::os::{
 const PROC_UID_ONLY: u32 = 4;
 const PROC_PIDFDSOCKETINFO: i32 = 3;
 
-pub(in crate::os) fn tcp() -> io::Result<Vec<Entry>> {
+pub(in crate::os) fn tcp() -> io::Result<Vec<SocketEntry>> {
     sockets(c"net.inet.tcp.pcblist_n", socket_info::TCP)
 }
 
-pub(in crate::os) fn udp() -> io::Result<Vec<Entry>> {
+pub(in crate::os) fn udp() -> io::Result<Vec<SocketEntry>> {
     sockets(c"net.inet.udp.pcblist_n", socket_info::UDP)
 }
 
-fn sockets(list: &CStr, protocol: u32) -> io::Result<Vec<Entry>> {
+fn sockets(list: &CStr, protocol: u32) -> io::Result<Vec<SocketEntry>> {
     let mut entries = pcb_list::read(&sysctl::read_named(list)?);
     let user = users::effective_id();
     // A list with a socket of another user is not filtered.
@@ -63,7 +63,7 @@ fn processes_of(user: u32) -> io::Result<Vec<i32>> {
 
 /// Empty if the process has ended.
 #[expect(unsafe_code, reason = "no library of this program has proc_pidfdinfo")]
-fn sockets_of(process: i32, protocol: u32, user: u32) -> Vec<Entry> {
+fn sockets_of(process: i32, protocol: u32, user: u32) -> Vec<SocketEntry> {
     let files = read_list(|buffer, size| {
         // SAFETY: the buffer is null, or has `size` bytes.
         unsafe { libc::proc_pidinfo(process, libc::PROC_PIDLISTFDS, 0, buffer, size) }

@@ -5,7 +5,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::entry::Entry;
+use super::entry::SocketEntry;
 use crate::os::sysctl::{field, ipv6};
 
 /// The size of `struct xinpgen`, which begins and ends the list.
@@ -30,7 +30,7 @@ const LAST_PROCESS: usize = 68;
 /// No process has the socket open.
 const SS_NOFDREF: u16 = 1;
 
-pub(super) fn read(list: &[u8]) -> Vec<Entry> {
+pub(super) fn read(list: &[u8]) -> Vec<SocketEntry> {
     let mut entries = Vec::new();
     let mut addresses = None;
     let mut rest = list.get(FRAME_BYTES..).unwrap_or_default();
@@ -62,11 +62,11 @@ pub(super) fn address(
     Some(SocketAddr::new(ip, u16::from_be_bytes(field(record, port)?)))
 }
 
-fn entry(addresses: &[u8], socket: &[u8]) -> Option<Entry> {
+fn entry(addresses: &[u8], socket: &[u8]) -> Option<SocketEntry> {
     // A record without a socket of the kernel has zeros, which would make root its user.
     let is_open = field(socket, HANDLE)? != [0; 8]
         && u16::from_ne_bytes(field(socket, STATE)?) & SS_NOFDREF == 0;
-    is_open.then_some(Entry {
+    is_open.then_some(SocketEntry {
         local: address(addresses, FAMILIES, LOCAL_IP, LOCAL_PORT)?,
         remote: address(addresses, FAMILIES, REMOTE_IP, REMOTE_PORT)
             .filter(|remote| remote.port() != 0),
@@ -103,7 +103,7 @@ mod tests {
         let missing = socket(0, 0);
         let list = [&frame, &v4, &open, &buffer, &v4, &closed, &v4, &missing, &v6, &open, &frame];
         let list = list.map(Vec::as_slice).concat();
-        let entry = |local: &str, remote: &str, serial| Entry {
+        let entry = |local: &str, remote: &str, serial| SocketEntry {
             local: local.parse().unwrap(),
             remote: remote.parse().ok(),
             process: Some(9),

@@ -6,7 +6,7 @@ use std::{
 };
 
 /// One socket of a table.
-pub(in crate::os) struct Line {
+pub(in crate::os) struct ProcSocketRow {
     pub local: SocketAddr,
     pub remote: SocketAddr,
     pub user: u32,
@@ -20,7 +20,7 @@ pub(in crate::os) fn tables(transport: &str) -> io::Result<[String; 2]> {
     Ok([fs::read_to_string(format!("/proc/self/net/{transport}"))?, second])
 }
 
-pub(in crate::os) fn read_line(line: &str) -> Option<Line> {
+pub(in crate::os) fn read_line(line: &str) -> Option<ProcSocketRow> {
     let address = |field: &str| {
         let (ip, port) = field.split_once(':')?;
         Some(SocketAddr::new(read_ip(ip)?.to_canonical(), u16::from_str_radix(port, 16).ok()?))
@@ -29,7 +29,7 @@ pub(in crate::os) fn read_line(line: &str) -> Option<Line> {
     let [_, from, to, _, _, _, _, user, _, inode, ..] = fields[..] else { return None };
     let user = user.parse().ok()?;
     let inode = inode.parse().ok()?;
-    Some(Line { local: address(from)?, remote: address(to)?, user, inode })
+    Some(ProcSocketRow { local: address(from)?, remote: address(to)?, user, inode })
 }
 
 /// Parses an address as the kernel prints it: 32-bit words in native byte order.

@@ -2,21 +2,21 @@
 
 use std::{collections::HashMap, fs, io};
 
-use super::{entry::Entry, procfs};
+use super::{entry::SocketEntry, procfs};
 
-pub(in crate::os) fn tcp() -> io::Result<Vec<Entry>> {
+pub(in crate::os) fn tcp() -> io::Result<Vec<SocketEntry>> {
     list("tcp")
 }
 
-pub(in crate::os) fn udp() -> io::Result<Vec<Entry>> {
+pub(in crate::os) fn udp() -> io::Result<Vec<SocketEntry>> {
     list("udp")
 }
 
-fn list(transport: &str) -> io::Result<Vec<Entry>> {
+fn list(transport: &str) -> io::Result<Vec<SocketEntry>> {
     let tables = procfs::tables(transport)?;
     let processes = processes_by_inode()?;
     let lines = tables.iter().flat_map(|table| table.lines()).filter_map(procfs::read_line);
-    let entries = lines.filter(|line| line.inode != 0).map(|line| Entry {
+    let entries = lines.filter(|line| line.inode != 0).map(|line| SocketEntry {
         local: line.local,
         remote: Some(line.remote).filter(|remote| remote.port() != 0),
         process: processes.get(&line.inode).copied(),

@@ -1,6 +1,6 @@
 //! Reads `struct socket_fdinfo`, with which libproc on macOS describes a socket that a process has open.
 
-use super::{entry::Entry, pcb_list::address};
+use super::{entry::SocketEntry, pcb_list::address};
 use crate::os::sysctl::field;
 
 /// The size of the structure.
@@ -23,7 +23,7 @@ const SOCKINFO_IN: u32 = 1;
 const SOCKINFO_TCP: u32 = 2;
 
 /// `None` for a socket of another protocol. The structure names no user, so the caller passes the user of the process.
-pub(super) fn entry(info: &[u8], protocol: u32, process: u32, user: u32) -> Option<Entry> {
+pub(super) fn entry(info: &[u8], protocol: u32, process: u32, user: u32) -> Option<SocketEntry> {
     let number = |offset| field(info, offset).map(u32::from_ne_bytes);
     let is_wanted = match (number(KIND)?, number(PROTOCOL)?) {
         (SOCKINFO_IN, UDP) => protocol == UDP,
@@ -31,7 +31,7 @@ pub(super) fn entry(info: &[u8], protocol: u32, process: u32, user: u32) -> Opti
         (SOCKINFO_TCP, TCP) => protocol == TCP && (1..10).contains(&number(TCP_STATE)?),
         _ => false,
     };
-    is_wanted.then_some(Entry {
+    is_wanted.then_some(SocketEntry {
         local: address(info, FAMILIES, LOCAL_IP, LOCAL_PORT)?,
         remote: address(info, FAMILIES, REMOTE_IP, REMOTE_PORT).filter(|remote| remote.port() != 0),
         process: Some(process),
@@ -54,7 +54,7 @@ mod tests {
             info[324..328].copy_from_slice(&[127, 0, 0, 1]);
             entry(&info, wanted, 9, 501)
         };
-        let expect = Entry {
+        let expect = SocketEntry {
             local: "127.0.0.1:256".parse().unwrap(),
             remote: "127.0.0.2:80".parse().ok(),
             process: Some(9),

@@ -18,7 +18,7 @@ use windows_sys::Win32::{
     Networking::WinSock::{AF_INET, AF_INET6},
 };
 
-use super::entry::Entry;
+use super::entry::SocketEntry;
 use crate::os::{
     sessions,
     windows::{Sid, check_code, processes},
@@ -28,14 +28,14 @@ use crate::os::{
 const TRIES: usize = 6;
 
 /// The listening and the established sockets. In later states a socket may have outlived its process.
-pub(in crate::os) fn tcp() -> io::Result<Vec<Entry>> {
+pub(in crate::os) fn tcp() -> io::Result<Vec<SocketEntry>> {
     let entry = |state: u32, local, remote, process, created: i64| {
         let remote = match state.cast_signed() {
             MIB_TCP_STATE_LISTEN => None,
             MIB_TCP_STATE_ESTAB => Some(remote),
             _ => return None,
         };
-        Some(Entry { local, remote, process: Some(process), serial: created.cast_unsigned() })
+        Some(SocketEntry { local, remote, process: Some(process), serial: created.cast_unsigned() })
     };
     // SAFETY: this class of table has these rows, for IPv4 and for IPv6.
     let (v4, v6) = unsafe {
@@ -56,8 +56,8 @@ pub(in crate::os) fn tcp() -> io::Result<Vec<Entry>> {
     Ok(v4.chain(v6).collect())
 }
 
-pub(in crate::os) fn udp() -> io::Result<Vec<Entry>> {
-    let entry = |local, process| Entry { local, remote: None, process: Some(process), serial: 0 };
+pub(in crate::os) fn udp() -> io::Result<Vec<SocketEntry>> {
+    let entry = |local, process| SocketEntry { local, remote: None, process: Some(process), serial: 0 };
     // SAFETY: this class of table has these rows, for IPv4 and for IPv6.
     let (v4, v6) = unsafe {
         tables::<MIB_UDPROW_OWNER_PID, MIB_UDP6ROW_OWNER_PID>(|out, size, family| {
@@ -114,7 +114,7 @@ unsafe fn tables<V4: Copy, V6: Copy>(
 
 const ERROR_NOT_SUPPORTED: i32 = 50;
 
-impl Entry {
+impl SocketEntry {
     /// The user of the socket's process. A service may not read the tokens of other accounts. For a service, it is therefore
     /// the user who is signed in to the session of that process, as the privileged service has listed that user.
     pub(in crate::os) fn user(&self) -> Option<Sid> {

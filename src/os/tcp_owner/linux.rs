@@ -17,7 +17,7 @@ use crate::os::{port_owner::linux as port_owner, socket_table::procfs};
 
 /// A socket, as the kernel reports it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Socket {
+struct SocketOwnerInfo {
     user: u32,
     /// 0 after its process has closed it. The kernel then reports root as its user.
     inode: u64,
@@ -51,10 +51,10 @@ pub(crate) fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
     find(local, remote).is_some()
 }
 
-fn find(local: SocketAddr, remote: SocketAddr) -> Option<Socket> {
+fn find(local: SocketAddr, remote: SocketAddr) -> Option<SocketOwnerInfo> {
     let local = canonical(local);
     let remote = canonical(remote);
-    let from_tables = || tables().ok()?.iter().find_map(|table| connected_in(table, local, remote));
+    let from_tables = || tables().ok()?.iter().find_map(|table| find_connection_in_table(table, local, remote));
     look_up(local, remote).or_else(from_tables)
 }
 
@@ -76,12 +76,12 @@ pub(crate) fn listener(address: SocketAddr) -> io::Result<Option<ListenerId>> {
         return Ok(Some(ListenerId(socket.inode)));
     }
     let tables = tables()?;
-    let mut inodes = tables.iter().flat_map(|table| port_owner::inodes(table, address));
+    let mut inodes = tables.iter().flat_map(|table| port_owner::listening_inodes(table, address));
     Ok(inodes.find_map(|inode| inode.parse().ok()).map(ListenerId))
 }
 
 /// Requests the socket with these two ends from the kernel.
-fn look_up(local: SocketAddr, remote: SocketAddr) -> Option<Socket> {
+fn look_up(local: SocketAddr, remote: SocketAddr) -> Option<SocketOwnerInfo> {
     const SOCK_DIAG_BY_FAMILY: u16 = 20;
     const REQUEST_BYTES: u32 = 72;
     let octets = |address: SocketAddr| match address.ip() {
@@ -119,17 +119,17 @@ fn look_up(local: SocketAddr, remote: SocketAddr) -> Option<Socket> {
     // Without a connected socket the kernel reports the listener on the local port, whose remote port is 0.
     let is_meant = response.get(4..6)? == SOCK_DIAG_BY_FAMILY.to_ne_bytes()
         && response.get(22..24)? == remote.port().to_be_bytes();
-    is_meant.then_some(Socket { user: number(80)?, inode: number(84)?.into() })
+    is_meant.then_some(SocketOwnerInfo { user: number(80)?, inode: number(84)?.into() })
 }
 
 fn tables() -> io::Result<[String; 2]> {
     procfs::tables("tcp")
 }
 
-fn connected_in(table: &str, local: SocketAddr, remote: SocketAddr) -> Option<Socket> {
+fn find_connection_in_table(table: &str, local: SocketAddr, remote: SocketAddr) -> Option<SocketOwnerInfo> {
     let mut lines = table.lines().filter_map(procfs::read_line);
     let line = lines.find(|line| line.local == local && line.remote == remote)?;
-    Some(Socket { user: line.user, inode: line.inode })
+    Some(SocketOwnerInfo { user: line.user, inode: line.inode })
 }
 
 #[cfg(test)]
@@ -145,7 +145,7 @@ mod tests {
         let local = server.local_addr().unwrap();
         let client = TcpStream::connect(local).unwrap();
         let peer = client.local_addr().unwrap();
-        let listed = connected_in(&tables().unwrap()[0], peer, local);
+        let listed = find_connection_in_table(&tables().unwrap()[0], peer, local);
         assert_eq!(listed.map(|socket| socket.user), Some(users::effective_id()));
         client.shutdown(std::net::Shutdown::Write).unwrap();
         assert_eq!(connected_user(peer, local), Some(users::effective_id()));

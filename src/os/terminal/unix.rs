@@ -9,13 +9,13 @@ use std::{
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcgetwinsize, tcsetattr};
 use zeroize::Zeroizing;
 
-use super::{Screen, Size};
+use super::{TerminalOutput, Size};
 use crate::limits::PROMPT_BYTES_MAX;
 
 /// The controlling terminal of this process (tty(4)).
-const CONTROLLING: &str = "/dev/tty";
+const CONTROLLING_TTY_PATH: &str = "/dev/tty";
 
-impl<T: IsTerminal + AsFd> Screen for T {
+impl<T: IsTerminal + AsFd> TerminalOutput for T {
     fn size(&self) -> Option<Size> {
         let size = tcgetwinsize(self).ok()?;
         Some(Size { columns: size.ws_col.into(), rows: size.ws_row.into() })
@@ -33,17 +33,17 @@ pub(crate) fn closes_with_process() -> bool {
 
 /// Whether this process has a controlling terminal.
 pub(crate) fn is_attached() -> bool {
-    File::open(CONTROLLING).is_ok()
+    File::open(CONTROLLING_TTY_PATH).is_ok()
 }
 
 /// Opens the controlling terminal, which is available even if standard input and output are redirected.
 pub(crate) fn open() -> io::Result<File> {
-    OpenOptions::new().read(true).write(true).open(CONTROLLING)
+    OpenOptions::new().read(true).write(true).open(CONTROLLING_TTY_PATH)
 }
 
 /// Prints a prompt on a terminal, and reads a line without echo. The line ending is removed.
 pub(crate) fn read_hidden(mut tty: &File, prompt: &str) -> io::Result<Zeroizing<String>> {
-    let _shown_again = Hidden::new(tty)?;
+    let _shown_again = EchoOffGuard::new(tty)?;
     tty.write_all(prompt.as_bytes())?;
     let mut line = Zeroizing::new(String::new());
     let read = BufReader::new(tty.take(PROMPT_BYTES_MAX)).read_line(&mut line);
@@ -55,22 +55,22 @@ pub(crate) fn read_hidden(mut tty: &File, prompt: &str) -> io::Result<Zeroizing<
 }
 
 /// Turns a terminal's echo off until dropped.
-struct Hidden<'t> {
+struct EchoOffGuard<'t> {
     tty: &'t File,
     before: Termios,
 }
 
-impl<'t> Hidden<'t> {
-    fn new(tty: &'t File) -> io::Result<Hidden<'t>> {
+impl<'t> EchoOffGuard<'t> {
+    fn new(tty: &'t File) -> io::Result<EchoOffGuard<'t>> {
         let before = tcgetattr(tty)?;
         let mut hidden = before.clone();
         hidden.local_modes.remove(LocalModes::ECHO);
         tcsetattr(tty, OptionalActions::Flush, &hidden)?;
-        Ok(Hidden { tty, before })
+        Ok(EchoOffGuard { tty, before })
     }
 }
 
-impl Drop for Hidden<'_> {
+impl Drop for EchoOffGuard<'_> {
     fn drop(&mut self) {
         // An error here cannot be handled: the terminal refuses its own earlier settings.
         let _ = tcsetattr(self.tty, OptionalActions::Flush, &self.before);

@@ -17,10 +17,10 @@ use windows_sys::Win32::System::Console::{
 };
 use zeroize::Zeroizing;
 
-use super::{Screen, Size};
+use super::{TerminalOutput, Size};
 use crate::{limits::PROMPT_BYTES_MAX, os::windows::check};
 
-impl<T: IsTerminal + AsHandle> Screen for T {
+impl<T: IsTerminal + AsHandle> TerminalOutput for T {
     fn size(&self) -> Option<Size> {
         let screen = self.as_handle();
         let mut info = CONSOLE_SCREEN_BUFFER_INFO::default();

@@ -12,7 +12,7 @@ use nix::sys::socket::{
 };
 use socket2::Socket;
 
-use super::Received;
+use super::ReceivedDatagramInfo;
 
 /// The address of this machine to which a datagram was sent (ip(7), ipv6(7)).
 #[derive(Clone, Copy)]
@@ -33,7 +33,7 @@ pub(super) fn request_packet_info(socket: &UdpSocket) -> io::Result<()> {
 }
 
 /// Receives a datagram, and does not block. A datagram that is longer than the buffer is cut.
-pub(in crate::os) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<Received> {
+pub(in crate::os) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<ReceivedDatagramInfo> {
     let mut parts = [IoSliceMut::new(buffer)];
     let mut control = nix::cmsg_space!(libc::in6_pktinfo);
     let socket = socket.as_raw_fd();

@@ -24,7 +24,7 @@ use windows_sys::Win32::{
     },
 };
 
-use super::Received;
+use super::ReceivedDatagramInfo;
 use crate::os::winsock;
 
 /// The address of this machine to which a datagram was sent, as the control message for the response.
@@ -70,7 +70,7 @@ pub(super) fn request_packet_info(socket: &UdpSocket) -> io::Result<()> {
 }
 
 /// Receives a datagram on a non-blocking socket. A datagram that is longer than the buffer is cut.
-pub(in crate::os) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<Received> {
+pub(in crate::os) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<ReceivedDatagramInfo> {
     let receive = receive_function(socket)?.ok_or(io::ErrorKind::Unsupported)?;
     let mut local = LocalAddress { control: [0; HEADER + 24], length: 0 };
     let capacity = u32::try_from(buffer.len()).unwrap_or(u32::MAX);

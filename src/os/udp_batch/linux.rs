@@ -30,12 +30,12 @@ use crate::limits::{DNS_UDP_BATCH, DNS_UDP_QUERY_BYTES_MAX, UDP_ANSWER_BYTES_MAX
 /// Addresses and lengths are stored apart from the answer buffers, so that a call for one datagram touches
 /// little memory.
 pub struct Batch {
-    slots: Box<[Slot]>,
+    slots: Box<[DatagramSlot]>,
     parts: Box<[libc::iovec]>,
     headers: Box<[libc::mmsghdr]>,
     queries: Box<[[u8; QUERY_STRIDE]]>,
     answers: Box<[Room]>,
-    controls: Box<[Control]>,
+    controls: Box<[ControlMessage]>,
     /// How many slots hold a datagram.
     received: usize,
 }
@@ -44,22 +44,22 @@ pub struct Batch {
 pub(crate) struct Datagram<'b> {
     pub(crate) query: &'b [u8],
     pub(crate) buffer: &'b mut Room,
-    slot: &'b mut Slot,
-    control: &'b Control,
+    slot: &'b mut DatagramSlot,
+    control: &'b ControlMessage,
 }
 
 /// The two addresses of an answer that is sent after its batch.
 pub(crate) struct ReturnPath {
-    slot: Slot,
-    control: Control,
+    slot: DatagramSlot,
+    control: ControlMessage,
 }
 
 /// Source address of one datagram, and the lengths of the query and its answer.
 #[derive(Clone, Copy)]
-struct Slot {
-    from: Address,
+struct DatagramSlot {
+    from: RawSocketAddress,
     from_len: libc::socklen_t,
-    /// Octets of the [`Control`] for the answer. 0: the socket has only one address.
+    /// Octets of the [`ControlMessage`] for the answer. 0: the socket has only one address.
     control_len: u32,
     query_len: usize,
     /// 0: no answer is sent.
@@ -69,7 +69,7 @@ struct Slot {
 /// Source address of a datagram, as the kernel writes it. Plain old data, valid in every bit pattern.
 #[repr(C)]
 #[derive(Clone, Copy)]
-union Address {
+union RawSocketAddress {
     family: libc::sa_family_t,
     v4: libc::sockaddr_in,
     v6: libc::sockaddr_in6,
@@ -78,7 +78,7 @@ union Address {
 /// A control message with the local address of a datagram (cmsg(3), ip(7), ipv6(7)). Plain old data as well.
 #[repr(C)]
 #[derive(Clone, Copy)]
-struct Control {
+struct ControlMessage {
     header: libc::cmsghdr,
     info: PacketInfo,
 }
@@ -94,9 +94,9 @@ union PacketInfo {
 const QUERY_STRIDE: usize = DNS_UDP_QUERY_BYTES_MAX + 64;
 
 /// Answers that have waited, and are sent with one call (choice: more are rarely ready together).
-const LATE_BATCH: usize = 16;
+const DEFERRED_ANSWERS_PER_CALL: usize = 16;
 
-const ADDRESS_BYTES: libc::socklen_t = size_of::<Address>() as libc::socklen_t;
+const ADDRESS_BYTES: libc::socklen_t = size_of::<RawSocketAddress>() as libc::socklen_t;
 
 // SAFETY: the pointers in `headers` and `parts` lead into this batch only. Only the system calls follow them,
 // and each call gets fresh ones.
@@ -139,9 +139,9 @@ impl Batch {
         for n in 0..most {
             let part = &mut self.parts[n];
             let header = &mut self.headers[n];
-            *part = part_of(&mut self.queries[n][..DNS_UDP_QUERY_BYTES_MAX]);
+            *part = to_iovec(&mut self.queries[n][..DNS_UDP_QUERY_BYTES_MAX]);
             header.msg_hdr = message(&mut self.slots[n].from, ADDRESS_BYTES, part);
-            attach(&mut header.msg_hdr, &mut self.controls[n], size_of::<Control>() as u32);
+            attach_control_message(&mut header.msg_hdr, &mut self.controls[n], size_of::<ControlMessage>() as u32);
         }
         let list = self.headers.as_mut_ptr();
         let len = most as libc::c_uint;
@@ -220,9 +220,9 @@ impl Batch {
             }
             let part = &mut self.parts[total];
             let header = &mut self.headers[total];
-            *part = part_of(&mut self.answers[n][..slot.answer_len]);
+            *part = to_iovec(&mut self.answers[n][..slot.answer_len]);
             header.msg_hdr = message(&mut slot.from, slot.from_len, part);
-            attach(&mut header.msg_hdr, &mut self.controls[n], slot.control_len);
+            attach_control_message(&mut header.msg_hdr, &mut self.controls[n], slot.control_len);
             total += 1;
         }
         let mut done = 0;
@@ -279,15 +279,15 @@ impl ReturnPath {
         answers: &mut [(ReturnPath, Vec<u8>)],
     ) -> io::Result<usize> {
         // SAFETY: all zeros is a value of both types: numbers and null pointers.
-        let (mut parts, mut headers): ([libc::iovec; LATE_BATCH], [libc::mmsghdr; LATE_BATCH]) =
+        let (mut parts, mut headers): ([libc::iovec; DEFERRED_ANSWERS_PER_CALL], [libc::mmsghdr; DEFERRED_ANSWERS_PER_CALL]) =
             unsafe { (zeroed(), zeroed()) };
 
-        let count = answers.len().min(LATE_BATCH);
+        let count = answers.len().min(DEFERRED_ANSWERS_PER_CALL);
         for (((path, answer), part), header) in answers.iter_mut().zip(&mut parts).zip(&mut headers)
         {
-            *part = part_of(answer);
+            *part = to_iovec(answer);
             header.msg_hdr = message(&mut path.slot.from, path.slot.from_len, part);
-            attach(&mut header.msg_hdr, &mut path.control, path.slot.control_len);
+            attach_control_message(&mut header.msg_hdr, &mut path.control, path.slot.control_len);
         }
 
         let list = headers.as_mut_ptr();
@@ -306,7 +306,7 @@ impl ReturnPath {
     }
 }
 
-impl Control {
+impl ControlMessage {
     /// Turns the destination of a query into the source of its answer. Returns the length in octets, or 0 if the
     /// kernel has to choose the source. The routing table chooses the interface, unless the address is link-local.
     fn reverse(&mut self) -> u32 {
@@ -335,7 +335,7 @@ impl Control {
     }
 }
 
-impl Address {
+impl RawSocketAddress {
     #[inline]
     fn read(&self, len: libc::socklen_t) -> Option<SocketAddr> {
         // SAFETY: every bit pattern is valid for each variant.
@@ -357,13 +357,13 @@ impl Address {
 }
 
 #[inline]
-fn part_of(bytes: &mut [u8]) -> libc::iovec {
+fn to_iovec(bytes: &mut [u8]) -> libc::iovec {
     libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() }
 }
 
 /// A message header with one part and an address of at most `len` octets.
 #[inline]
-fn message(from: &mut Address, len: libc::socklen_t, part: &mut libc::iovec) -> libc::msghdr {
+fn message(from: &mut RawSocketAddress, len: libc::socklen_t, part: &mut libc::iovec) -> libc::msghdr {
     // SAFETY: all zeros is a valid value: numbers and null pointers.
     let mut header: libc::msghdr = unsafe { zeroed() };
     header.msg_name = ptr::from_mut(from).cast();
@@ -375,7 +375,7 @@ fn message(from: &mut Address, len: libc::socklen_t, part: &mut libc::iovec) -> 
 
 /// Adds a control message of `len` octets to a header. With 0 the kernel ignores it.
 #[inline]
-fn attach(header: &mut libc::msghdr, control: &mut Control, len: u32) {
+fn attach_control_message(header: &mut libc::msghdr, control: &mut ControlMessage, len: u32) {
     header.msg_control = ptr::from_mut(control).cast();
     header.msg_controllen = len as _;
 }

@@ -21,14 +21,14 @@ use crate::{
 pub struct Batch {
     buffers: Box<[([u8; DNS_UDP_QUERY_BYTES_MAX], Room)]>,
     /// One for each received datagram.
-    slots: Vec<Slot>,
+    slots: Vec<DatagramSlot>,
 }
 
 /// A received datagram, with the buffer for its answer.
 pub(crate) struct Datagram<'b> {
     pub(crate) query: &'b [u8],
     pub(crate) buffer: &'b mut Room,
-    slot: &'b mut Slot,
+    slot: &'b mut DatagramSlot,
 }
 
 /// The two addresses of an answer.
@@ -38,7 +38,7 @@ pub(crate) struct ReturnPath {
     from: Option<LocalAddress>,
 }
 
-struct Slot {
+struct DatagramSlot {
     path: ReturnPath,
     query_len: usize,
     /// 0: no answer is sent.
@@ -71,7 +71,7 @@ impl Batch {
         while let Some((query, _)) = self.buffers[..most].get_mut(self.slots.len()) {
             match udp::try_receive(socket, query) {
                 Ok((query_len, to, from)) => {
-                    self.slots.push(Slot {
+                    self.slots.push(DatagramSlot {
                         path: ReturnPath { to, from },
                         query_len,
                         answer_len: 0,

@@ -1,4 +1,4 @@
-//! Wakes a thread through an [`Event`].
+//! Wakes a thread through an [`PollableEvent`].
 
 use std::{
     io,
@@ -15,25 +15,25 @@ use rustix::{
     io::Errno,
 };
 
-use crate::os::event::Event;
+use crate::os::event::PollableEvent;
 
 /// Wakes the thread that has the [`Waiter`]. Dropping it stops that thread.
-pub(crate) struct Waker(Arc<Signal>);
+pub(crate) struct Waker(Arc<WakeState>);
 
 /// The side that waits.
-pub(crate) struct Waiter(Arc<Signal>);
+pub(crate) struct Waiter(Arc<WakeState>);
 
 /// A [`Waiter`], followed by the sockets that it waits for.
 pub(crate) struct SocketSet<'s>(Vec<PollFd<'s>>);
 
-struct Signal {
-    event: Event,
+struct WakeState {
+    event: PollableEvent,
     is_stopped: AtomicBool,
 }
 
 /// Creates both sides.
 pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
-    let signal = Arc::new(Signal { event: Event::new()?, is_stopped: AtomicBool::new(false) });
+    let signal = Arc::new(WakeState { event: PollableEvent::new()?, is_stopped: AtomicBool::new(false) });
     Ok((Waker(signal.clone()), Waiter(signal)))
 }
 
@@ -55,7 +55,7 @@ impl Waiter {
     /// Waits for a datagram, a wake-up or the timeout, and may return earlier. Returns false once the [`Waker`] is dropped.
     pub(crate) fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
         let timeout = timeout.and_then(|span| Timespec::try_from(span).ok());
-        let Signal { event, is_stopped } = &*self.0;
+        let WakeState { event, is_stopped } = &*self.0;
         let mut ready = [PollFd::new(socket, PollFlags::IN), PollFd::new(event, PollFlags::IN)];
         // After an interruption nothing is ready.
         let _ = poll(&mut ready, timeout.as_ref());

@@ -15,15 +15,15 @@ use std::{
 use windows_sys::Win32::Networking::WinSock::{POLLRDNORM, WSAPOLLFD, WSAPoll};
 
 /// Wakes the thread that has the [`Waiter`]. Dropping it stops that thread.
-pub(crate) struct Waker(Arc<Signal>);
+pub(crate) struct Waker(Arc<WakeState>);
 
 /// The side that waits.
-pub(crate) struct Waiter(Arc<Signal>);
+pub(crate) struct Waiter(Arc<WakeState>);
 
 /// A [`Waiter`], followed by the sockets that it waits for.
 pub(crate) struct SocketSet<'s>(Vec<WSAPOLLFD>, PhantomData<&'s UdpSocket>);
 
-struct Signal {
+struct WakeState {
     socket: UdpSocket,
     is_stopped: AtomicBool,
 }
@@ -33,7 +33,7 @@ pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
     socket.connect(socket.local_addr()?)?;
     socket.set_nonblocking(true)?;
-    let signal = Arc::new(Signal { socket, is_stopped: AtomicBool::new(false) });
+    let signal = Arc::new(WakeState { socket, is_stopped: AtomicBool::new(false) });
     Ok((Waker(signal.clone()), Waiter(signal)))
 }
 

@@ -17,13 +17,13 @@ const QUERY_INTERFACE: usize = 0;
 const RELEASE: usize = 2;
 
 /// A reference to one interface of an object.
-pub(crate) struct Object(*mut c_void);
+pub(crate) struct ComObject(*mut c_void);
 
 /// Creates an object of a class, and passes one of its interfaces to `work`.
 pub(crate) fn with_object<T>(
     class: u128,
     interface: u128,
-    work: impl FnOnce(&Object) -> io::Result<T>,
+    work: impl FnOnce(&ComObject) -> io::Result<T>,
 ) -> io::Result<T> {
     let class = GUID::from_u128(class);
     let interface = GUID::from_u128(interface);
@@ -34,7 +34,7 @@ pub(crate) fn with_object<T>(
         let started = CoInitializeEx(ptr::null(), COINIT_APARTMENTTHREADED.cast_unsigned());
         let created =
             CoCreateInstance(&class, ptr::null_mut(), CLSCTX_INPROC_SERVER, &interface, &mut raw);
-        let result = check(created).and_then(|()| work(&Object(raw)));
+        let result = check(created).and_then(|()| work(&ComObject(raw)));
         if started >= 0 {
             CoUninitialize();
         }
@@ -47,18 +47,18 @@ pub(crate) fn check(result: HRESULT) -> io::Result<()> {
     if result < 0 { Err(io::Error::from_raw_os_error(result)) } else { Ok(()) }
 }
 
-impl Object {
+impl ComObject {
     /// Passes another interface of this object to `work`.
     pub(crate) fn with_interface<T>(
         &self,
         interface: u128,
-        work: impl FnOnce(&Object) -> io::Result<T>,
+        work: impl FnOnce(&ComObject) -> io::Result<T>,
     ) -> io::Result<T> {
         let interface = GUID::from_u128(interface);
         let mut raw = ptr::null_mut::<c_void>();
         // SAFETY: every interface has this method, which takes these two pointers.
         unsafe { self.call2(QUERY_INTERFACE, &raw const interface, &raw mut raw) }?;
-        work(&Object(raw))
+        work(&ComObject(raw))
     }
 
     /// # Safety
@@ -98,7 +98,7 @@ impl Object {
     }
 }
 
-impl Drop for Object {
+impl Drop for ComObject {
     fn drop(&mut self) {
         // SAFETY: every interface has this method, and this is the only use of the reference.
         unsafe { self.method::<unsafe extern "system" fn(*mut c_void) -> u32>(RELEASE)(self.0) };

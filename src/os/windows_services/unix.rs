@@ -2,7 +2,7 @@
 
 use std::{io, path::Path, time::Duration};
 
-use super::Access;
+use super::ServicePathAccess;
 
 fn unsupported<T>() -> io::Result<T> {
     Err(io::ErrorKind::Unsupported.into())
@@ -42,7 +42,7 @@ pub(crate) fn request_stop(_name: &str) -> io::Result<()> {
     unsupported()
 }
 
-pub(crate) fn set_access(_name: &str, _path: &Path, _access: Option<Access>) -> io::Result<()> {
+pub(crate) fn set_access(_name: &str, _path: &Path, _access: Option<ServicePathAccess>) -> io::Result<()> {
     unsupported()
 }
 

@@ -36,7 +36,7 @@ use windows_sys::Win32::{
     UI::Shell::DeleteProfileW,
 };
 
-use super::Access;
+use super::ServicePathAccess;
 use crate::{
     limits::SERVICE_CHANGE_TIMEOUT,
     os::{
@@ -153,11 +153,11 @@ pub(crate) fn request_stop(name: &str) -> io::Result<()> {
 }
 
 /// Gives the virtual account of a service access to a path. `None` removes the access.
-pub(crate) fn set_access(name: &str, path: &Path, access: Option<Access>) -> io::Result<()> {
+pub(crate) fn set_access(name: &str, path: &Path, access: Option<ServicePathAccess>) -> io::Result<()> {
     let account = Sid::of_service(name);
     match access {
-        Some(Access::Full) => permissions::share_dir(path, account),
-        Some(Access::ReadFiles) => permissions::share_files_in(path, account),
+        Some(ServicePathAccess::Full) => permissions::share_dir(path, account),
+        Some(ServicePathAccess::ReadFiles) => permissions::share_files_in(path, account),
         None => permissions::unshare_dir(path, account),
     }
 }
@@ -190,10 +190,10 @@ fn ignoring(code: u32, result: io::Result<()>) -> io::Result<()> {
     result.or_else(|error| if has_code(&error, code) { Ok(()) } else { Err(error) })
 }
 
-type Work = Box<dyn FnOnce() -> bool + Send>;
+type ServiceMainFn = Box<dyn FnOnce() -> bool + Send>;
 
 /// The arguments of [`service_main`]. Windows passes it no pointer.
-static WORK: Mutex<Option<(&'static str, Work)>> = Mutex::new(None);
+static WORK: Mutex<Option<(&'static str, ServiceMainFn)>> = Mutex::new(None);
 static STATUS: OnceLock<ServiceStatusHandle> = OnceLock::new();
 static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);
 

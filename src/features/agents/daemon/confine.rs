@@ -19,7 +19,7 @@ use crate::{
         JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX,
     },
     os::{
-        confinement::{self, Ending, FileAccess, Paths, Processes, Rules},
+        confinement::{self, ExitReason, FileAccess, TaskPaths, ConfinedProcesses, ConfinementRules},
         privileges, stdio,
     },
 };
@@ -115,9 +115,9 @@ pub(crate) fn run_confined(
         .stdout(output_writer)
         .stderr(errors_writer);
     let TaskAccess { read, write, hidden, has_network, open_ports } = reach;
-    let paths = Paths { folder: &folder, program, read: &read, write: &write, hidden: &hidden };
+    let paths = TaskPaths { folder: &folder, program, read: &read, write: &write, hidden: &hidden };
     // The kernel's limits are above the measured limits, so that a measurement can name the limit.
-    let rules = Rules {
+    let rules = ConfinementRules {
         files: FileAccess::new(&paths),
         has_network,
         open_ports,
@@ -156,7 +156,7 @@ struct ResourceMonitor<'a> {
 }
 
 impl ResourceMonitor<'_> {
-    fn watch_until_exit(&self, processes: &mut Processes) -> Result<i32, TerminationReason> {
+    fn watch_until_exit(&self, processes: &mut ConfinedProcesses) -> Result<i32, TerminationReason> {
         const SIGKILL: i32 = 9;
         let begun = clock::tick();
         loop {
@@ -167,10 +167,10 @@ impl ResourceMonitor<'_> {
             // First, because a program may give up when the kernel refuses it a process.
             check_process_counts(processes)?;
             match processes.ending() {
-                Some(Ending::Status(status)) => return Ok(status),
-                Some(Ending::FileTooLong) => return Err(TerminationReason::Output(self.limits.files)),
-                Some(Ending::Signal(SIGKILL)) => return Err(TerminationReason::Killed),
-                Some(Ending::Signal(signal)) => return Err(TerminationReason::Signal(signal)),
+                Some(ExitReason::Status(status)) => return Ok(status),
+                Some(ExitReason::FileTooLong) => return Err(TerminationReason::Output(self.limits.files)),
+                Some(ExitReason::Signal(SIGKILL)) => return Err(TerminationReason::Killed),
+                Some(ExitReason::Signal(signal)) => return Err(TerminationReason::Signal(signal)),
                 None => {}
             }
             if clock::tick().since(begun) > self.limits.time {
@@ -181,7 +181,7 @@ impl ResourceMonitor<'_> {
         }
     }
 
-    fn check_usage(&self, processes: &Processes) -> Result<(), TerminationReason> {
+    fn check_usage(&self, processes: &ConfinedProcesses) -> Result<(), TerminationReason> {
         let usage = processes.measure(self.limits.memory);
         if usage.has_hidden_process {
             return Err(TerminationReason::Hidden);
@@ -220,7 +220,7 @@ impl ResourceMonitor<'_> {
     }
 }
 
-fn check_process_counts(processes: &mut Processes) -> Result<(), TerminationReason> {
+fn check_process_counts(processes: &mut ConfinedProcesses) -> Result<(), TerminationReason> {
     // Processes that have ended stay listed until they are reaped.
     processes.ending();
     match processes.count() {

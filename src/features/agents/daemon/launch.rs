@@ -75,7 +75,7 @@ impl TaskLauncher {
         let own_folder = program.path.parent().filter(|folder| folder.parent().is_some());
         read.extend(own_folder.map(Path::to_owned));
         let hidden = self.find_paths_to_hide(node, key_dirs, &[&read[..], &write[..]].concat());
-        let mut command = process::this_program();
+        let mut command = process::command_for_this_program();
         command
             .arg(CONFINE_SUBCOMMAND)
             .arg(format!("--time={}", program.time.as_secs()))

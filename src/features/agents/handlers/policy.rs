@@ -16,7 +16,7 @@ use crate::{
     key::{PublicKey, RawKey},
     node::Node,
     os::{
-        confinement::{self, Gap, Support},
+        confinement::{self, ConfinementGap, ConfinementSupport},
         permissions,
     },
 };
@@ -87,10 +87,10 @@ pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
 }
 
 /// The means of confinement that this machine lacks, if it has an agent with a program.
-pub(crate) fn find_confinement_gaps(node: &Node) -> Vec<Gap> {
+pub(crate) fn find_confinement_gaps(node: &Node) -> Vec<ConfinementGap> {
     let has_program = || node.with_agents(|agents| agents.own().any(|own| own.program.is_some()));
     match node.has_agents() && has_program().unwrap_or(false) {
-        true => Support::get().gaps(),
+        true => ConfinementSupport::get().gaps(),
         false => Vec::new(),
     }
 }

@@ -168,7 +168,7 @@ fn sanitize_file_name(platform: Platform, name: &str) -> String {
     if file_names::refusal(platform, name).is_none() {
         return name.to_owned();
     }
-    let name = name.replace(file_names::RESERVED, "_");
+    let name = name.replace(file_names::RESERVED_CHARACTERS, "_");
     let start = if file_names::device(&name).is_some() { "_" } else { "" };
     let end = if name.ends_with(['.', ' ']) { "_" } else { "" };
     format!("{start}{name}{end}")

@@ -19,14 +19,14 @@ use crate::{
         SitePart,
         limits::{SITE_VERIFIED_PARTS_MAX, SITE_VERIFICATION_TTL},
     },
-    os::file_system::{self, Version},
+    os::file_system::{self, FileVersion},
     runtime::spawn_blocking,
     time::Tick,
     util::mutex::lock,
 };
 
 /// Changes with every write to a file.
-type FileChangeStamp = (Version, (i64, i64));
+type FileChangeStamp = (FileVersion, (i64, i64));
 
 fn read_change_stamp(file: &File) -> Option<FileChangeStamp> {
     file_system::stamp(file).ok()

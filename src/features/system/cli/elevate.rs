@@ -25,7 +25,7 @@ pub(crate) fn run_as_root(context: &mut CommandContext) -> Result<()> {
     let line = joined(words.iter().map(|word| shell_quote(word.display())), " ");
     let refusal =
         |command| ClientError::refused(format!("{}. Run: {command}", ClientError::RootRequired));
-    let Some(tool) = privileges::root_tool() else {
+    let Some(tool) = privileges::find_elevation_program() else {
         return Err(refusal(format!("su -c {}", shell_quote(line))));
     };
     if !context.ui().can_confirm() {

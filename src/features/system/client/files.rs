@@ -233,7 +233,7 @@ impl FilesystemRoot {
             PathEntry::File { content, mode, owner } => {
                 fs::create_dir_all(parent)?;
                 write_new_file(&aside, &content.bytes(), *mode, *owner)?;
-                file_system::copy_label(at, &aside);
+                file_system::copy_selinux_label(at, &aside);
                 self.check_injected_failure()?;
                 if let Err(error) = fs::rename(&aside, at) {
                     remove(&aside)?;

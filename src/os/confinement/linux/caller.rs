@@ -21,10 +21,10 @@ use rustix::{
     process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open},
 };
 
-use super::paths::path_of;
+use super::paths::descriptor_path;
 
 /// The supervisor's decision. An error makes the call fail.
-pub(super) enum Reply {
+pub(super) enum SyscallReply {
     /// The kernel performs the call. Only for arguments in registers, or calls that Landlock checks afterwards.
     Continue,
     /// The supervisor has performed the call.
@@ -35,30 +35,30 @@ pub(super) enum Reply {
     Opened { file: OwnedFd, closes_on_exec: bool },
 }
 
-pub(super) struct Call {
+pub(super) struct InterceptedSyscall {
     pub number: c_long,
     pub thread: u32,
     pub arguments: [u64; 6],
 }
 
 /// An existing file, and its path without symbolic links.
-pub(super) struct Found {
+pub(super) struct ResolvedFile {
     pub file: OwnedFd,
     pub path: PathBuf,
 }
 
-impl Found {
+impl ResolvedFile {
     /// Opens a path without access to its content.
-    pub(crate) fn at(path: &Path, follows_link: bool) -> io::Result<Found> {
+    pub(crate) fn at(path: &Path, follows_link: bool) -> io::Result<ResolvedFile> {
         let last = if follows_link { OFlags::empty() } else { OFlags::NOFOLLOW };
         let file = rustix::fs::open(path, OFlags::PATH | OFlags::CLOEXEC | last, Mode::empty())?;
-        Ok(Found { path: fs::read_link(path_of(&file))?, file })
+        Ok(ResolvedFile { path: fs::read_link(descriptor_path(&file))?, file })
     }
 }
 
-impl Call {
+impl InterceptedSyscall {
     /// An argument of type `int`.
-    pub(crate) fn int(&self, index: usize) -> c_int {
+    pub(crate) fn int_argument(&self, index: usize) -> c_int {
         self.arguments[index] as c_int
     }
 
@@ -85,7 +85,7 @@ impl Call {
     }
 
     /// The path by which the supervisor reaches what the caller means. `folder` is a descriptor or `AT_FDCWD`.
-    pub(crate) fn locate(&self, folder: c_int, path: &Path) -> PathBuf {
+    pub(crate) fn resolve_caller_path(&self, folder: c_int, path: &Path) -> PathBuf {
         if let Ok(rest) = path.strip_prefix("/proc/self") {
             return self.entry("").join(rest);
         }
@@ -101,14 +101,14 @@ impl Call {
     pub(crate) fn descriptor(&self, index: usize) -> io::Result<OwnedFd> {
         let process = self.status("Tgid", 10)?.cast_signed();
         let process = pidfd_open(Pid::from_raw(process).ok_or(Errno::SRCH)?, PidfdFlags::empty())?;
-        if self.int(index) < 0 {
+        if self.int_argument(index) < 0 {
             return Err(Errno::BADF.into());
         }
-        Ok(pidfd_getfd(process, self.int(index), PidfdGetfdFlags::empty())?)
+        Ok(pidfd_getfd(process, self.int_argument(index), PidfdGetfdFlags::empty())?)
     }
 
     /// The mode of a new file: an argument, less the caller's umask.
-    pub(crate) fn new_mode(&self, index: usize) -> io::Result<Mode> {
+    pub(crate) fn mode_after_umask(&self, index: usize) -> io::Result<Mode> {
         Ok(Mode::from_raw_mode(self.arguments[index] as u32 & !self.status("Umask", 8)?))
     }
 

@@ -8,9 +8,9 @@ use std::{
 use libc::{c_int, c_long, sock_filter};
 
 /// The first version of Landlock that covers truncation (Linux 6.2).
-const TRUNCATE_VERSION: u32 = 3;
+const LANDLOCK_TRUNCATE_VERSION: u32 = 3;
 /// The first version of Landlock that covers signals (Linux 6.12).
-pub(super) const SIGNAL_SCOPE_VERSION: u32 = 6;
+pub(super) const LANDLOCK_SIGNAL_VERSION: u32 = 6;
 
 /// `AUDIT_ARCH_*` of this program. 32-bit systems have further system calls, which the lists here do not cover.
 const ARCHITECTURE: Option<u32> = match () {
@@ -51,7 +51,7 @@ older_calls! {
 }
 
 /// The system calls that the filter has to cover.
-pub(super) struct Needs {
+pub(super) struct FilterRequirements {
     /// The version of Landlock; 0 without it.
     pub landlock: u32,
     pub can_supervise: bool,
@@ -62,7 +62,7 @@ pub(super) struct Needs {
 }
 
 #[derive(Clone, Copy)]
-enum Action {
+enum SeccompAction {
     Allow,
     /// Fails with this error. With 0 the call succeeds and does nothing.
     Fail(c_int),
@@ -71,65 +71,65 @@ enum Action {
 
 /// Whether the masked lower half of an argument has a value. The kernel ignores the upper half of all tested arguments.
 #[derive(Clone, Copy)]
-struct Test {
+struct ArgumentCondition {
     argument: u32,
     mask: u32,
     value: u32,
     is_equal: bool,
 }
 
-fn is(argument: u32, value: c_int) -> Test {
-    masked(argument, -1, value)
+fn is(argument: u32, value: c_int) -> ArgumentCondition {
+    masked_argument_equals(argument, -1, value)
 }
 
-fn is_not(argument: u32, value: c_int) -> Test {
-    Test { is_equal: false, ..is(argument, value) }
+fn argument_differs(argument: u32, value: c_int) -> ArgumentCondition {
+    ArgumentCondition { is_equal: false, ..is(argument, value) }
 }
 
-fn masked(argument: u32, mask: c_int, value: c_int) -> Test {
-    Test { argument, mask: mask.cast_unsigned(), value: value.cast_unsigned(), is_equal: true }
+fn masked_argument_equals(argument: u32, mask: c_int, value: c_int) -> ArgumentCondition {
+    ArgumentCondition { argument, mask: mask.cast_unsigned(), value: value.cast_unsigned(), is_equal: true }
 }
 
-fn has_any(argument: u32, bits: c_int) -> Test {
-    Test { is_equal: false, ..masked(argument, bits, 0) }
+fn argument_has_any_bit(argument: u32, bits: c_int) -> ArgumentCondition {
+    ArgumentCondition { is_equal: false, ..masked_argument_equals(argument, bits, 0) }
 }
 
 /// A program in classic BPF. The first rule that matches decides, and calls without a rule are allowed.
-pub(super) struct Filter {
+pub(super) struct SeccompFilter {
     code: Vec<sock_filter>,
     is_supervised: bool,
 }
 
 // Offsets in `struct seccomp_data`.
-const NUMBER_AT: u32 = 0;
-const ARCHITECTURE_AT: u32 = 4;
-const ARGUMENTS_AT: u32 = 16;
+const SYSCALL_NUMBER_OFFSET: u32 = 0;
+const ARCHITECTURE_OFFSET: u32 = 4;
+const ARGUMENTS_OFFSET: u32 = 16;
 
-impl Filter {
+impl SeccompFilter {
     /// A filter without rules.
-    pub(crate) fn empty(is_supervised: bool) -> Filter {
+    pub(crate) fn empty(is_supervised: bool) -> SeccompFilter {
         let code = vec![
-            load(ARCHITECTURE_AT),
-            jump(libc::BPF_JEQ, ARCHITECTURE.unwrap_or(0), 1, 0),
-            finish(Action::Fail(libc::ENOSYS)),
-            load(NUMBER_AT),
-            jump(libc::BPF_JGE, FIRST_UNKNOWN_CALL, 0, 1),
-            finish(Action::Fail(libc::ENOSYS)),
+            load(ARCHITECTURE_OFFSET),
+            jump_instruction(libc::BPF_JEQ, ARCHITECTURE.unwrap_or(0), 1, 0),
+            return_instruction(SeccompAction::Fail(libc::ENOSYS)),
+            load(SYSCALL_NUMBER_OFFSET),
+            jump_instruction(libc::BPF_JGE, FIRST_UNKNOWN_CALL, 0, 1),
+            return_instruction(SeccompAction::Fail(libc::ENOSYS)),
         ];
-        Filter { code, is_supervised }
+        SeccompFilter { code, is_supervised }
     }
 
-    pub(crate) fn new(needs: &Needs) -> Filter {
-        let mut filter = Filter::empty(needs.can_supervise);
-        filter.cover_detours();
-        filter.cover_sockets(needs);
-        filter.cover_processes(needs);
-        filter.cover_files(needs);
+    pub(crate) fn new(needs: &FilterRequirements) -> SeccompFilter {
+        let mut filter = SeccompFilter::empty(needs.can_supervise);
+        filter.add_bypass_rules();
+        filter.add_socket_rules(needs);
+        filter.add_process_rules(needs);
+        filter.add_file_rules(needs);
         filter
     }
 
     /// Interfaces that bypass the other rules, share state with the user's other programs, or escape the measurements.
-    fn cover_detours(&mut self) {
+    fn add_bypass_rules(&mut self) {
         // Libraries fall back to older calls. The first three keep their arguments where a filter cannot read them.
         let missing = [
             libc::SYS_io_uring_setup,
@@ -153,69 +153,69 @@ impl Filter {
             libc::SYS_shmctl,
             libc::SYS_shmat,
         ];
-        self.rules(&missing, &[], Action::Fail(libc::ENOSYS));
-        let refused = Action::Fail(libc::EPERM);
+        self.rules(&missing, &[], SeccompAction::Fail(libc::ENOSYS));
+        let refused = SeccompAction::Fail(libc::EPERM);
         let calls = [libc::SYS_unshare, libc::SYS_setns, libc::SYS_bpf, libc::SYS_perf_event_open];
         self.rules(&calls, &[], refused);
-        self.rule(libc::SYS_clone, &[has_any(0, libc::CLONE_NEWUSER)], refused);
+        self.rule(libc::SYS_clone, &[argument_has_any_bit(0, libc::CLONE_NEWUSER)], refused);
         // A process that is not dumpable cannot be measured.
-        self.rule(libc::SYS_prctl, &[is(0, libc::PR_SET_DUMPABLE)], Action::Fail(0));
+        self.rule(libc::SYS_prctl, &[is(0, libc::PR_SET_DUMPABLE)], SeccompAction::Fail(0));
         // It would fill a disk between two measurements.
-        self.rule(libc::SYS_fallocate, &[], Action::Fail(libc::EOPNOTSUPP));
+        self.rule(libc::SYS_fallocate, &[], SeccompAction::Fail(libc::EOPNOTSUPP));
     }
 
-    fn cover_sockets(&mut self, needs: &Needs) {
+    fn add_socket_rules(&mut self, needs: &FilterRequirements) {
         const TYPE_MASK: c_int = 0xf;
-        let refused = Action::Fail(libc::EACCES);
+        let refused = SeccompAction::Fail(libc::EACCES);
         let socket = libc::SYS_socket;
         // A Unix datagram socket can send to any address without connecting.
         for kind in [libc::SOCK_STREAM, libc::SOCK_SEQPACKET] {
-            let is_local = [is(0, libc::AF_UNIX), masked(1, TYPE_MASK, kind)];
-            self.rule(libc::SYS_socketpair, &is_local, Action::Allow);
+            let is_local = [is(0, libc::AF_UNIX), masked_argument_equals(1, TYPE_MASK, kind)];
+            self.rule(libc::SYS_socketpair, &is_local, SeccompAction::Allow);
             if needs.can_connect {
-                self.rule(socket, &is_local, Action::Allow);
+                self.rule(socket, &is_local, SeccompAction::Allow);
             }
         }
         if needs.has_network {
             for family in [libc::AF_INET, libc::AF_INET6] {
                 self.rule(
                     socket,
-                    &[is(0, family), masked(1, TYPE_MASK, libc::SOCK_DGRAM)],
-                    Action::Allow,
+                    &[is(0, family), masked_argument_equals(1, TYPE_MASK, libc::SOCK_DGRAM)],
+                    SeccompAction::Allow,
                 );
                 for protocol in [0, libc::IPPROTO_TCP] {
                     let is_tcp =
-                        [is(0, family), masked(1, TYPE_MASK, libc::SOCK_STREAM), is(2, protocol)];
-                    self.rule(socket, &is_tcp, Action::Allow);
+                        [is(0, family), masked_argument_equals(1, TYPE_MASK, libc::SOCK_STREAM), is(2, protocol)];
+                    self.rule(socket, &is_tcp, SeccompAction::Allow);
                 }
             }
             // For getifaddrs and getaddrinfo.
             let is_route = [is(0, libc::AF_NETLINK), is(2, libc::NETLINK_ROUTE)];
-            self.rule(socket, &is_route, Action::Allow);
+            self.rule(socket, &is_route, SeccompAction::Allow);
         }
         self.rules(&[socket, libc::SYS_socketpair], &[], refused);
         if needs.can_connect {
-            self.rule(libc::SYS_connect, &[], Action::Supervise);
+            self.rule(libc::SYS_connect, &[], SeccompAction::Supervise);
         }
         // TCP Fast Open connects without calling connect.
         for (call, flags) in
             [(libc::SYS_sendto, 3), (libc::SYS_sendmsg, 2), (libc::SYS_sendmmsg, 3)]
         {
-            self.rule(call, &[has_any(flags, libc::MSG_FASTOPEN)], Action::Fail(libc::EOPNOTSUPP));
+            self.rule(call, &[argument_has_any_bit(flags, libc::MSG_FASTOPEN)], SeccompAction::Fail(libc::EOPNOTSUPP));
         }
         // With it, a program of the same user gets a share of the daemon's DNS queries.
         let shares_port = [is(1, libc::SOL_SOCKET), is(2, libc::SO_REUSEPORT)];
-        self.rule(libc::SYS_setsockopt, &shares_port, Action::Fail(0));
+        self.rule(libc::SYS_setsockopt, &shares_port, SeccompAction::Fail(0));
     }
 
     /// Calls that act on another process of the same user.
-    fn cover_processes(&mut self, needs: &Needs) {
+    fn add_process_rules(&mut self, needs: &FilterRequirements) {
         const IOPRIO_WHO_PROCESS: c_int = 1;
         const F_SETOWN_EX: c_int = 15;
         const FIOSETOWN: c_int = 0x8901;
         const SIOCSPGRP: c_int = 0x8902;
-        let refused = Action::Fail(libc::EPERM);
-        let checked = if needs.can_supervise { Action::Supervise } else { refused };
+        let refused = SeccompAction::Fail(libc::EPERM);
+        let checked = if needs.can_supervise { SeccompAction::Supervise } else { refused };
         let calls = [
             libc::SYS_prlimit64,
             libc::SYS_sched_setaffinity,
@@ -223,14 +223,14 @@ impl Filter {
             libc::SYS_sched_setparam,
             libc::SYS_sched_setscheduler,
         ];
-        self.rules(&calls, &[is_not(0, 0)], checked);
+        self.rules(&calls, &[argument_differs(0, 0)], checked);
         for (call, one_process) in
             [(libc::SYS_setpriority, 0), (libc::SYS_ioprio_set, IOPRIO_WHO_PROCESS)]
         {
-            self.rule(call, &[is_not(0, one_process)], refused);
-            self.rule(call, &[is_not(1, 0)], checked);
+            self.rule(call, &[argument_differs(0, one_process)], refused);
+            self.rule(call, &[argument_differs(1, 0)], checked);
         }
-        if needs.landlock >= SIGNAL_SCOPE_VERSION || !needs.can_supervise {
+        if needs.landlock >= LANDLOCK_SIGNAL_VERSION || !needs.can_supervise {
             return;
         }
         let signals = [
@@ -240,10 +240,10 @@ impl Filter {
             libc::SYS_rt_sigqueueinfo,
             libc::SYS_rt_tgsigqueueinfo,
         ];
-        self.rules(&signals, &[is_not(0, 0)], Action::Supervise);
-        self.rule(libc::SYS_pidfd_send_signal, &[], Action::Fail(libc::ENOSYS));
+        self.rules(&signals, &[argument_differs(0, 0)], SeccompAction::Supervise);
+        self.rule(libc::SYS_pidfd_send_signal, &[], SeccompAction::Fail(libc::ENOSYS));
         // The owner of a descriptor gets a signal when the descriptor is ready.
-        self.rule(libc::SYS_fcntl, &[is(1, libc::F_SETOWN), is_not(2, 0)], Action::Supervise);
+        self.rule(libc::SYS_fcntl, &[is(1, libc::F_SETOWN), argument_differs(2, 0)], SeccompAction::Supervise);
         self.rule(libc::SYS_fcntl, &[is(1, F_SETOWN_EX)], refused);
         for request in [FIOSETOWN, SIOCSPGRP] {
             self.rule(libc::SYS_ioctl, &[is(1, request)], refused);
@@ -251,13 +251,13 @@ impl Filter {
     }
 
     /// Covers the access that Landlock does not cover, or that its rules cannot express.
-    fn cover_files(&mut self, needs: &Needs) {
+    fn add_file_rules(&mut self, needs: &FilterRequirements) {
         /// TIOCSTI, FS_IOC_SETFLAGS, FS_IOC_FSSETXATTR, FS_IOC_ENABLE_VERITY and FS_IOC_SET_ENCRYPTION_POLICY.
-        const CHANGES: [u32; 5] = [0x5412, 0x4008_6602, 0x401c_5820, 0x4080_6685, 0x800c_6613];
+        const MODIFYING_IOCTLS: [u32; 5] = [0x5412, 0x4008_6602, 0x401c_5820, 0x4080_6685, 0x800c_6613];
         const ACCESS_MODE: c_int = 3;
-        let refused = Action::Fail(libc::EACCES);
-        for request in CHANGES {
-            self.rule(libc::SYS_ioctl, &[is(1, request.cast_signed())], Action::Fail(libc::EPERM));
+        let refused = SeccompAction::Fail(libc::EACCES);
+        for request in MODIFYING_IOCTLS {
+            self.rule(libc::SYS_ioctl, &[is(1, request.cast_signed())], SeccompAction::Fail(libc::EPERM));
         }
         // A lease on a readable file would make other programs wait to open it.
         self.rule(libc::SYS_fcntl, &[is(1, libc::F_SETLEASE)], refused);
@@ -275,25 +275,25 @@ impl Filter {
             libc::SYS_lremovexattr,
             libc::SYS_fremovexattr,
         ];
-        self.rules(&extended_attributes, &[], Action::Fail(libc::EOPNOTSUPP));
+        self.rules(&extended_attributes, &[], SeccompAction::Fail(libc::EOPNOTSUPP));
         // The events of a folder name its files. The supervisor needs the caller's descriptor, as for a connection.
-        let watch = if needs.can_connect { Action::Supervise } else { refused };
+        let watch = if needs.can_connect { SeccompAction::Supervise } else { refused };
         self.rule(libc::SYS_inotify_add_watch, &[], watch);
         let opens = [(SYS_OPEN, 1), (libc::SYS_openat, 2)];
         for (call, flags) in opens {
             // Landlock checks no right for a file that is opened neither for reading nor for writing.
-            self.rule(call, &[masked(flags, ACCESS_MODE, ACCESS_MODE)], refused);
-            self.rule(call, &[masked(flags, ACCESS_MODE | libc::O_TRUNC, libc::O_TRUNC)], refused);
+            self.rule(call, &[masked_argument_equals(flags, ACCESS_MODE, ACCESS_MODE)], refused);
+            self.rule(call, &[masked_argument_equals(flags, ACCESS_MODE | libc::O_TRUNC, libc::O_TRUNC)], refused);
         }
-        let checks_truncation = needs.landlock < TRUNCATE_VERSION || needs.has_split_folders;
+        let checks_truncation = needs.landlock < LANDLOCK_TRUNCATE_VERSION || needs.has_split_folders;
         if !needs.can_supervise {
-            if needs.landlock < TRUNCATE_VERSION {
+            if needs.landlock < LANDLOCK_TRUNCATE_VERSION {
                 self.rule(libc::SYS_truncate, &[], refused);
             }
             return;
         }
         if checks_truncation {
-            self.rule(libc::SYS_truncate, &[], Action::Supervise);
+            self.rule(libc::SYS_truncate, &[], SeccompAction::Supervise);
         }
         let attributes = [
             SYS_CHMOD,
@@ -309,19 +309,19 @@ impl Filter {
             SYS_FUTIMESAT,
             libc::SYS_utimensat,
         ];
-        self.rules(&attributes, &[], Action::Supervise);
+        self.rules(&attributes, &[], SeccompAction::Supervise);
         if needs.landlock == 0 {
             return;
         }
         // sem_open and shm_open use these calls and flags in /dev/shm.
         let links = [SYS_LINK, libc::SYS_linkat, SYS_UNLINK, libc::SYS_unlinkat];
-        self.rules(&links, &[], Action::Supervise);
+        self.rules(&links, &[], SeccompAction::Supervise);
         for (call, flags) in opens {
             let is_shared_memory = [
-                masked(flags, ACCESS_MODE, libc::O_RDWR),
-                has_any(flags, libc::O_EXCL | libc::O_NOFOLLOW),
+                masked_argument_equals(flags, ACCESS_MODE, libc::O_RDWR),
+                argument_has_any_bit(flags, libc::O_EXCL | libc::O_NOFOLLOW),
             ];
-            self.rule(call, &is_shared_memory, Action::Supervise);
+            self.rule(call, &is_shared_memory, SeccompAction::Supervise);
         }
         if needs.has_split_folders {
             let entries = [
@@ -337,29 +337,29 @@ impl Filter {
                 SYS_SYMLINK,
                 libc::SYS_symlinkat,
             ];
-            self.rules(&entries, &[], Action::Supervise);
+            self.rules(&entries, &[], SeccompAction::Supervise);
         }
     }
 
-    fn rules(&mut self, calls: &[c_long], tests: &[Test], action: Action) {
+    fn rules(&mut self, calls: &[c_long], tests: &[ArgumentCondition], action: SeccompAction) {
         calls.iter().for_each(|call| self.rule(*call, tests, action));
     }
 
-    fn rule(&mut self, call: c_long, tests: &[Test], action: Action) {
+    fn rule(&mut self, call: c_long, tests: &[ArgumentCondition], action: SeccompAction) {
         let Ok(call) = u32::try_from(call) else { return };
         // Each test has three instructions. A mismatch skips the remaining tests and the action.
         let skipped = |tests_done: usize| (3 * (tests.len() - tests_done) + 1) as u8;
-        self.code.extend([load(NUMBER_AT), jump(libc::BPF_JEQ, call, 0, skipped(0))]);
+        self.code.extend([load(SYSCALL_NUMBER_OFFSET), jump_instruction(libc::BPF_JEQ, call, 0, skipped(0))]);
         for (index, test) in tests.iter().enumerate() {
             let skip = skipped(index + 1);
             let (if_equal, otherwise) = if test.is_equal { (0, skip) } else { (skip, 0) };
             self.code.extend([
-                load(ARGUMENTS_AT + 8 * test.argument),
+                load(ARGUMENTS_OFFSET + 8 * test.argument),
                 instruction(libc::BPF_ALU | libc::BPF_AND | libc::BPF_K, test.mask),
-                jump(libc::BPF_JEQ, test.value, if_equal, otherwise),
+                jump_instruction(libc::BPF_JEQ, test.value, if_equal, otherwise),
             ]);
         }
-        self.code.push(finish(action));
+        self.code.push(return_instruction(action));
     }
 
     /// Applies the filter to this thread and its future children. Returns the descriptor for the supervisor, if there is one.
@@ -379,7 +379,7 @@ impl Filter {
     #[expect(unsafe_code, reason = "no crate in use has seccomp's user notification")]
     fn load(&self, flags: libc::c_uint) -> io::Result<Option<OwnedFd>> {
         const SET_MODE_FILTER: libc::c_uint = 1;
-        let mut code = [&self.code[..], &[finish(Action::Allow)]].concat();
+        let mut code = [&self.code[..], &[return_instruction(SeccompAction::Allow)]].concat();
         let program = libc::sock_fprog { len: code.len() as u16, filter: code.as_mut_ptr() };
         // SAFETY: the kernel copies the program, which lives until the call returns.
         match unsafe {
@@ -402,16 +402,16 @@ fn load(offset: u32) -> sock_filter {
 }
 
 /// Compares with a value, and skips a number of instructions for each outcome.
-fn jump(comparison: u32, value: u32, if_true: u8, if_false: u8) -> sock_filter {
+fn jump_instruction(comparison: u32, value: u32, if_true: u8, if_false: u8) -> sock_filter {
     let compare = instruction(libc::BPF_JMP | comparison | libc::BPF_K, value);
     sock_filter { jt: if_true, jf: if_false, ..compare }
 }
 
-fn finish(action: Action) -> sock_filter {
+fn return_instruction(action: SeccompAction) -> sock_filter {
     let result = match action {
-        Action::Allow => libc::SECCOMP_RET_ALLOW,
-        Action::Fail(error) => libc::SECCOMP_RET_ERRNO | error.cast_unsigned(),
-        Action::Supervise => libc::SECCOMP_RET_USER_NOTIF,
+        SeccompAction::Allow => libc::SECCOMP_RET_ALLOW,
+        SeccompAction::Fail(error) => libc::SECCOMP_RET_ERRNO | error.cast_unsigned(),
+        SeccompAction::Supervise => libc::SECCOMP_RET_USER_NOTIF,
     };
     instruction(libc::BPF_RET | libc::BPF_K, result)
 }

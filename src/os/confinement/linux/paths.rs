@@ -21,10 +21,10 @@ use landlock::{
 };
 use rustix::fs::{FileType, Mode, OFlags};
 
-use crate::os::confinement::Paths;
+use crate::os::confinement::TaskPaths;
 
 /// Programs, libraries, and the data that runtimes read when they start.
-const SYSTEM: [&str; 21] = [
+const SYSTEM_READ_PATHS: [&str; 21] = [
     "/bin",
     "/sbin",
     "/lib",
@@ -50,13 +50,13 @@ const SYSTEM: [&str; 21] = [
     "/dev/zero",
 ];
 /// A program reads the part of it that every user may read.
-const SETTINGS: &str = "/etc";
+const SYSTEM_CONFIG_DIR: &str = "/etc";
 /// Devices that store nothing.
-const SINKS: [&str; 3] = ["/dev/null", "/dev/zero", "/dev/full"];
+const SINK_DEVICES: [&str; 3] = ["/dev/null", "/dev/zero", "/dev/full"];
 /// Writing here can stop the daemon, and /dev has the disks and the user's terminals.
 const KERNEL_FOLDERS: [&str; 3] = ["/proc", "/sys", "/dev"];
 
-/// [`Paths`] with the system's own, and without symbolic links.
+/// [`TaskPaths`] with the system's own, and without symbolic links.
 pub(crate) struct FileAccess {
     pub(super) folder: PathBuf,
     program: PathBuf,
@@ -77,18 +77,18 @@ pub(crate) struct FileAccess {
 type FileId = (u64, u64);
 
 impl FileAccess {
-    pub(crate) fn new(paths: &Paths<'_>) -> FileAccess {
+    pub(crate) fn new(paths: &TaskPaths<'_>) -> FileAccess {
         let mut hidden: Vec<PathBuf> = paths.hidden.iter().map(|path| real(path)).collect();
         // If a task removed a link on the way to a hidden path, the link's target would not be hidden from the next task.
-        hidden.extend(paths.hidden.iter().flat_map(|path| links_on_way(path)));
+        hidden.extend(paths.hidden.iter().flat_map(|path| symlinks_along_path(path)));
         // A task could replace a path below a writable folder with a link, which would lead the next task elsewhere.
         let is_covered = |path: &Path| path.parent().is_some_and(|dir| is_below(dir, paths.write));
         let granted = |paths: &[PathBuf]| -> Vec<PathBuf> {
-            let named = paths.iter().filter(|path| is_of_kernel(path) || !is_covered(path));
+            let named = paths.iter().filter(|path| is_kernel_path(path) || !is_covered(path));
             let existing = named.filter_map(|path| path.canonicalize().ok());
-            existing.flat_map(without_kernel).filter(|path| !is_below(path, &hidden)).collect()
+            existing.flat_map(exclude_kernel_paths).filter(|path| !is_below(path, &hidden)).collect()
         };
-        let mut read: Vec<PathBuf> = SYSTEM.iter().map(PathBuf::from).collect();
+        let mut read: Vec<PathBuf> = SYSTEM_READ_PATHS.iter().map(PathBuf::from).collect();
         read.extend_from_slice(paths.read);
         let has_root = paths.read.iter().chain(paths.write).any(|path| path.parent().is_none());
         read.extend(has_root.then(|| PathBuf::from("/sys")));
@@ -153,7 +153,7 @@ impl FileAccess {
     }
 
     /// Whether exactly this path was named as writable.
-    pub(super) fn is_named(&self, path: &Path) -> bool {
+    pub(super) fn is_explicitly_writable(&self, path: &Path) -> bool {
         self.named_writable.iter().any(|named| named == path)
     }
 
@@ -163,7 +163,7 @@ impl FileAccess {
     }
 
     /// The rules for this version of Landlock.
-    pub(super) fn ruleset(&self, version: u32) -> io::Result<RulesetCreated> {
+    pub(super) fn build_landlock_ruleset(&self, version: u32) -> io::Result<RulesetCreated> {
         // Later versions add rights to devices and sockets, which the filter covers.
         let abi = match version {
             1 => ABI::V1,
@@ -176,18 +176,18 @@ impl FileAccess {
             .handle_access(all)
             .and_then(|ruleset| ruleset.scope(Scope::Signal | Scope::AbstractUnixSocket))
             .and_then(Ruleset::create);
-        let mut rules = Rules { ruleset: ruleset.map_err(io::Error::other)?, abi };
+        let mut rules = LandlockRuleBuilder { ruleset: ruleset.map_err(io::Error::other)?, abi };
         rules.allow(&self.folder, all)?;
         rules.allow(&self.program, read)?;
-        for path in SINKS {
+        for path in SINK_DEVICES {
             rules.allow(Path::new(path), all)?;
         }
         for (paths, rights) in [(&self.read, read), (&self.write, all)] {
             paths.iter().try_for_each(|path| rules.allow_except(path, rights, &self.hidden))?;
         }
-        let settings = real(Path::new(SETTINGS));
+        let settings = real(Path::new(SYSTEM_CONFIG_DIR));
         let mut private = self.hidden.clone();
-        find_private(&settings, &mut private);
+        collect_private_entries(&settings, &mut private);
         rules.allow_except(&settings, read, &private)?;
         if !self.folder.starts_with(&settings) {
             rules.allow(&settings, AccessFs::ReadDir.into())?;
@@ -196,15 +196,15 @@ impl FileAccess {
     }
 }
 
-struct Rules {
+struct LandlockRuleBuilder {
     ruleset: RulesetCreated,
     abi: ABI,
 }
 
-impl Rules {
+impl LandlockRuleBuilder {
     /// Adds a rule, unless the path is missing or has a symbolic link, which another task may just have put there.
     fn allow(&mut self, path: &Path, rights: BitFlags<AccessFs>) -> io::Result<()> {
-        let Ok(file) = open_real(path) else { return Ok(()) };
+        let Ok(file) = open_without_symlinks(path) else { return Ok(()) };
         let rights = match FileType::from_raw_mode(rustix::fs::fstat(&file)?.st_mode) {
             FileType::Directory => rights,
             _ => rights & AccessFs::from_file(self.abi),
@@ -230,26 +230,26 @@ impl Rules {
 }
 
 /// Opens a path that has no symbolic link, without access to its content.
-pub(super) fn open_real(path: &Path) -> io::Result<OwnedFd> {
+pub(super) fn open_without_symlinks(path: &Path) -> io::Result<OwnedFd> {
     // openat2 could refuse links itself, but systemd's RestrictSUIDSGID forbids that call.
     let file = rustix::fs::open(path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?;
-    match fs::read_link(path_of(&file))? == path {
+    match fs::read_link(descriptor_path(&file))? == path {
         true => Ok(file),
         false => Err(rustix::io::Errno::LOOP.into()),
     }
 }
 
 /// A path that leads to the file of a descriptor, whatever happens to the file's name.
-pub(super) fn path_of(file: &OwnedFd) -> PathBuf {
+pub(super) fn descriptor_path(file: &OwnedFd) -> PathBuf {
     format!("/proc/self/fd/{}", file.as_raw_fd()).into()
 }
 
 /// Lets the owner list a folder of a running task, which may replace the folder with a link at any time.
 pub(crate) fn make_listable(folder: &Path) -> io::Result<()> {
-    let folder = open_real(folder)?;
+    let folder = open_without_symlinks(folder)?;
     let mode = Mode::from_raw_mode(rustix::fs::fstat(&folder)?.st_mode);
     if !mode.contains(Mode::RUSR | Mode::XUSR) {
-        rustix::fs::chmod(path_of(&folder), mode | Mode::RUSR | Mode::XUSR)?;
+        rustix::fs::chmod(descriptor_path(&folder), mode | Mode::RUSR | Mode::XUSR)?;
     }
     Ok(())
 }
@@ -277,7 +277,7 @@ fn real(path: &Path) -> PathBuf {
 }
 
 /// The symbolic links through which a path leads, each in its real folder.
-fn links_on_way(path: &Path) -> Vec<PathBuf> {
+fn symlinks_along_path(path: &Path) -> Vec<PathBuf> {
     /// The kernel follows no more (path_resolution(7)).
     const LINKS_MAX: usize = 40;
     let mut links = Vec::<PathBuf>::new();
@@ -304,12 +304,12 @@ fn entries(folder: &Path) -> impl Iterator<Item = (PathBuf, Metadata)> + use<> {
         .filter(|(_, metadata)| !metadata.is_symlink())
 }
 
-fn is_of_kernel(path: &Path) -> bool {
+fn is_kernel_path(path: &Path) -> bool {
     KERNEL_FOLDERS.iter().any(|folder| path.starts_with(folder))
 }
 
 /// Replaces `/` and `/dev` with their harmless entries.
-fn without_kernel(path: PathBuf) -> Vec<PathBuf> {
+fn exclude_kernel_paths(path: PathBuf) -> Vec<PathBuf> {
     if path.parent().is_some() && path != Path::new("/dev") {
         return vec![path];
     }
@@ -320,15 +320,15 @@ fn without_kernel(path: PathBuf) -> Vec<PathBuf> {
     };
     let devices = entries(Path::new("/dev"))
         .filter(|(path, metadata)| !metadata.file_type().is_block_device() && !is_terminal(path));
-    let folders = entries(&path).filter(|(path, _)| !is_of_kernel(path));
+    let folders = entries(&path).filter(|(path, _)| !is_kernel_path(path));
     devices.chain(folders).map(|(path, _)| path).collect()
 }
 
 /// Collects the entries below a folder that not every user may read.
-fn find_private(folder: &Path, private: &mut Vec<PathBuf>) {
+fn collect_private_entries(folder: &Path, private: &mut Vec<PathBuf>) {
     for (path, metadata) in entries(folder) {
         match (metadata.is_dir(), metadata.mode() & 0o5) {
-            (true, 0o5) => find_private(&path, private),
+            (true, 0o5) => collect_private_entries(&path, private),
             (false, 0o4 | 0o5) => {}
             _ => private.push(path),
         }
@@ -349,7 +349,7 @@ mod tests {
             fs::create_dir_all(at(folder)).unwrap();
         }
         std::os::unix::fs::symlink(at("dotfiles"), at("config")).unwrap();
-        let access = FileAccess::new(&Paths {
+        let access = FileAccess::new(&TaskPaths {
             folder: &at("share/data/tasks/1"),
             program: &at("model"),
             read: &[at("share/data")],
@@ -379,7 +379,7 @@ mod tests {
         std::os::unix::fs::symlink("../dotfiles/keys", at("config/keys")).unwrap();
         std::os::unix::fs::symlink("disk/dotfiles", at("dotfiles")).unwrap();
         std::os::unix::fs::symlink("circle", at("circle")).unwrap();
-        let access = FileAccess::new(&Paths {
+        let access = FileAccess::new(&TaskPaths {
             folder: &at("task"),
             program: &at("model"),
             read: &[],
@@ -404,7 +404,7 @@ mod tests {
         }
         std::os::unix::fs::symlink(at("letters"), at("cache/part")).unwrap();
         std::os::unix::fs::symlink(at("keys"), at("cache/program")).unwrap();
-        let access = FileAccess::new(&Paths {
+        let access = FileAccess::new(&TaskPaths {
             folder: &at("task"),
             program: &at("cache/program"),
             read: &[at("cache/part")],
@@ -412,14 +412,14 @@ mod tests {
             hidden: &[at("keys")],
         });
         assert!(!access.may_read(&at("letters")));
-        assert!(open_real(&access.program).is_err());
+        assert!(open_without_symlinks(&access.program).is_err());
     }
 
     #[test]
     fn the_root_does_not_include_the_kernel() {
         let root = [PathBuf::from("/")];
         let folder = Path::new("/nonexistent");
-        let paths = Paths { folder, program: folder, read: &[], write: &root, hidden: &[] };
+        let paths = TaskPaths { folder, program: folder, read: &[], write: &root, hidden: &[] };
         let access = FileAccess::new(&paths);
         assert!(access.may_write(Path::new("/var/log/x")));
         for path in ["/proc/1/oom_score_adj", "/sys/fs/cgroup/cgroup.kill", "/dev/pts/0"] {

@@ -16,27 +16,27 @@ use rustix::{
     },
 };
 
-use crate::os::confinement::{Ending, Usage};
+use crate::os::confinement::{ExitReason, ResourceUsage};
 
 /// A confined program and all processes that it has started. Dropping it kills them.
-pub(crate) struct Processes {
+pub(crate) struct ConfinedProcesses {
     program: i32,
-    ending: Option<Ending>,
+    ending: Option<ExitReason>,
 }
 
-impl Processes {
-    pub(super) fn of(program: &Child) -> Processes {
-        Processes { program: program.id().cast_signed(), ending: None }
+impl ConfinedProcesses {
+    pub(super) fn of(program: &Child) -> ConfinedProcesses {
+        ConfinedProcesses { program: program.id().cast_signed(), ending: None }
     }
 
     /// Reaps the children that have ended, and returns the ending of the program once it is among them.
-    pub(crate) fn ending(&mut self) -> Option<Ending> {
+    pub(crate) fn ending(&mut self) -> Option<ExitReason> {
         while let Ok(Some((pid, status))) = wait(WaitOptions::NOHANG) {
             if pid.as_raw_nonzero().get() == self.program && self.ending.is_none() {
                 self.ending = Some(match status.terminating_signal() {
-                    Some(libc::SIGXFSZ) => Ending::FileTooLong,
-                    Some(signal) => Ending::Signal(signal),
-                    None => Ending::Status(status.exit_status().unwrap_or(-1)),
+                    Some(libc::SIGXFSZ) => ExitReason::FileTooLong,
+                    Some(signal) => ExitReason::Signal(signal),
+                    None => ExitReason::Status(status.exit_status().unwrap_or(-1)),
                 });
             }
         }
@@ -44,26 +44,26 @@ impl Processes {
     }
 
     /// Counts the processes and threads, and leaves the other fields empty. It is quick even for thousands.
-    pub(crate) fn count(&self) -> Usage {
+    pub(crate) fn count(&self) -> ResourceUsage {
         let all = descendants(&mut |_| {});
         let threads = all.iter().map(|process| process.threads.len()).sum();
-        Usage { processes: all.len(), threads, ..Usage::default() }
+        ResourceUsage { processes: all.len(), threads, ..ResourceUsage::default() }
     }
 
     /// Measures memory and deleted files. Memory of at most `exact_above` bytes may be overstated, which saves much time.
-    pub(crate) fn measure(&self, exact_above: u64) -> Usage {
+    pub(crate) fn measure(&self, exact_above: u64) -> ResourceUsage {
         let all = descendants(&mut |_| {});
-        let mut usage = Usage::default();
+        let mut usage = ResourceUsage::default();
         let mut measured = Vec::new();
         let mut deleted = BTreeMap::new();
         for process in &all {
             // The first thread may have ended before the other threads.
             let resident = |thread: &PathBuf| {
-                sum_of(&thread.join("status"), &["RssAnon", "RssShmem", "VmSwap", "VmPTE"])
+                sum_memory_fields(&thread.join("status"), &["RssAnon", "RssShmem", "VmSwap", "VmPTE"])
             };
             match process.threads.iter().find_map(|thread| Some((thread, resident(thread)?))) {
                 Some((thread, bytes)) => {
-                    usage.has_hidden_process |= !find_deleted(thread, &mut deleted);
+                    usage.has_hidden_process |= !collect_deleted_files(thread, &mut deleted);
                     measured.push((process, thread, bytes));
                 }
                 None => usage.has_hidden_process |= process.threads.is_empty() && process.exists(),
@@ -77,15 +77,15 @@ impl Processes {
         if usage.memory > exact_above {
             let mut private = 0_u64;
             let mut shared = 0_u64;
-            for (_, thread, _) in measured.iter().filter(|(process, ..)| !process.borrows_memory())
+            for (_, thread, _) in measured.iter().filter(|(process, ..)| !process.shares_parent_memory())
             {
                 let rollup = thread.join("smaps_rollup");
                 // Before Linux 5.3 there is only the total.
                 let own =
-                    sum_of(&rollup, &["Pss_Anon", "SwapPss"]).or_else(|| sum_of(&rollup, &["Pss"]));
+                    sum_memory_fields(&rollup, &["Pss_Anon", "SwapPss"]).or_else(|| sum_memory_fields(&rollup, &["Pss"]));
                 private +=
-                    own.unwrap_or(0) + sum_of(&thread.join("status"), &["VmPTE"]).unwrap_or(0);
-                shared += sum_of(&rollup, &["Pss_Shmem"]).unwrap_or(0);
+                    own.unwrap_or(0) + sum_memory_fields(&thread.join("status"), &["VmPTE"]).unwrap_or(0);
+                shared += sum_memory_fields(&rollup, &["Pss_Shmem"]).unwrap_or(0);
             }
             // A memory file that is mapped is in both figures.
             usage.memory = private + shared.max(total(true));
@@ -108,7 +108,7 @@ impl Processes {
     }
 }
 
-impl Drop for Processes {
+impl Drop for ConfinedProcesses {
     fn drop(&mut self) {
         while self.kill() {
             std::thread::yield_now();
@@ -120,10 +120,10 @@ impl Drop for Processes {
 ///
 /// # Errors
 /// If the target is not part of the confined program.
-pub(super) fn check_target(target: i32) -> Result<(), Errno> {
+pub(super) fn check_signal_target(target: i32) -> Result<(), Errno> {
     let own = std::process::id().cast_signed();
     if target < -1 {
-        let is_member = |process: &Process| {
+        let is_member = |process: &DescendantProcess| {
             getpgid(Some(process.pid))
                 .is_ok_and(|group| Some(group.as_raw_nonzero().get()) == target.checked_neg())
         };
@@ -137,21 +137,21 @@ pub(super) fn check_target(target: i32) -> Result<(), Errno> {
     }
 }
 
-struct Process {
+struct DescendantProcess {
     pid: Pid,
     parent: i32,
     /// Their directories in /proc.
     threads: Vec<PathBuf>,
 }
 
-impl Process {
+impl DescendantProcess {
     fn exists(&self) -> bool {
         test_kill_process(self.pid).is_ok()
     }
 
     /// Whether it uses the address space of its parent, as between vfork and exec.
     #[expect(unsafe_code, reason = "kcmp has no wrapper")]
-    fn borrows_memory(&self) -> bool {
+    fn shares_parent_memory(&self) -> bool {
         const KCMP_VM: libc::c_int = 1;
         let pid = self.pid.as_raw_nonzero().get();
         // SAFETY: the call takes only numbers.
@@ -160,7 +160,7 @@ impl Process {
 }
 
 /// All processes that descend from this one. `visit` gets each as soon as its children are known.
-fn descendants(visit: &mut dyn FnMut(Pid)) -> Vec<Process> {
+fn descendants(visit: &mut dyn FnMut(Pid)) -> Vec<DescendantProcess> {
     let own = std::process::id().cast_signed();
     // Some kernels are built without the lists of children.
     let scanned = (!Path::new("/proc/thread-self/children").exists()).then(all_children);
@@ -177,7 +177,7 @@ fn descendants(visit: &mut dyn FnMut(Pid)) -> Vec<Process> {
         next.extend(children.into_iter().filter(|pid| seen.insert(*pid)).map(|pid| (pid, number)));
         if let Some(pid) = Pid::from_raw(number).filter(|_| number != own) {
             visit(pid);
-            found.push(Process { pid, parent, threads });
+            found.push(DescendantProcess { pid, parent, threads });
         }
     }
     found
@@ -208,7 +208,7 @@ fn parent_of(pid: i32) -> Option<i32> {
 }
 
 /// Adds fields of the form `Name: 12 kB`, in bytes. `None` if the first is missing.
-fn sum_of(file: &Path, names: &[&str]) -> Option<u64> {
+fn sum_memory_fields(file: &Path, names: &[&str]) -> Option<u64> {
     let text = fs::read(file).ok()?;
     let text = String::from_utf8_lossy(&text);
     let mut values = names.iter().map(|name| {
@@ -227,11 +227,11 @@ struct DeletedFile {
 }
 
 /// Collects the deleted files that a thread has open, by device and inode. Returns false if the kernel hides them.
-fn find_deleted(thread: &Path, found: &mut BTreeMap<(u64, u64), DeletedFile>) -> bool {
+fn collect_deleted_files(thread: &Path, found: &mut BTreeMap<(u64, u64), DeletedFile>) -> bool {
     let is_refused = |error: std::io::Error| error.kind() == std::io::ErrorKind::PermissionDenied;
     // The entries of a process that is just ending belong to root.
     if fs::read_link(thread.join("cwd")).is_err_and(is_refused) {
-        return sum_of(&thread.join("status"), &["RssAnon"]).is_none();
+        return sum_memory_fields(&thread.join("status"), &["RssAnon"]).is_none();
     }
     for entry in fs::read_dir(thread.join("fd")).into_iter().flatten().flatten() {
         let Ok(file) = fs::metadata(entry.path()) else { continue };

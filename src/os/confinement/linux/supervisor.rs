@@ -15,17 +15,17 @@ use rustix::{
 };
 
 use super::{
-    caller::{Call, Reply},
-    file_calls::FileCall,
+    caller::{InterceptedSyscall, SyscallReply},
+    file_calls::FileSyscall,
     paths::FileAccess,
     processes, socket_calls,
 };
 
 /// Connections that are being made at a time, each by a thread (choice: more than a download manager makes).
-const CONNECTING_MAX: usize = 128;
+const CONCURRENT_CONNECTS_MAX: usize = 128;
 
 /// The access that the supervisor permits.
-pub(super) struct Rules {
+pub(super) struct SupervisorRules {
     pub files: FileAccess,
     pub open_ports: Vec<u16>,
     pub file_bytes: u64,
@@ -33,11 +33,11 @@ pub(super) struct Rules {
 
 struct Supervisor {
     listener: OwnedFd,
-    rules: Rules,
+    rules: SupervisorRules,
 }
 
 /// Replies in a thread until the program and all its children have ended. If this process ends first, their calls fail.
-pub(super) fn start(listener: OwnedFd, rules: Rules) -> io::Result<()> {
+pub(super) fn start(listener: OwnedFd, rules: SupervisorRules) -> io::Result<()> {
     // New files get the umask of the caller.
     rustix::process::umask(Mode::empty());
     let supervisor = Arc::new(Supervisor { listener, rules });
@@ -51,7 +51,7 @@ impl Supervisor {
             let Ok((id, call)) = self.receive() else { continue };
             match call.number {
                 libc::SYS_connect => self.connect(id, call),
-                _ => self.reply(id, self.decide(&call)),
+                _ => self.reply(id, self.handle_syscall(&call)),
             }
         }
     }
@@ -63,7 +63,7 @@ impl Supervisor {
         !waited[0].revents().intersects(PollFlags::HUP | PollFlags::NVAL)
     }
 
-    fn decide(&self, call: &Call) -> io::Result<Reply> {
+    fn handle_syscall(&self, call: &InterceptedSyscall) -> io::Result<SyscallReply> {
         let target = match call.number {
             libc::SYS_kill
             | libc::SYS_tkill
@@ -74,45 +74,45 @@ impl Supervisor {
             | libc::SYS_sched_setaffinity
             | libc::SYS_sched_setattr
             | libc::SYS_sched_setparam
-            | libc::SYS_sched_setscheduler => call.int(0),
-            libc::SYS_setpriority | libc::SYS_ioprio_set => call.int(1),
-            libc::SYS_fcntl => call.int(2),
+            | libc::SYS_sched_setscheduler => call.int_argument(0),
+            libc::SYS_setpriority | libc::SYS_ioprio_set => call.int_argument(1),
+            libc::SYS_fcntl => call.int_argument(2),
             _ => {
-                let Rules { files, file_bytes, .. } = &self.rules;
-                return FileCall { call, access: files, file_bytes: *file_bytes }.perform();
+                let SupervisorRules { files, file_bytes, .. } = &self.rules;
+                return FileSyscall { call, access: files, file_bytes: *file_bytes }.perform();
             }
         };
-        processes::check_target(target)?;
-        Ok(Reply::Continue)
+        processes::check_signal_target(target)?;
+        Ok(SyscallReply::Continue)
     }
 
-    fn connect(self: &Arc<Self>, id: u64, call: Call) {
+    fn connect(self: &Arc<Self>, id: u64, call: InterceptedSyscall) {
         let supervisor = self.clone();
         let connect = move || {
-            let Rules { files, open_ports, .. } = &supervisor.rules;
-            supervisor.reply(id, socket_calls::perform(&call, files, open_ports));
+            let SupervisorRules { files, open_ports, .. } = &supervisor.rules;
+            supervisor.reply(id, socket_calls::perform_connect(&call, files, open_ports));
         };
-        if Arc::strong_count(self) > CONNECTING_MAX
+        if Arc::strong_count(self) > CONCURRENT_CONNECTS_MAX
             || thread::Builder::new().spawn(connect).is_err()
         {
             self.reply(id, Err(Errno::AGAIN.into()));
         }
     }
 
-    fn receive(&self) -> io::Result<(u64, Call)> {
+    fn receive(&self) -> io::Result<(u64, InterceptedSyscall)> {
         let data = libc::seccomp_data { nr: 0, arch: 0, instruction_pointer: 0, args: [0; 6] };
         let mut received = libc::seccomp_notif { id: 0, pid: 0, flags: 0, data };
-        self.request(&mut Request::Receive(&mut received))?;
+        self.request(&mut SeccompIoctl::Receive(&mut received))?;
         let libc::seccomp_notif { id, pid, data, .. } = received;
-        Ok((id, Call { number: data.nr.into(), thread: pid, arguments: data.args }))
+        Ok((id, InterceptedSyscall { number: data.nr.into(), thread: pid, arguments: data.args }))
     }
 
-    fn reply(&self, id: u64, reply: io::Result<Reply>) {
+    fn reply(&self, id: u64, reply: io::Result<SyscallReply>) {
         let outcome = reply.and_then(|reply| match reply {
-            Reply::Continue => Ok((0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32)),
-            Reply::Done => Ok((0, 0)),
-            Reply::Value(value) => Ok((value, 0)),
-            Reply::Opened { file, closes_on_exec } => {
+            SyscallReply::Continue => Ok((0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32)),
+            SyscallReply::Done => Ok((0, 0)),
+            SyscallReply::Value(value) => Ok((value, 0)),
+            SyscallReply::Opened { file, closes_on_exec } => {
                 let mut added = libc::seccomp_notif_addfd {
                     id,
                     flags: 0,
@@ -120,7 +120,7 @@ impl Supervisor {
                     newfd: 0,
                     newfd_flags: if closes_on_exec { libc::O_CLOEXEC.cast_unsigned() } else { 0 },
                 };
-                Ok((self.request(&mut Request::AddDescriptor(&mut added))?, 0))
+                Ok((self.request(&mut SeccompIoctl::AddDescriptor(&mut added))?, 0))
             }
         });
         let mut response = libc::seccomp_notif_resp { id, val: 0, error: 0, flags: 0 };
@@ -129,15 +129,15 @@ impl Supervisor {
             Err(error) => response.error = -error.raw_os_error().unwrap_or(libc::EACCES),
         }
         // It fails if the caller has been killed.
-        let _ = self.request(&mut Request::Respond(&mut response));
+        let _ = self.request(&mut SeccompIoctl::Respond(&mut response));
     }
 
     #[expect(unsafe_code, reason = "no crate in use has seccomp's user notification")]
-    fn request(&self, request: &mut Request<'_>) -> io::Result<c_int> {
+    fn request(&self, request: &mut SeccompIoctl<'_>) -> io::Result<c_int> {
         let (code, data): (_, *mut libc::c_void) = match request {
-            Request::Receive(data) => (libc::SECCOMP_IOCTL_NOTIF_RECV, (&raw mut **data).cast()),
-            Request::Respond(data) => (libc::SECCOMP_IOCTL_NOTIF_SEND, (&raw mut **data).cast()),
-            Request::AddDescriptor(data) => {
+            SeccompIoctl::Receive(data) => (libc::SECCOMP_IOCTL_NOTIF_RECV, (&raw mut **data).cast()),
+            SeccompIoctl::Respond(data) => (libc::SECCOMP_IOCTL_NOTIF_SEND, (&raw mut **data).cast()),
+            SeccompIoctl::AddDescriptor(data) => {
                 (libc::SECCOMP_IOCTL_NOTIF_ADDFD, (&raw mut **data).cast())
             }
         };
@@ -150,7 +150,7 @@ impl Supervisor {
 }
 
 /// An ioctl on the listener.
-enum Request<'a> {
+enum SeccompIoctl<'a> {
     Receive(&'a mut libc::seccomp_notif),
     Respond(&'a mut libc::seccomp_notif_resp),
     AddDescriptor(&'a mut libc::seccomp_notif_addfd),

@@ -12,12 +12,12 @@ use rustix::{
     thread::set_no_new_privs,
 };
 
-use super::filter::{Filter, SIGNAL_SCOPE_VERSION};
-use crate::os::confinement::Gap;
+use super::filter::{SeccompFilter, LANDLOCK_SIGNAL_VERSION};
+use crate::os::confinement::ConfinementGap;
 
 /// The means of confinement.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Support {
+pub(crate) struct ConfinementSupport {
     /// The version of Landlock's interface.
     pub(super) landlock: Option<u32>,
     /// Whether a filter of a service manager or container refuses Landlock.
@@ -30,21 +30,21 @@ pub(crate) struct Support {
     pub(super) can_connect: bool,
 }
 
-impl Support {
+impl ConfinementSupport {
     /// Tries the means at the first call.
-    pub(crate) fn get() -> Support {
-        static SUPPORT: OnceLock<Support> = OnceLock::new();
+    pub(crate) fn get() -> ConfinementSupport {
+        static SUPPORT: OnceLock<ConfinementSupport> = OnceLock::new();
         *SUPPORT.get_or_init(|| {
             let landlock = landlock_version();
-            let (reads_memory, gets_descriptors) = inspect_child();
+            let (reads_memory, gets_descriptors) = probe_child_access();
             // Both imply Linux 5.6, which can let a supervised call continue.
             let is_recent = landlock.is_ok() || gets_descriptors;
-            let can_supervise = is_recent && reads_memory && installs_filter(true);
-            Support {
+            let can_supervise = is_recent && reads_memory && can_install_filter(true);
+            ConfinementSupport {
                 landlock: landlock.as_ref().ok().copied(),
                 is_landlock_forbidden: landlock
                     .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied),
-                has_filter: can_supervise || installs_filter(false),
+                has_filter: can_supervise || can_install_filter(false),
                 can_supervise,
                 can_connect: can_supervise && gets_descriptors,
             }
@@ -52,14 +52,14 @@ impl Support {
     }
 
     /// The means that are missing.
-    pub(crate) fn gaps(&self) -> Vec<Gap> {
+    pub(crate) fn gaps(&self) -> Vec<ConfinementGap> {
         let is_forbidden = self.is_landlock_forbidden;
-        let files = self.landlock.is_none().then_some(Gap::Landlock { is_forbidden });
-        let can_signal = self.landlock < Some(SIGNAL_SCOPE_VERSION);
+        let files = self.landlock.is_none().then_some(ConfinementGap::Landlock { is_forbidden });
+        let can_signal = self.landlock < Some(LANDLOCK_SIGNAL_VERSION);
         let calls = match self {
-            Support { has_filter: false, .. } => Some(Gap::Filter { can_signal }),
-            Support { can_supervise: false, .. } => Some(Gap::Supervision { can_signal }),
-            Support { can_connect: false, .. } => Some(Gap::Connections),
+            ConfinementSupport { has_filter: false, .. } => Some(ConfinementGap::Filter { can_signal }),
+            ConfinementSupport { can_supervise: false, .. } => Some(ConfinementGap::Supervision { can_signal }),
+            ConfinementSupport { can_connect: false, .. } => Some(ConfinementGap::Connections),
             _ => None,
         };
         files.into_iter().chain(calls).collect()
@@ -78,15 +78,15 @@ fn landlock_version() -> io::Result<u32> {
 }
 
 /// Installs a filter that allows everything, in a thread that then ends.
-fn installs_filter(is_supervised: bool) -> bool {
+fn can_install_filter(is_supervised: bool) -> bool {
     let install =
-        move || set_no_new_privs(true).is_ok() && Filter::empty(is_supervised).install().is_ok();
+        move || set_no_new_privs(true).is_ok() && SeccompFilter::empty(is_supervised).install().is_ok();
     thread::Builder::new().spawn(install).is_ok_and(|thread| thread.join().unwrap_or(false))
 }
 
 /// Whether this process may read the memory of a child, and copy its descriptors.
 #[expect(unsafe_code, reason = "no program is sure to be there that could be the child")]
-fn inspect_child() -> (bool, bool) {
+fn probe_child_access() -> (bool, bool) {
     // SAFETY: the child calls only functions that are async-signal-safe, and never returns.
     let child = unsafe {
         let child = libc::fork();
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn gaps_name_only_what_is_missing() {
-        let full = Support {
+        let full = ConfinementSupport {
             landlock: Some(1),
             is_landlock_forbidden: false,
             has_filter: true,
@@ -120,17 +120,17 @@ mod tests {
             can_connect: true,
         };
         assert_eq!(full.gaps(), []);
-        let forbidden = Support { landlock: None, is_landlock_forbidden: true, ..full };
-        assert_eq!(forbidden.gaps(), [Gap::Landlock { is_forbidden: true }]);
-        assert_eq!(Support { can_connect: false, ..full }.gaps(), [Gap::Connections]);
-        let unsupervised = Support { can_supervise: false, can_connect: false, ..full };
-        assert_eq!(unsupervised.gaps(), [Gap::Supervision { can_signal: true }]);
-        let scoped = Support { landlock: Some(6), ..unsupervised };
-        assert_eq!(scoped.gaps(), [Gap::Supervision { can_signal: false }]);
-        let bare = Support { landlock: None, has_filter: false, ..unsupervised };
+        let forbidden = ConfinementSupport { landlock: None, is_landlock_forbidden: true, ..full };
+        assert_eq!(forbidden.gaps(), [ConfinementGap::Landlock { is_forbidden: true }]);
+        assert_eq!(ConfinementSupport { can_connect: false, ..full }.gaps(), [ConfinementGap::Connections]);
+        let unsupervised = ConfinementSupport { can_supervise: false, can_connect: false, ..full };
+        assert_eq!(unsupervised.gaps(), [ConfinementGap::Supervision { can_signal: true }]);
+        let scoped = ConfinementSupport { landlock: Some(6), ..unsupervised };
+        assert_eq!(scoped.gaps(), [ConfinementGap::Supervision { can_signal: false }]);
+        let bare = ConfinementSupport { landlock: None, has_filter: false, ..unsupervised };
         assert_eq!(
             bare.gaps(),
-            [Gap::Landlock { is_forbidden: false }, Gap::Filter { can_signal: true }]
+            [ConfinementGap::Landlock { is_forbidden: false }, ConfinementGap::Filter { can_signal: true }]
         );
     }
 }

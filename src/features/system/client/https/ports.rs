@@ -42,7 +42,7 @@ use crate::{
     os::{
         autostart,
         interfaces::is_local,
-        port_helper::{self, ADDRESS_LABEL, Helper, Reservation},
+        port_helper::{self, ADDRESS_LABEL, PortHelperSocket, PortReservation},
         port_owner, privileges, process,
     },
 };
@@ -150,15 +150,15 @@ fn bind_ports(endpoint: GatewayEndpoint) -> Result<[TcpListener; 2], (SocketAddr
 }
 
 /// Keeps other users from the ports to which the redirect leads, also while the daemon is stopped.
-fn reserve_ports(endpoint: GatewayEndpoint) -> Result<[Reservation; 2]> {
+fn reserve_ports(endpoint: GatewayEndpoint) -> Result<[PortReservation; 2]> {
     let reserve = |address| {
-        Reservation::new(address).map_err(|error| ClientError::refused(describe_bind_error(address, &error)))
+        PortReservation::new(address).map_err(|error| ClientError::refused(describe_bind_error(address, &error)))
     };
     let [http, https] = endpoint.listen_addresses();
     Ok([reserve(http)?, reserve(https)?])
 }
 
-fn listen_on_reserved_ports([http, https]: &[Reservation; 2]) -> io::Result<[TcpListener; 2]> {
+fn listen_on_reserved_ports([http, https]: &[PortReservation; 2]) -> io::Result<[TcpListener; 2]> {
     Ok([http.listen()?, https.listen()?])
 }
 
@@ -315,7 +315,7 @@ pub(crate) fn run_port_helper() -> Result<()> {
     })?;
 
     let failed = |error| ClientError::from_file_error("written", socket, &error);
-    let helper = Helper::bind(socket).map_err(failed)?;
+    let helper = PortHelperSocket::bind(socket).map_err(failed)?;
     if let Some(machine) = service::ServiceMachineState::detect(FilesystemRoot::new(Path::new("/")))? {
         service::https::add_loopback_alias(&machine, address)
             .map_err(|error| ClientError::refused(format!("{error:#}")))?;

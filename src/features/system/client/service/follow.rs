@@ -12,7 +12,7 @@ use crate::{
     os::{
         platform::Platform,
         sessions,
-        signals::{Hangup, Signals},
+        signals::{HangupHandler, SignalHandlers},
     },
 };
 
@@ -22,7 +22,7 @@ pub(crate) fn run_route_service(machine: &ServiceMachineState) -> Result<()> {
         tracing::warn!("cannot restore the address for https: {error:#}");
     }
     let follow = async {
-        let mut signals = Signals::listen(Hangup::listen()?)?;
+        let mut signals = SignalHandlers::listen(HangupHandler::listen()?)?;
         let mut followed = None;
         let mut last_error = None;
         let mut listed_users = Vec::new();

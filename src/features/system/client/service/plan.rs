@@ -6,7 +6,7 @@ use std::{fmt, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::os::{platform::Platform, windows_services::Access};
+use crate::os::{platform::Platform, windows_services::ServicePathAccess};
 
 /// One of the two services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,7 +120,7 @@ pub(crate) enum InstallStep {
     Stop(ServiceKind),
     CreatePrivateDir(String),
     /// Changes what the daemon's account may do with a path.
-    SetAccess(String, Option<Access>),
+    SetAccess(String, Option<ServicePathAccess>),
     OpenFirewall,
     CloseFirewall,
     /// Stops the daemon that the user has started for this data directory.
@@ -173,7 +173,7 @@ pub(crate) fn plan_install(layout: &ServiceFileLayout, record: &InstallRecord, p
     if layout.platform == Platform::Windows {
         steps.push(InstallStep::CreatePrivateDir(daemon.data_dir.clone()));
         steps.extend(daemon.config_dir.clone().map(InstallStep::CreatePrivateDir));
-        let paths = paths_to_share(daemon).into_iter().chain([(dir, Access::Full)]);
+        let paths = paths_to_share(daemon).into_iter().chain([(dir, ServicePathAccess::Full)]);
         steps.extend(paths.map(|(path, access)| InstallStep::SetAccess(path, Some(access))));
         steps.push(InstallStep::OpenFirewall);
     }
@@ -215,12 +215,12 @@ pub(crate) fn plan_uninstall(platform: Platform, record: Option<&InstallRecord>)
 }
 
 /// The user's paths that the service needs on Windows. Editors replace a file, so access to its directory lasts longer.
-fn paths_to_share(daemon: &DaemonRunConfig) -> Vec<(String, Access)> {
-    let mut paths = vec![(daemon.data_dir.clone(), Access::Full)];
+fn paths_to_share(daemon: &DaemonRunConfig) -> Vec<(String, ServicePathAccess)> {
+    let mut paths = vec![(daemon.data_dir.clone(), ServicePathAccess::Full)];
     match &daemon.config_dir {
         Some(dir) if *dir == daemon.data_dir => {}
-        Some(dir) => paths.push((dir.clone(), Access::ReadFiles)),
-        None => paths.push((daemon.config.clone(), Access::Full)),
+        Some(dir) => paths.push((dir.clone(), ServicePathAccess::ReadFiles)),
+        None => paths.push((daemon.config.clone(), ServicePathAccess::Full)),
     }
     paths
 }
@@ -249,8 +249,8 @@ impl InstallStep {
             InstallStep::Start(service) => write!(f, "start the service {}", service.name()),
             InstallStep::Stop(service) => write!(f, "stop the service {}", service.name()),
             InstallStep::CreatePrivateDir(dir) => write!(f, "create {dir}"),
-            InstallStep::SetAccess(path, Some(Access::Full)) => write!(f, "let the service use {path}"),
-            InstallStep::SetAccess(path, Some(Access::ReadFiles)) => {
+            InstallStep::SetAccess(path, Some(ServicePathAccess::Full)) => write!(f, "let the service use {path}"),
+            InstallStep::SetAccess(path, Some(ServicePathAccess::ReadFiles)) => {
                 write!(f, "let the service read the files directly in {path}")
             }
             InstallStep::SetAccess(path, None) => write!(f, "remove the service's access to {path}"),

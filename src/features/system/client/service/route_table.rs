@@ -65,7 +65,7 @@ pub(crate) fn write(platform: Platform, root: &FilesystemRoot, table: &DnsRouteT
         for (DnsRouteRule { name, namespaces, .. }, server) in missing {
             let key = name.clone();
             let namespaces = namespaces.clone();
-            let rule = nrpt::Rule { key, namespaces, servers: server.ip().to_string() };
+            let rule = nrpt::NrptRule { key, namespaces, servers: server.ip().to_string() };
             nrpt::write(&rule).map_err(registry_error)?;
         }
         return Ok(());
@@ -100,9 +100,9 @@ fn parse_domain_line(line: &str) -> Option<&str> {
     words.next().filter(|word| *word == "domain").and(words.next())
 }
 
-fn from_nrpt_rules(rules: Vec<nrpt::Rule>) -> DnsRouteTable {
+fn from_nrpt_rules(rules: Vec<nrpt::NrptRule>) -> DnsRouteTable {
     let mut table = DnsRouteTable::default();
-    for nrpt::Rule { key, namespaces, servers } in rules {
+    for nrpt::NrptRule { key, namespaces, servers } in rules {
         if key.strip_prefix(RULE_PREFIX).is_some_and(|number| number.parse::<u32>().is_ok()) {
             let server = servers.parse().ok().map(|ip| SocketAddr::new(ip, 53));
             table.own.push(DnsRouteRule { name: key, server, namespaces, is_outdated: false });
@@ -123,7 +123,7 @@ mod tests {
 
     #[test]
     fn nrpt_rules_are_recognized_by_their_key() {
-        let rule = |key: &str, name: &str| nrpt::Rule {
+        let rule = |key: &str, name: &str| nrpt::NrptRule {
             key: key.to_owned(),
             namespaces: vec![name.to_owned()],
             servers: "127.0.0.1".to_owned(),

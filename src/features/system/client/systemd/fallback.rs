@@ -55,7 +55,7 @@ pub(crate) fn is_prepared(root: &FilesystemRoot) -> bool {
 pub(crate) fn prepare_script(root: &FilesystemRoot, record: &ChangeRecord, is_allowed: bool) -> Result<()> {
     for change in record.changes.iter().filter(|change| change.before != PathEntry::Absent) {
         root.replace_atomically(&backup_path(&change.path), &change.before)?;
-        file_system::copy_label(&root.real_path(&change.path), &root.real_path(&backup_path(&change.path)));
+        file_system::copy_selinux_label(&root.real_path(&change.path), &root.real_path(&backup_path(&change.path)));
     }
 
     set_allowed(root, is_allowed)?;

@@ -20,7 +20,7 @@ use crate::{
         },
     },
     os::{
-        launcher::{self, Invocation, Launcher},
+        launcher::{self, Invocation, ProcessLauncher},
         permissions,
         systemd::{self, SYSTEM_SERVICE},
         users,
@@ -92,7 +92,7 @@ fn is_package_nameserver(root: &FilesystemRoot) -> Result<bool> {
 /// The lasting system unit that runs the daemon of a data directory.
 fn find_existing_unit(root: &FilesystemRoot, data_dir: &Path, process: Option<u32>) -> Option<String> {
     let unit = match process.map(launcher::find) {
-        Some(Launcher::Unit(unit)) if !unit.is_of_user => unit.name,
+        Some(ProcessLauncher::Unit(unit)) if !unit.is_of_user => unit.name,
         None if data_dir == Path::new(SERVICE_DIR) => SYSTEM_SERVICE.to_owned(),
         _ => return None,
     };
@@ -119,7 +119,7 @@ fn running_daemon_options(invocation: &Invocation, config: Option<String>) -> Re
     if !invocation.arguments.iter().any(|word| word == "serve") {
         return Err(SystemError::EmbeddedDaemon.into());
     }
-    let variables = variables::list(&|name| invocation.variable(name));
+    let variables = variables::list(&|name| invocation.env_variable(name));
     if !variables.is_empty() {
         let names = variables.into_iter().map(|(name, _)| name).collect();
         return Err(SystemError::DaemonHasVariables { names }.into());
@@ -131,8 +131,8 @@ fn running_daemon_options(invocation: &Invocation, config: Option<String>) -> Re
     }
 
     // The service does not get $XDG_CONFIG_HOME.
-    let of_variable = invocation.variable("XDG_CONFIG_HOME").and_then(|_| {
-        config::own_file(&|name| invocation.variable(name)).ok().filter(|file| file.is_file())
+    let of_variable = invocation.env_variable("XDG_CONFIG_HOME").and_then(|_| {
+        config::own_file(&|name| invocation.env_variable(name)).ok().filter(|file| file.is_file())
     });
     let own = invocation.option("--config").map(|file| invocation.directory.join(file));
     let own = own.or(of_variable).as_deref().map(path_to_argument).transpose()?;
@@ -177,7 +177,7 @@ pub(crate) fn read_upstream_protection(daemon: &DaemonUnitKind) -> UpstreamProte
     };
     let environment = home.map(|home| ("HOME".into(), home.into())).into_iter().collect();
     let invocation = Invocation { arguments, directory: PathBuf::new(), environment };
-    let env = |name: &str| invocation.variable(name);
+    let env = |name: &str| invocation.env_variable(name);
 
     let Ok(config) = Config::load(invocation.option("--config").map(Path::new), &env) else {
         return UpstreamProtection::default();

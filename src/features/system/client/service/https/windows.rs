@@ -19,7 +19,7 @@ use crate::{
     },
     os::{
         root_store,
-        windows_services::{self, Access},
+        windows_services::{self, ServicePathAccess},
     },
 };
 
@@ -42,7 +42,7 @@ impl HttpsPlatform for WindowsHttps {
     }
 
     fn grant_key_access(&self, _: &ServiceMachineState, file: &Path, _: &DaemonRunConfig) -> anyhow::Result<()> {
-        Ok(windows_services::set_access(ServiceKind::Daemon.name(), file, Some(Access::Full))?)
+        Ok(windows_services::set_access(ServiceKind::Daemon.name(), file, Some(ServicePathAccess::Full))?)
     }
 
     fn open_ports(&self, _: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()> {
